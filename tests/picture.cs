@@ -30,14 +30,29 @@ try
     await CommandAsync("component", "scale", "core=3", "--yes", "--socket", socket);
     await CommandAsync("component", "scale", "registry=4", "--yes", "--socket", socket);
 
-    await using var browser = await Puppeteer.LaunchAsync(new LaunchOptions
-    {
-        ExecutablePath = browserPath,
-        DefaultViewport = new ViewPortOptions { Width = 1240, Height = 480, DeviceScaleFactor = 1.5 },
-        Args = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--host-resolver-rules=\"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1\""],
-    });
+    await using var browser = await Puppeteer.LaunchAsync(
+        new LaunchOptions
+        {
+            ExecutablePath = browserPath,
+            DefaultViewport = new ViewPortOptions
+            {
+                Width = 1240,
+                Height = 480,
+                DeviceScaleFactor = 1.5,
+            },
+            Args =
+            [
+                "--no-sandbox",
+                "--disable-gpu",
+                "--disable-dev-shm-usage",
+                "--host-resolver-rules=\"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1\"",
+            ],
+        }
+    );
     await using var tab = await browser.NewPageAsync();
-    await tab.EmulateMediaFeaturesAsync([new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = "light" }]);
+    await tab.EmulateMediaFeaturesAsync([
+        new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = "light" },
+    ]);
     await tab.GoToAsync($"{page}#{view}");
     await ShowsAsync(tab, "!document.querySelector('#summary .mark:not(.good)') && document.querySelector('#panel .actions')");
 
@@ -56,7 +71,8 @@ finally
     Process.Start("sh", ["-c", $"until rm -rf '{data}' 2>/dev/null; do sleep 0.1; done"]).WaitForExit();
 }
 
-Process Started(params string[] arguments) => Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
+Process Started(params string[] arguments) =>
+    Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
 
 void End(Process? process)
 {
@@ -96,10 +112,12 @@ async Task CommandAsync(params string[] arguments)
 string Changed(string example)
 {
     var folder = Path.GetFullPath($"examples/{example}");
-    var text = File.ReadAllText(Path.Combine(folder, $"{example}.yaml")).Replace("artifact: ", $"artifact: {folder}/", StringComparison.Ordinal);
+    var text = File.ReadAllText(Path.Combine(folder, $"{example}.yaml"))
+        .Replace("artifact: ", $"artifact: {folder}/", StringComparison.Ordinal);
     var changed = Path.Combine(data, $"{example}.yaml");
     File.WriteAllText(changed, $"{text}count: 4\nupdate: {{ healthy_for: 30s }}\nenvironment: {{ COLOUR: blue }}\n");
     return changed;
 }
 
-Task ShowsAsync(IPage tab, string expression) => tab.WaitForExpressionAsync(expression, new WaitForFunctionOptions { Timeout = patience });
+Task ShowsAsync(IPage tab, string expression) =>
+    tab.WaitForExpressionAsync(expression, new WaitForFunctionOptions { Timeout = patience });

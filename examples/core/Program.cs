@@ -28,8 +28,9 @@ var app = builder.Build();
 app.MapGet("/health", () => users.IsWhole() ? Results.Text("healthy\n") : Results.StatusCode(503));
 app.MapGet("/users", () => users.Names());
 app.MapPut("/users/{user}", (string user) => !UserStore.IsName(user)
-    ? Bad("a user's name has 1 to 254 characters, and no blank or slash\n")
-    : users.Create(user) ? Results.Created($"/users/{user}", null) : Results.Ok());
+        ? Bad("a user's name has 1 to 254 characters, and no blank or slash\n")
+    : users.Create(user) ? Results.Created($"/users/{user}", null)
+    : Results.Ok());
 app.MapGet("/users/{user}/events", (string user) => users.Has(user) ? Results.Json(users.Events(user)) : Results.NotFound());
 app.MapPost("/users/{user}/events", async (string user, HttpRequest request) =>
 {
@@ -44,7 +45,9 @@ app.MapPost("/users/{user}/events", async (string user, HttpRequest request) =>
 
         // Respond only after the commit, so an acknowledged event is durable. During a move the client gets 503 and must look up
         // the user's core again.
-        return users.Append(user, body.RootElement.GetRawText()) is { } id ? Results.Json(new { id }, statusCode: 201) : Results.Text($"{user} cannot write here now\n", statusCode: 503);
+        return users.Append(user, body.RootElement.GetRawText()) is { } id
+            ? Results.Json(new { id }, statusCode: 201)
+            : Results.Text($"{user} cannot write here now\n", statusCode: 503);
     }
     catch (JsonException)
     {

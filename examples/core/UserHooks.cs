@@ -42,7 +42,9 @@ internal static class UserHooks
     /// <summary>Prints the event id after which the export starts, then one event per line.</summary>
     private static void Export(UserStore users, string user)
     {
-        var since = Environment.GetEnvironmentVariable("PRYVD_SINCE") is { Length: > 0 } mark ? long.Parse(mark, CultureInfo.InvariantCulture) : 0;
+        var since = Environment.GetEnvironmentVariable("PRYVD_SINCE") is { Length: > 0 } mark
+            ? long.Parse(mark, CultureInfo.InvariantCulture)
+            : 0;
         Console.WriteLine(since);
         while (users.Events(user, since) is [.., var last] events)
         {

@@ -21,5 +21,6 @@ internal sealed class CoreList
     public IEnumerable<Core> Healthy => _all.Where(core => core.Healthy);
 
     /// <summary>Reloads the file. It is never partly written, because the cluster replaces it atomically.</summary>
-    public void Read() => _all = JsonSerializer.Deserialize<IReadOnlyList<Core>>(File.ReadAllText(_file), JsonSerializerOptions.Web)!;
+    public void Read() =>
+        _all = JsonSerializer.Deserialize<IReadOnlyList<Core>>(File.ReadAllText(_file), JsonSerializerOptions.Web)!;
 }

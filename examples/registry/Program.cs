@@ -22,10 +22,18 @@ builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(address, port));
 var app = builder.Build();
 
 app.MapGet("/health", () => Results.Text("healthy\n"));
-app.MapGet("/cores", () => cores.Healthy.Select(core => new { instance = core.Id, core.Address, port = core.Ports["http"] }));
-app.MapGet("/users/{user}", (string user, CancellationToken cancel) => AnswerAsync(user, () => users.FindAsync(user, cancel), Results.NotFound()));
+app.MapGet("/cores", () => cores.Healthy.Select(core => new
+    {
+        instance = core.Id,
+        core.Address,
+        port = core.Ports["http"],
+    }));
+app.MapGet("/users/{user}", (string user, CancellationToken cancel) =>
+    AnswerAsync(user, () => users.FindAsync(user, cancel), Results.NotFound())
+);
 app.MapPut("/users/{user}", (string user, CancellationToken cancel) =>
-    AnswerAsync(user, () => users.CreateAsync(user, cancel), Results.Text("no core can take a user now\n", statusCode: 503)));
+    AnswerAsync(user, () => users.CreateAsync(user, cancel), Results.Text("no core can take a user now\n", statusCode: 503))
+);
 
 Console.WriteLine($"the registry serves http://{new IPEndPoint(address, port)} and finds its cores in {file}");
 await app.RunAsync();
@@ -34,7 +42,16 @@ static async Task<IResult> AnswerAsync(string user, Func<Task<UserCore?>> ask, I
 {
     try
     {
-        return await ask() is { } core ? Results.Json(new { user, core = core.Id, url = core.Url }) : none;
+        return await ask() is { } core
+            ? Results.Json(
+                new
+                {
+                    user,
+                    core = core.Id,
+                    url = core.Url,
+                }
+            )
+            : none;
     }
     catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
     {

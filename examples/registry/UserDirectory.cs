@@ -15,21 +15,29 @@ internal sealed class UserDirectory(string socket) : IDisposable
 {
     private const string Component = "core";
 
-    private readonly HttpClient _cluster = new(new SocketsHttpHandler
-    {
-        ConnectCallback = async (_, cancel) =>
+    private readonly HttpClient _cluster = new(
+        new SocketsHttpHandler
         {
-            var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancel);
-            return new NetworkStream(connection, ownsSocket: true);
-        },
-    })
-    { BaseAddress = new Uri("http://localhost/v1/Users/"), Timeout = TimeSpan.FromSeconds(5) };
+            ConnectCallback = async (_, cancel) =>
+            {
+                var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+                await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancel);
+                return new NetworkStream(connection, ownsSocket: true);
+            },
+        }
+    )
+    {
+        BaseAddress = new Uri("http://localhost/v1/Users/"),
+        Timeout = TimeSpan.FromSeconds(5),
+    };
 
     /// <summary>Returns null if the user does not exist.</summary>
     public async Task<UserCore?> FindAsync(string user, CancellationToken cancel)
     {
-        using var answer = await _cluster.GetAsync(new Uri($"GetUser?component={Component}&name={Uri.EscapeDataString(user)}", UriKind.Relative), cancel);
+        using var answer = await _cluster.GetAsync(
+            new Uri($"GetUser?component={Component}&name={Uri.EscapeDataString(user)}", UriKind.Relative),
+            cancel
+        );
         if (answer.StatusCode == HttpStatusCode.NotFound)
         {
             return null;
@@ -37,14 +45,26 @@ internal sealed class UserDirectory(string socket) : IDisposable
 
         answer.EnsureSuccessStatusCode();
         var home = (await answer.Content.ReadFromJsonAsync<JsonElement>(cancel)).GetProperty("homes")[0];
-        var url = new UriBuilder(Uri.UriSchemeHttp, home.GetProperty("address").GetString(), home.GetProperty("ports").GetProperty("http").GetInt32());
-        return new UserCore(home.GetProperty("user").GetProperty("instance").GetString()!, url.Uri.GetLeftPart(UriPartial.Authority));
+        var url = new UriBuilder(
+            Uri.UriSchemeHttp,
+            home.GetProperty("address").GetString(),
+            home.GetProperty("ports").GetProperty("http").GetInt32()
+        );
+        return new UserCore(
+            home.GetProperty("user").GetProperty("instance").GetString()!,
+            url.Uri.GetLeftPart(UriPartial.Authority)
+        );
     }
 
     /// <summary>Assigns a new user to a core and creates the user there. Safe to retry. Returns null if no core is available.</summary>
     public async Task<UserCore?> CreateAsync(string user, CancellationToken cancel)
     {
-        var request = new { component = Component, skipKnown = true, users = new[] { new { name = user } } };
+        var request = new
+        {
+            component = Component,
+            skipKnown = true,
+            users = new[] { new { name = user } },
+        };
         using var added = await _cluster.PostAsJsonAsync(new Uri("AddUsers", UriKind.Relative), request, cancel);
         if (!added.IsSuccessStatusCode || await FindAsync(user, cancel) is not { } core)
         {

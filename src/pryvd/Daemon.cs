@@ -6,11 +6,11 @@ using Pryv.Consensus.Log;
 using Pryvd.Agent;
 using Pryvd.Agent.Monitoring;
 using Pryvd.Api;
-using Pryvd.LogCollection;
 using Pryvd.Guard;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Identity;
+using Pryvd.LogCollection;
 using Pryvd.Membership;
 using Pryvd.Operations.Work;
 using Pryvd.Sessions;
@@ -49,17 +49,37 @@ public static class Daemon
         {
             return await RunAsync(options, reloadConfig, level, log, own, stop);
         }
-        catch (Exception failure) when (failure is StartupException or IdentityException or StoreException or DiskException or LogDamageException or LogVersionException or InvariantException or JsonException or IOException)
+        catch (Exception failure)
+            when (failure
+                    is StartupException
+                        or IdentityException
+                        or StoreException
+                        or DiskException
+                        or LogDamageException
+                        or LogVersionException
+                        or InvariantException
+                        or JsonException
+                        or IOException
+            )
         {
             log.Fatal(
-                failure is StartupException ? "pryvd cannot start: {Reason}" : "pryvd cannot start with the data in {Folder}: {Reason}",
-                failure is StartupException ? [failure.Message] : [options.DataDir, failure.Message]);
+                failure is StartupException
+                    ? "pryvd cannot start: {Reason}"
+                    : "pryvd cannot start with the data in {Folder}: {Reason}",
+                failure is StartupException ? [failure.Message] : [options.DataDir, failure.Message]
+            );
             return 1;
         }
     }
 
     private static async Task<int> RunAsync(
-        DaemonOptions options, Func<ConfigResult> reloadConfig, LoggingLevelSwitch level, Serilog.ILogger log, DaemonLogSink own, CancellationToken stop)
+        DaemonOptions options,
+        Func<ConfigResult> reloadConfig,
+        LoggingLevelSwitch level,
+        Serilog.ILogger log,
+        DaemonLogSink own,
+        CancellationToken stop
+    )
     {
         using var loggers = new SerilogLoggerFactory(log);
         DiskReserve.Current = DiskReserve.In(options.DataDir);
@@ -85,7 +105,13 @@ public static class Daemon
         using var joining = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var join = AutoJoinAsync(host, joining.Token);
         using var memory = IdleGarbageCollector.Start();
-        log.Information("pryvd {Version} is running: socket {Socket}, peer port {Listen}, reachable at {Address}", LocalNodeInfo.Version, options.Socket, options.Listen, host.Address);
+        log.Information(
+            "pryvd {Version} is running: socket {Socket}, peer port {Listen}, reachable at {Address}",
+            LocalNodeInfo.Version,
+            options.Socket,
+            options.Listen,
+            host.Address
+        );
 
         var exit = await UntilStoppedAsync(host, log, stop);
 
@@ -117,7 +143,8 @@ public static class Daemon
     /// Liveness check for the systemd watchdog: the session's main loop is making progress and the disk is responding.
     /// </summary>
     internal static bool IsAlive(NodeHost host) =>
-        host.Phase != NodePhase.Running || host.Session is not { } session
+        host.Phase != NodePhase.Running
+        || host.Session is not { } session
         || (Stopwatch.GetElapsedTime(session.LastStepTimestamp) < StallTimeout && session.DiskStallTime < DiskTimeout);
 
     private static async Task AutoJoinAsync(NodeHost host, CancellationToken stop)
@@ -164,7 +191,9 @@ public static class Daemon
         }
         else
         {
-            log.Warning("Leadership could not be handed over before the stop: no other voter took it in time. The others will elect a leader after the election timeout");
+            log.Warning(
+                "Leadership could not be handed over before the stop: no other voter took it in time. The others will elect a leader after the election timeout"
+            );
         }
     }
 }

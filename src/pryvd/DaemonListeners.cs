@@ -2,11 +2,11 @@ using System.Runtime.Versioning;
 using Microsoft.AspNetCore.Builder;
 using Pryvd.Api;
 using Pryvd.Hosting;
-using Pryvd.ServiceDns;
 using Pryvd.Metrics;
 using Pryvd.Metrics.Statsd;
 using Pryvd.Operations.Work;
 using Pryvd.PeerPort;
+using Pryvd.ServiceDns;
 using Pryvd.Web;
 
 namespace Pryvd;
@@ -24,11 +24,17 @@ internal sealed class DaemonListeners(NodeServices node, Serilog.ILogger log) : 
     public async Task StartAsync(SocketFile socket, RemoteAccess? remoteCallers)
     {
         var (host, options) = (node.Host, node.Host.Options);
-        var streams = StreamServer.Create(node.Agent, (caller, exec) => AuditLog.RemoteExecStarted(log, caller, exec.Instance, ExecService.CommandOf(exec)));
-        _peers = Track(await PeerListener.StartAsync(options.Listen, host, node.Leader, node.Artifacts, streams, node.Health, log));
+        var streams = StreamServer.Create(node.Agent, (caller, exec) =>
+            AuditLog.RemoteExecStarted(log, caller, exec.Instance, ExecService.CommandOf(exec))
+        );
+        _peers = Track(
+            await PeerListener.StartAsync(options.Listen, host, node.Leader, node.Artifacts, streams, node.Health, log)
+        );
 
         var httpConnections = new Http1ConnectionListener();
-        _local = Track(LocalListener.Build(socket, host, node.Leader, node.Artifacts, node.Health, log, httpConnections.RouteByProtocol));
+        _local = Track(
+            LocalListener.Build(socket, host, node.Leader, node.Artifacts, node.Health, log, httpConnections.RouteByProtocol)
+        );
         if (options.Dns is { } dnsAddress)
         {
             Track(DnsServer.Open(dnsAddress, host, log));

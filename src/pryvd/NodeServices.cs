@@ -6,9 +6,9 @@ using Pryvd.Agent.Drivers;
 using Pryvd.Agent.HostInfo;
 using Pryvd.Agent.Images;
 using Pryvd.Api;
-using Pryvd.LogCollection;
 using Pryvd.Guard;
 using Pryvd.Hosting;
+using Pryvd.LogCollection;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Operations.Work;
@@ -63,7 +63,11 @@ internal sealed class NodeServices : IAsyncDisposable
 
     private IEnumerable<NodeWarning> MachineWarnings(DateTimeOffset? dashboardCertificateExpiry)
     {
-        var warnings = HostWarnings.Collect(Host.Session, Agent.Context, dashboardCertificateExpiry).Concat(Agent.Returned.Select(project => project.Warning));
-        return _driver.OtherRelease is { } release ? warnings.Append(new NodeWarning(NodeWarningKind.GuardOutdated, release)) : warnings;
+        var warnings = HostWarnings
+            .Collect(Host.Session, Agent.Context, dashboardCertificateExpiry)
+            .Concat(Agent.Returned.Select(project => project.Warning));
+        return _driver.OtherRelease is { } release
+            ? warnings.Append(new NodeWarning(NodeWarningKind.GuardOutdated, release))
+            : warnings;
     }
 }

@@ -1,9 +1,9 @@
 using System.Runtime.Versioning;
 using Pryvd.Agent;
 using Pryvd.Api;
-using Pryvd.LogCollection;
 using Pryvd.Discovery;
 using Pryvd.Leader;
+using Pryvd.LogCollection;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Notify.Sending;
@@ -15,7 +15,12 @@ namespace Pryvd;
 /// <param name="agent">Null for a node that runs no instances.</param>
 /// <param name="machineWarnings">Returns the warnings that this node reports about its machine.</param>
 [SupportedOSPlatform("linux")]
-internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent? agent, Func<IEnumerable<NodeWarning>> machineWarnings)
+internal sealed class SessionTasks(
+    NodeHost host,
+    LeaderCalls leader,
+    NodeAgent? agent,
+    Func<IEnumerable<NodeWarning>> machineWarnings
+)
 {
     private static readonly TimeSpan IntegrityCheckDelay = TimeSpan.FromSeconds(5);
 
@@ -37,8 +42,12 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
         host.Started += Start;
     }
 
-    private static Task<(string Output, string? Problem)> RejectCommand(IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel) =>
-        Task.FromResult<(string, string?)>(("", "was not run: this node does not run commands"));
+    private static Task<(string Output, string? Problem)> RejectCommand(
+        IReadOnlyList<string> command,
+        TimeSpan timeout,
+        int maxOutput,
+        CancellationToken cancel
+    ) => Task.FromResult<(string, string?)>(("", "was not run: this node does not run commands"));
 
     /// <summary>The check reads every row, so it waits until the busiest part of the start is over.</summary>
     private static async Task CheckIntegrityAsync(ClusterSession session)
@@ -61,12 +70,16 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
 
     /// <summary>These tasks run on every Raft member. Most of them act only while the member is the leader.</summary>
     private Task[] StartMemberTasks(MemberSession session) =>
-    [
-        session.Faults.RunWithRestartAsync("the leader's duties", new LeaderDuties(host, session, _members, _overseer, CommandRunner).RunAsync, session.Ended),
-        session.Faults.RunWithRestartAsync(TimingFollower.Create(session).Periodic, session.Ended),
-        _overseer.RunAsync(session),
-        new Notifier(host, session, leader, CommandRunner).RunAsync(),
-    ];
+        [
+            session.Faults.RunWithRestartAsync(
+                "the leader's duties",
+                new LeaderDuties(host, session, _members, _overseer, CommandRunner).RunAsync,
+                session.Ended
+            ),
+            session.Faults.RunWithRestartAsync(TimingFollower.Create(session).Periodic, session.Ended),
+            _overseer.RunAsync(session),
+            new Notifier(host, session, leader, CommandRunner).RunAsync(),
+        ];
 
     private Task[] StartNodeTasks(ClusterSession session)
     {
@@ -74,7 +87,11 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
         return
         [
             session.Faults.RunWithRestartAsync(new CertificateRenewer(host, session, leader).Periodic, session.Ended),
-            session.Faults.RunWithRestartAsync("the verification of this node's disk", new DiskVerification(host, session, leader).RunAsync, session.Ended),
+            session.Faults.RunWithRestartAsync(
+                "the verification of this node's disk",
+                new DiskVerification(host, session, leader).RunAsync,
+                session.Ended
+            ),
             session.Faults.RunWithRestartAsync(report.Periodic, session.Ended),
             session.Faults.RunWithRestartAsync(new SeedPeerProber(host, session).Periodic, session.Ended),
             agent?.RunAsync(session) ?? Task.CompletedTask,

@@ -18,4 +18,5 @@ internal sealed record BenchOptions(
     TimeSpan WarmUp,
     TimeSpan Span,
     int Vars,
-    int Faults);
+    int Faults
+);

@@ -6,7 +6,13 @@ using Grpc.Core;
 namespace Benchmarks;
 
 /// <summary>Runs every scenario for every pair. The products run back to back, each time on a fresh cluster.</summary>
-internal sealed class Comparison(BenchOptions options, IReadOnlyList<IProduct> products, JsonLines lines, TextWriter output, TimeProvider time)
+internal sealed class Comparison(
+    BenchOptions options,
+    IReadOnlyList<IProduct> products,
+    JsonLines lines,
+    TextWriter output,
+    TimeProvider time
+)
 {
     private readonly List<Sample> _samples = [];
     private int _clusters;
@@ -52,7 +58,7 @@ internal sealed class Comparison(BenchOptions options, IReadOnlyList<IProduct> p
             Failures++;
             var logTails = cluster.Members.Select(m => $"{m.Name}: {m.Daemon.LogTail()}");
             lines.Write("failure", new Failure(time.GetUtcNow(), pair, scenario.Name, product.Name, e.Message, [.. logTails]));
-            output.WriteLine($"[{pair}/{options.Pairs}] {scenario.Name,-16} {product.Name,-6} FAILED: {e.Message}");
+            output.WriteLine($"[{pair}/{options.Pairs}] {scenario.Name, -16} {product.Name, -6} FAILED: {e.Message}");
         }
     }
 
@@ -60,12 +66,22 @@ internal sealed class Comparison(BenchOptions options, IReadOnlyList<IProduct> p
     {
         foreach (var measure in measures)
         {
-            var sample = new Sample(time.GetUtcNow(), pair, scenario, product, measure.Metric, measure.Unit, Math.Round(measure.Value, 3));
+            var sample = new Sample(
+                time.GetUtcNow(),
+                pair,
+                scenario,
+                product,
+                measure.Metric,
+                measure.Unit,
+                Math.Round(measure.Value, 3)
+            );
             _samples.Add(sample);
             lines.Write("sample", sample);
         }
 
-        var metrics = measures.Select(m => $"{m.Metric.Replace(scenario + " ", "", StringComparison.Ordinal)} {m.Value:0.##}{(m.Unit.Length > 0 ? " " + m.Unit : "")}");
-        output.WriteLine($"[{pair}/{options.Pairs}] {scenario,-16} {product,-6} {string.Join(", ", metrics)}");
+        var metrics = measures.Select(m =>
+            $"{m.Metric.Replace(scenario + " ", "", StringComparison.Ordinal)} {m.Value:0.##}{(m.Unit.Length > 0 ? " " + m.Unit : "")}"
+        );
+        output.WriteLine($"[{pair}/{options.Pairs}] {scenario, -16} {product, -6} {string.Join(", ", metrics)}");
     }
 }

@@ -15,18 +15,25 @@ internal static class OptionsCheck
     {
         var scenarios = AllScenarios.List.Select(s => s.Name).ToArray();
         Require(options.Only.All(scenarios.Contains), $"--only takes {string.Join(", ", scenarios)}");
-        Require(options.Products.Count > 0 && options.Products.All(Products.Contains), $"--products takes {string.Join(", ", Products)}");
+        Require(
+            options.Products.Count > 0 && options.Products.All(Products.Contains),
+            $"--products takes {string.Join(", ", Products)}"
+        );
         Require(options.Pairs is > 0 and <= 1_000, "--pairs takes 1 to 1000");
         Require(options.Faults is > 0 and <= 1_000, "--faults takes 1 to 1000");
         Require(options.Vars is > 0 and <= Pryvd.Commands.Limits.Vars, $"--vars takes 1 to {Pryvd.Commands.Limits.Vars}");
         Require(options.Span.TotalSeconds is > 0 and <= 3_600, "--seconds takes up to 3600");
         Require(options.WarmUp.TotalSeconds is >= 0 and <= 3_600, "--warmup takes up to 3600");
-        Require(options.Directory.Length <= MaxDirectory, $"--dir takes a path of at most {MaxDirectory} characters, because Unix sockets are created in it");
+        Require(
+            options.Directory.Length <= MaxDirectory,
+            $"--dir takes a path of at most {MaxDirectory} characters, because Unix sockets are created in it"
+        );
         CheckProgram(options.Pryvd);
     }
 
     /// <inheritdoc cref="Check"/>
-    public static void CheckProgram(string path) => Require(File.Exists(path), $"{path} does not exist; build it with 'make publish' and pass its path");
+    public static void CheckProgram(string path) =>
+        Require(File.Exists(path), $"{path} does not exist; build it with 'make publish' and pass its path");
 
     private static void Require(bool condition, string error)
     {

@@ -8,7 +8,9 @@ var command = BenchCommand.Create(options => RunAsync(options, stopping.Token));
 try
 {
     // StopSignals handles signals, so that the run exits only after its cluster members have exited.
-    return await command.Parse(args).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
+    return await command
+        .Parse(args)
+        .InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
 }
 catch (BenchException e)
 {
@@ -24,7 +26,9 @@ catch (OperationCanceledException) when (stopping.Token.IsCancellationRequested)
 static async Task<int> RunAsync(BenchOptions options, CancellationToken stop)
 {
     OptionsCheck.Check(options);
-    var products = options.Products.Select(IProduct (name) => name == "etcd" ? new EtcdProduct() : new PryvdProduct(options.Pryvd)).ToArray();
+    var products = options
+        .Products.Select(IProduct (name) => name == "etcd" ? new EtcdProduct() : new PryvdProduct(options.Pryvd))
+        .ToArray();
     var versions = new Dictionary<string, string>();
     foreach (var product in products)
     {
@@ -45,6 +49,8 @@ static async Task<int> RunAsync(BenchOptions options, CancellationToken stop)
 
     Console.WriteLine();
     Console.WriteLine(string.Join('\n', SummaryTable.Lines(summaries, "pryvd", "etcd")));
-    Console.WriteLine($"\nMedians of {options.Pairs} pairs; ratio and spread are those of the pairs' ratios, pryvd to etcd. Every sample is in {lines.Path}");
+    Console.WriteLine(
+        $"\nMedians of {options.Pairs} pairs; ratio and spread are those of the pairs' ratios, pryvd to etcd. Every sample is in {lines.Path}"
+    );
     return comparison.Failures == 0 ? 0 : 1;
 }

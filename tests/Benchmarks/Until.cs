@@ -8,7 +8,13 @@ internal static class Until
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <param name="interval">Polling interval. Use a longer one if polling puts load on the system under test.</param>
-    public static async Task HoldsAsync(string what, Func<Task<bool>> condition, TimeSpan timeout, CancellationToken stop, TimeSpan? interval = null)
+    public static async Task HoldsAsync(
+        string what,
+        Func<Task<bool>> condition,
+        TimeSpan timeout,
+        CancellationToken stop,
+        TimeSpan? interval = null
+    )
     {
         var started = Stopwatch.GetTimestamp();
         while (!await condition())

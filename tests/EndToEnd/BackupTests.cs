@@ -37,7 +37,10 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         (await n2.JoinAsync(n1, await Nodes.InitAsync())).Ok();
         await File.WriteAllTextAsync(n1.PathOf("keeper.yaml"), KeeperYaml);
         (await n1.Cli("component", "apply", n1.PathOf("keeper.yaml"), "--yes")).Ok();
-        var homes = Nodes.Nodes.ToDictionary(node => node, node => Directory.GetDirectories(Path.Combine(node.DataDir, "homes", "keeper")).Single());
+        var homes = Nodes.Nodes.ToDictionary(
+            node => node,
+            node => Directory.GetDirectories(Path.Combine(node.DataDir, "homes", "keeper")).Single()
+        );
         var (name, home) = ($"keeper/{Path.GetFileName(homes[n2])}", homes[n2]);
 
         var repository = n1.PathOf("backups");
@@ -45,8 +48,21 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
 
         // A restic user may have these variables in the shell. They must not affect the cluster's backups.
         await File.WriteAllTextAsync(n1.PathOf("own-key"), "my own");
-        var own = new Dictionary<string, string> { ["RESTIC_PASSWORD_FILE"] = n1.PathOf("own-key"), ["RESTIC_REPOSITORY_FILE"] = n1.PathOf("own-place"), ["RESTIC_CACERT"] = "/nowhere" };
-        var key = (await PryvdProgram.RunAsync(["backup", "setup", repository, "--keep", "last=9", "--socket", n1.Socket, "-o", "json"], environment: own)).Ok().Json.GetProperty("key").GetString()!;
+        var own = new Dictionary<string, string>
+        {
+            ["RESTIC_PASSWORD_FILE"] = n1.PathOf("own-key"),
+            ["RESTIC_REPOSITORY_FILE"] = n1.PathOf("own-place"),
+            ["RESTIC_CACERT"] = "/nowhere",
+        };
+        var key = (
+            await PryvdProgram.RunAsync(
+                ["backup", "setup", repository, "--keep", "last=9", "--socket", n1.Socket, "-o", "json"],
+                environment: own
+            )
+        )
+            .Ok()
+            .Json.GetProperty("key")
+            .GetString()!;
         await File.WriteAllTextAsync(n1.PathOf("key"), key);
         Assert.DoesNotContain(key, string.Join('\n', n1.Log.Read()), StringComparison.Ordinal);
 
@@ -73,7 +89,20 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
     [Trait("requirement", "S5")]
     public async Task S5_a_backup_folder_that_another_node_cannot_open_is_rejected_with_the_reason()
     {
-        var n1 = Nodes.Add(habitat: new Habitat { CommandPrefix = ["unshare", "--mount", "sh", "-c", "for d in /usr/lib/openssh /usr/libexec/openssh /usr/lib/ssh; do [ ! -d $d ] || mount -t tmpfs none $d; done; exec \"$@\"", "-"] });
+        var n1 = Nodes.Add(
+            habitat: new Habitat
+            {
+                CommandPrefix =
+                [
+                    "unshare",
+                    "--mount",
+                    "sh",
+                    "-c",
+                    "for d in /usr/lib/openssh /usr/libexec/openssh /usr/lib/ssh; do [ ! -d $d ] || mount -t tmpfs none $d; done; exec \"$@\"",
+                    "-",
+                ],
+            }
+        );
         await n1.StartAsync();
         var n2 = await Nodes.StartAsync();
         (await n2.JoinAsync(n1, await Nodes.InitAsync())).Ok();
@@ -99,7 +128,13 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         await node.StartAsync();
         await WaitForJobAsync(apiNode);
         Assert.Equal("thawed", (await LinesAsync(home))[^1]);
-        Assert.Equal(instance, Assert.Single((await apiNode.CliJson("backup", "list")).Ok().Json.GetProperty("backups").EnumerateArray()).GetProperty("subject").GetString());
+        Assert.Equal(
+            instance,
+            Assert
+                .Single((await apiNode.CliJson("backup", "list")).Ok().Json.GetProperty("backups").EnumerateArray())
+                .GetProperty("subject")
+                .GetString()
+        );
     }
 
     private static async Task RestoresOnlyValidBackupsAsync(Node apiNode, string instance, string home)
@@ -139,12 +174,20 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         await File.WriteAllTextAsync(data, "first");
         (await apiNode.Cli("user", "add", "ana", "--to", instance)).Ok();
         (await apiNode.Cli("backup", "create", "--user", "ana")).Ok();
-        Assert.Contains("of ana is complete", (await apiNode.Cli("backup", "verify", "--user", "Ana")).Ok().ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "of ana is complete",
+            (await apiNode.Cli("backup", "verify", "--user", "Ana")).Ok().ToString(),
+            StringComparison.Ordinal
+        );
         await File.WriteAllTextAsync(data, "second");
         (await apiNode.Cli("backup", "restore", "--user", "ana")).Refused(2, "--yes");
         await File.WriteAllTextAsync(hold, "");
         (await apiNode.Cli("backup", "restore", "--user", "ana", "--yes", "--detach")).Ok();
-        await Until.Holds("the data is being replaced", () => Task.FromResult(File.Exists(Path.Combine(home, "replacing"))), Timeout);
+        await Until.Holds(
+            "the data is being replaced",
+            () => Task.FromResult(File.Exists(Path.Combine(home, "replacing"))),
+            Timeout
+        );
         node.Kill();
         File.Delete(hold);
         await node.StartAsync();
@@ -152,9 +195,16 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         Assert.Equal("first", await File.ReadAllTextAsync(data));
 
         // The newest backup now holds the data from just before the restore.
-        await Until.Holds("the user can be removed", async () => (await apiNode.Cli("user", "remove", "ana")).ExitCode == 0, Timeout);
+        await Until.Holds(
+            "the user can be removed",
+            async () => (await apiNode.Cli("user", "remove", "ana")).ExitCode == 0,
+            Timeout
+        );
         (await apiNode.Cli("backup", "restore", "--user", "ana")).Ok();
-        Assert.Equal(instance, (await apiNode.CliJson("user", "show", "ana")).Ok().Json.GetProperty("homes")[0].GetProperty("instance").GetString());
+        Assert.Equal(
+            instance,
+            (await apiNode.CliJson("user", "show", "ana")).Ok().Json.GetProperty("homes")[0].GetProperty("instance").GetString()
+        );
         Assert.Equal("second", await File.ReadAllTextAsync(data));
 
         (await apiNode.Cli("user", "remove", "ana")).Ok();
@@ -176,16 +226,27 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
 
         // A new user with the same name must not get the old data either.
         (await apiNode.Cli("user", "add", "cleo", "--to", instance)).Ok();
-        Assert.Contains("it has no data of cleo", (await apiNode.Cli("backup", "restore", instance, "--yes")).Ok().ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "it has no data of cleo",
+            (await apiNode.Cli("backup", "restore", instance, "--yes")).Ok().ToString(),
+            StringComparison.Ordinal
+        );
         Assert.Equal((false, true), (File.Exists(cleo), File.Exists(dora)));
 
         // Erasing a user deletes the user's own backups, and the report lists the other backups that still hold the data.
         (await apiNode.Cli("backup", "create", "--user", "dora")).Ok();
         var report = (await apiNode.Cli("user", "erase", "dora", "--yes", "-o", "json")).Ok().Json;
         Assert.False(File.Exists(dora));
-        Assert.Equal([$"the data in {instance} on {apiNode.Name}", "1 backup of dora"], report.GetProperty("deleted").EnumerateArray().Select(item => item.GetProperty("what").GetString()!));
-        Assert.Contains(report.GetProperty("remains").EnumerateArray(), item => item.GetProperty("what").GetString()!.EndsWith($"of {instance}", StringComparison.Ordinal));
-        Assert.Empty((await apiNode.CliJson("backup", "list", "--user", "dora")).Ok().Json.GetProperty("backups").EnumerateArray());
+        Assert.Equal(
+            [$"the data in {instance} on {apiNode.Name}", "1 backup of dora"],
+            report.GetProperty("deleted").EnumerateArray().Select(item => item.GetProperty("what").GetString()!)
+        );
+        Assert.Contains(report.GetProperty("remains").EnumerateArray(), item =>
+            item.GetProperty("what").GetString()!.EndsWith($"of {instance}", StringComparison.Ordinal)
+        );
+        Assert.Empty(
+            (await apiNode.CliJson("backup", "list", "--user", "dora")).Ok().Json.GetProperty("backups").EnumerateArray()
+        );
     }
 
     /// <summary>
@@ -202,14 +263,26 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
             node.Wipe(keepIdentity: false);
         }
 
-        var blocks = Chapter().Match(await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs/recovery.md"))).Groups["block"].Captures;
+        var blocks = Chapter()
+            .Match(await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs/recovery.md")))
+            .Groups["block"]
+            .Captures;
         Assert.Equal(2, blocks.Count);
         await RunDocumentedCommandsAsync(n1, repository, blocks[0].Value);
         (await n2.Cli("backup", "list")).Refused(1, "No daemon");
         await n2.StartAsync();
         (await n2.JoinAsync(n1, await TestCluster.TokenAsync(n1))).Ok();
-        await Until.Holds("both say that their data is lost", async () =>
-            (await n1.CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray().All(item => item.GetProperty("state").GetString() == "data_lost"), Timeout);
+        await Until.Holds(
+            "both say that their data is lost",
+            async () =>
+                (await n1.CliJson("component", "show", "keeper"))
+                    .Ok()
+                    .Json.GetProperty("component")
+                    .GetProperty("instances")
+                    .EnumerateArray()
+                    .All(item => item.GetProperty("state").GetString() == "data_lost"),
+            Timeout
+        );
         await RunDocumentedCommandsAsync(n1, repository, blocks[1].Value);
     }
 
@@ -225,8 +298,16 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
                 continue;
             }
 
-            var arguments = line.Replace("/mnt/backups", repository, StringComparison.Ordinal).Replace("/var/lib/pryvd", node.DataDir, StringComparison.Ordinal).Replace("n1:7411", node.Listen.ToString(), StringComparison.Ordinal)
-                .Split(' ').Select(word => word is "key" or "recovery.key" || word.StartsWith("restored", StringComparison.Ordinal) ? node.PathOf(word) : word).ToArray();
+            var arguments = line.Replace("/mnt/backups", repository, StringComparison.Ordinal)
+                .Replace("/var/lib/pryvd", node.DataDir, StringComparison.Ordinal)
+                .Replace("n1:7411", node.Listen.ToString(), StringComparison.Ordinal)
+                .Split(' ')
+                .Select(word =>
+                    word is "key" or "recovery.key" || word.StartsWith("restored", StringComparison.Ordinal)
+                        ? node.PathOf(word)
+                        : word
+                )
+                .ToArray();
             if (arguments[0] == "pryvd")
             {
                 (await node.Cli(arguments[1..])).Ok();
@@ -244,14 +325,21 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
     private static async Task WaitForJobAsync(Node apiNode)
     {
         var job = default(JsonElement);
-        await Until.Holds("the job ends", async () =>
-        {
-            job = (await apiNode.CliJson("job", "list")).Ok().Json.GetProperty("jobs")[0];
-            return job.GetProperty("state").GetString() != "running";
-        }, Timeout);
+        await Until.Holds(
+            "the job ends",
+            async () =>
+            {
+                job = (await apiNode.CliJson("job", "list")).Ok().Json.GetProperty("jobs")[0];
+                return job.GetProperty("state").GetString() != "running";
+            },
+            Timeout
+        );
         Assert.True(job.GetProperty("state").GetString() == "done", job.ToString());
     }
 
-    [GeneratedRegex(@"^## A whole installation.*?(^```bash n1\n(?<block>.*?)^```.*?)+(?=^## |\z)", RegexOptions.Multiline | RegexOptions.Singleline)]
+    [GeneratedRegex(
+        @"^## A whole installation.*?(^```bash n1\n(?<block>.*?)^```.*?)+(?=^## |\z)",
+        RegexOptions.Multiline | RegexOptions.Singleline
+    )]
     private static partial Regex Chapter();
 }

@@ -32,8 +32,16 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         (await node.Cli("node", "show", "nobody")).Refused(4, "nobody");
         (await node.Cli("raft", "transfer", "nobody")).Refused(4, "nobody");
         (await node.Cli("nonsense")).Refused(2);
-        await AssertRejectedAsync(StatusCode.ResourceExhausted, node, new VarAssignment { Key = "big", Json = $"\"{new string('x', 10_000_000)}\"" });
-        await AssertRejectedAsync(StatusCode.InvalidArgument, node, new VarAssignment { Key = "big", Json = $"\"{new string('x', 2_000_000)}\"" });
+        await AssertRejectedAsync(
+            StatusCode.ResourceExhausted,
+            node,
+            new VarAssignment { Key = "big", Json = $"\"{new string('x', 10_000_000)}\"" }
+        );
+        await AssertRejectedAsync(
+            StatusCode.InvalidArgument,
+            node,
+            new VarAssignment { Key = "big", Json = $"\"{new string('x', 2_000_000)}\"" }
+        );
         await AssertRejectedAsync(StatusCode.InvalidArgument, node, new VarAssignment { Key = "bad", Json = "{" });
 
         Assert.Equal(before, await StateAsync(node));
@@ -52,7 +60,8 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         (await node.Cli("token", "revoke", revoked.GetProperty("id").GetString()!)).Ok();
         var foreign = (await other.CliJson("init", "--cluster", "other")).Ok().Json.GetProperty("token").GetString()!;
         await Until.Holds("the short-lived token has expired", async () =>
-            (await node.Cli("token", "list")).Ok().Out.Contains("expired", StringComparison.Ordinal));
+            (await node.Cli("token", "list")).Ok().Out.Contains("expired", StringComparison.Ordinal)
+        );
         await TestCluster.StartRecordedAsync(node);
         var before = await node.DigestAsync();
 
@@ -84,9 +93,15 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         (await node.Cli("leave", "--yes")).Refused(5, "only voter");
 
         var free = Nodes.Add().Listen.ToString();
-        await AssertExitsAsync(["run", "--data-dir", node.DataDir, "--socket", node.PathOf("s2"), "--listen", free], node.DataDir);
+        await AssertExitsAsync(
+            ["run", "--data-dir", node.DataDir, "--socket", node.PathOf("s2"), "--listen", free],
+            node.DataDir
+        );
         await AssertExitsAsync(["run", "--data-dir", node.PathOf("d2"), "--socket", node.Socket, "--listen", free], node.Socket);
-        await AssertExitsAsync(["run", "--data-dir", node.PathOf("d3"), "--socket", node.PathOf("s3"), "--listen", node.Listen.ToString()], $"{node.Listen} cannot be bound");
+        await AssertExitsAsync(
+            ["run", "--data-dir", node.PathOf("d3"), "--socket", node.PathOf("s3"), "--listen", node.Listen.ToString()],
+            $"{node.Listen} cannot be bound"
+        );
         await AssertExitsAsync(["run", "--data-dir", node.PathOf("d4"), "--listen", "nowhere"], "listen", exitCode: 2);
 
         Assert.Equal(before, await node.DigestAsync());
@@ -104,12 +119,21 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
     /// <summary>
     /// Returns the variables and events. The digest cannot be used, because rejected requests are recorded and change it.
     /// </summary>
-    private static async Task<(string Vars, string Events)> StateAsync(Node node) => (
-        (await node.CliJson("var", "list")).Ok().Json.GetProperty("vars").GetRawText(),
-        (await node.CliJson("event", "list")).Ok().Json.GetProperty("events").GetRawText());
+    private static async Task<(string Vars, string Events)> StateAsync(Node node) =>
+        (
+            (await node.CliJson("var", "list")).Ok().Json.GetProperty("vars").GetRawText(),
+            (await node.CliJson("event", "list")).Ok().Json.GetProperty("events").GetRawText()
+        );
 
     private static async Task<IReadOnlyList<Event>> EventsAsync(Node node) =>
-        [.. (await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.DefaultTimeout)).Events];
+        [
+            .. (
+                await node.Events.ListEventsAsync(
+                    new ListEventsRequest { Limit = 1_000 },
+                    deadline: DateTime.UtcNow + Until.DefaultTimeout
+                )
+            ).Events,
+        ];
 
     private static async Task AssertExitsAsync(string[] arguments, string expectedError, int exitCode = 1)
     {
@@ -120,7 +144,9 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
     private static async Task AssertRejectedAsync(StatusCode code, Node node, VarAssignment assignment)
     {
         var request = new SetVarsRequest { Scope = "cluster", Vars = { assignment } };
-        var refused = await Assert.ThrowsAsync<RpcException>(async () => await node.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout));
+        var refused = await Assert.ThrowsAsync<RpcException>(async () =>
+            await node.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout)
+        );
         Assert.True(code == refused.StatusCode, refused.Message);
     }
 }

@@ -43,7 +43,8 @@ public sealed class ComingBackTests(ITestOutputHelper output) : ClusterTest(outp
 
         var token = await TestCluster.TokenAsync(Nodes[0]);
         await Until.Holds("the cluster has noticed that n3 is silent, and lets its name be taken over", async () =>
-            (await node.JoinAsync(Nodes[1], token)).ExitCode == 0);
+            (await node.JoinAsync(Nodes[1], token)).ExitCode == 0
+        );
         await Nodes.VotersAsync(3);
         await Nodes.SameDigestAsync();
         Assert.Equal("r7", (await node.Cli("var", "get", "rack", "--scope", "node/n3")).Ok().Out.Trim());

@@ -45,7 +45,9 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         var refused = await clone.StatusAsync();
         Assert.Equal("stopped", refused.State);
         Assert.Contains($"copy of node n3, which runs at {n3.Listen}", refused.Problem, StringComparison.Ordinal);
-        await Until.Holds("the cluster names the clone", async () => (await n1.StatusAsync()).Notices.Any(notice => notice.Contains($"{clone.Listen}", StringComparison.Ordinal)));
+        await Until.Holds("the cluster names the clone", async () =>
+            (await n1.StatusAsync()).Notices.Any(notice => notice.Contains($"{clone.Listen}", StringComparison.Ordinal))
+        );
         await WaitForWritesAsync(n3);
         Assert.Equal(rows, Rows(clone));
 
@@ -60,14 +62,20 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         (await n1.Cli("var", "set", "meanwhile=1")).Ok();
         n3.Pause();
         await backup.StartAsync();
-        await Until.Holds("the backup is n3, as a new member", async () => (await n1.StatusAsync()).Members.Where(member => member.Name == "n3").ToList() is [{ State: "ready" } member]
-            && member.Address == $"{backup.Listen}" && member.Member_ != oldMember);
+        await Until.Holds("the backup is n3, as a new member", async () =>
+            (await n1.StatusAsync()).Members.Where(member => member.Name == "n3").ToList() is [{ State: "ready" } member]
+            && member.Address == $"{backup.Listen}"
+            && member.Member_ != oldMember
+        );
         Assert.Equal("1", (await backup.Cli("var", "get", "meanwhile")).Ok().Out.Trim());
         await WaitForWritesAsync(backup);
 
         // When the original resumes, it is the duplicate.
         n3.Resume();
-        await Until.Holds("n3 gives way", async () => await n3.TryStatusAsync() is { State: "stopped" } status && status.Problem.Contains($"{backup.Listen}", StringComparison.Ordinal));
+        await Until.Holds("n3 gives way", async () =>
+            await n3.TryStatusAsync() is { State: "stopped" } status
+            && status.Problem.Contains($"{backup.Listen}", StringComparison.Ordinal)
+        );
         var (rowsThere, since) = (Rows(n3), Stopwatch.GetTimestamp());
         await Until.Holds("nothing writes there any more", () =>
         {
@@ -101,22 +109,36 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     {
         await Nodes.FormThreeAsync();
         var n1 = Nodes[0];
-        await File.WriteAllTextAsync(n1.PathOf("store.yaml"), Replicated.Replace("WIRE", n1.PathOf("wire"), StringComparison.Ordinal));
+        await File.WriteAllTextAsync(
+            n1.PathOf("store.yaml"),
+            Replicated.Replace("WIRE", n1.PathOf("wire"), StringComparison.Ordinal)
+        );
         (await n1.Cli("component", "apply", n1.PathOf("store.yaml"), "--yes")).Ok();
-        var first = await Until.Found("a primary writes, and another copy follows", async () => await CopiesAsync(n1) is { Count: 2 } copies && copies.All(copy => copy.State == "healthy") ? copies.Single(copy => copy.Role == "primary") : null);
+        var first = await Until.Found("a primary writes, and another copy follows", async () =>
+            await CopiesAsync(n1) is { Count: 2 } copies && copies.All(copy => copy.State == "healthy")
+                ? copies.Single(copy => copy.Role == "primary")
+                : null
+        );
         var (victim, successor) = first.Node == "n2" ? (Nodes[1], Nodes[2]) : (Nodes[2], Nodes[1]);
         var old = Nodes.Add("old");
         await CopyAsync(victim, old);
         var copied = Rows(old, "store");
         (await n1.Cli("var", "set", "meanwhile=1")).Ok();
-        await Until.Holds("much is written after the copy, and the follower has it", async () => Rows(successor, "store") > copied + 20
-            && (await n1.CliJson("event", "list")).Ok().Out.Contains("instance.in_sync", StringComparison.Ordinal));
+        await Until.Holds("much is written after the copy, and the follower has it", async () =>
+            Rows(successor, "store") > copied + 20
+            && (await n1.CliJson("event", "list")).Ok().Out.Contains("instance.in_sync", StringComparison.Ordinal)
+        );
 
         NodeProcesses.KillAll(victim);
         var written = Rows(successor, "store");
         await old.StartAsync();
-        await Until.Holds("the other copy is the primary, and the first one follows", async () => await CopiesAsync(n1) is { Count: 2 } copies && copies.All(copy => copy.State == "healthy" && copy.Role == (copy.Node == successor.Name ? "primary" : "follower")));
-        await Until.Holds("both have what was written before, and more", () => Task.FromResult(Rows(successor, "store") > written && Rows(old, "store") > written));
+        await Until.Holds("the other copy is the primary, and the first one follows", async () =>
+            await CopiesAsync(n1) is { Count: 2 } copies
+            && copies.All(copy => copy.State == "healthy" && copy.Role == (copy.Node == successor.Name ? "primary" : "follower"))
+        );
+        await Until.Holds("both have what was written before, and more", () =>
+            Task.FromResult(Rows(successor, "store") > written && Rows(old, "store") > written)
+        );
     }
 
     /// <summary>
@@ -130,22 +152,45 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     {
         await Nodes.FormThreeAsync();
         var (n1, home) = (Nodes[0], Nodes[2]);
-        await File.WriteAllTextAsync(n1.PathOf("db.yaml"), $"{Writer.Replace("is: n3", "is: [n2, n3]", StringComparison.Ordinal)}\nstandby: 1s\n");
+        await File.WriteAllTextAsync(
+            n1.PathOf("db.yaml"),
+            $"{Writer.Replace("is: n3", "is: [n2, n3]", StringComparison.Ordinal)}\nstandby: 1s\n"
+        );
         (await n1.Cli("component", "apply", n1.PathOf("db.yaml"), "--yes")).Ok();
-        home = (await n1.CliJson("component", "show", "db")).Ok().Json.GetProperty("component").GetProperty("instances")[0].GetProperty("node").GetString() == home.Name ? home : Nodes[1];
+        home =
+            (await n1.CliJson("component", "show", "db"))
+                .Ok()
+                .Json.GetProperty("component")
+                .GetProperty("instances")[0]
+                .GetProperty("node")
+                .GetString() == home.Name
+                ? home
+                : Nodes[1];
         var (other, old) = (home == Nodes[1] ? Nodes[2] : Nodes[1], Nodes.Add("old"));
         await Until.Holds("db writes", () => Task.FromResult(Rows(home) > 0));
         await CopyAsync(home, old);
         var copied = Rows(old);
-        await Until.Holds("the standby has more than the copy", () => Task.FromResult(Directory.GetFiles(Path.Combine(other.DataDir, "homes/db"), "rows", SearchOption.AllDirectories).Any(file => File.ReadLines(file).Count() > copied + 20)));
+        await Until.Holds("the standby has more than the copy", () =>
+            Task.FromResult(
+                Directory
+                    .GetFiles(Path.Combine(other.DataDir, "homes/db"), "rows", SearchOption.AllDirectories)
+                    .Any(file => File.ReadLines(file).Count() > copied + 20)
+            )
+        );
         (await n1.Cli("component", "stop", "db")).Ok();
         (await n1.Cli("var", "set", "meanwhile=1")).Ok();
         NodeProcesses.KillAll(home);
         await old.StartAsync();
-        await Until.Holds("the node is back with the older disk", async () => (await n1.StatusAsync()).Members.Where(member => member.Name == home.Name).ToList() is [{ State: "ready" } member] && member.Address == $"{old.Listen}");
+        await Until.Holds("the node is back with the older disk", async () =>
+            (await n1.StatusAsync()).Members.Where(member => member.Name == home.Name).ToList() is [{ State: "ready" } member]
+            && member.Address == $"{old.Listen}"
+        );
 
         var refused = await n1.Cli("component", "move", "db/0", "--to", other.Name);
-        Assert.True(refused.ExitCode != 0 && refused.Error.Contains("pryvd component failover db/0", StringComparison.Ordinal), $"{refused}");
+        Assert.True(
+            refused.ExitCode != 0 && refused.Error.Contains("pryvd component failover db/0", StringComparison.Ordinal),
+            $"{refused}"
+        );
         (await n1.Cli("component", "failover", "db/0", "--yes")).Ok();
         (await n1.Cli("component", "start", "db")).Ok();
         await Until.Holds("db goes on with what its standby had", () => Task.FromResult(Rows(other) > copied + 20));
@@ -164,7 +209,8 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         var rows = Rows(home);
         await home.StartAsync();
         await Until.Holds("status names the waiting instance", async () =>
-            (await home.StatusAsync()).Needs.Any(need => need.Code == AlertCode.DiskUnverified.Name));
+            (await home.StatusAsync()).Needs.Any(need => need.Code == AlertCode.DiskUnverified.Name)
+        );
         Assert.Equal(rows, Rows(home));
 
         (await home.Cli("component", "adopt", "db/0", "--from", "homes/db/0")).Ok();
@@ -181,7 +227,8 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         var (home, keeper) = await StartWithStandbyAsync();
         await TestCluster.StartRecordedAsync(home);
         await Until.Holds("the home's node leads", async () =>
-            (await home.StatusAsync()).Leader == home.Name || (await home.Cli("raft", "transfer", home.Name)).ExitCode == 0);
+            (await home.StatusAsync()).Leader == home.Name || (await home.Cli("raft", "transfer", home.Name)).ExitCode == 0
+        );
         var old = Nodes.Add("old");
         await CopyAsync(home, old);
         var copied = Rows(old);
@@ -191,7 +238,8 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
 
         await old.StartAsync();
         await Until.Holds("the instance has lost its data", async () =>
-            (await InstanceAsync(keeper)).GetProperty("state").GetString() == "data_lost");
+            (await InstanceAsync(keeper)).GetProperty("state").GetString() == "data_lost"
+        );
         Assert.Equal(copied, Rows(old));
         Assert.True(StandbyRows(keeper) > copied + 30);
 
@@ -204,7 +252,10 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     {
         await Nodes.FormThreeAsync();
         var file = Nodes[0].PathOf("db.yaml");
-        await File.WriteAllTextAsync(file, $"{Writer.Replace("is: n3", "is: [n2, n3]", StringComparison.Ordinal)}\nstandby: 1s\n");
+        await File.WriteAllTextAsync(
+            file,
+            $"{Writer.Replace("is: n3", "is: [n2, n3]", StringComparison.Ordinal)}\nstandby: 1s\n"
+        );
         (await Nodes[0].Cli("component", "apply", file, "--yes")).Ok();
         var homeName = (await InstanceAsync(Nodes[0])).GetProperty("node").GetString();
         var (home, keeper) = homeName == Nodes[1].Name ? (Nodes[1], Nodes[2]) : (Nodes[2], Nodes[1]);
@@ -216,25 +267,43 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         (await apiNode.CliJson("component", "show", "db")).Ok().Json.GetProperty("component").GetProperty("instances")[0];
 
     /// <summary>The rows of the larger one of the standby's two trees.</summary>
-    private static int StandbyRows(Node keeper) => "ab".Max(tree =>
-    {
-        try
+    private static int StandbyRows(Node keeper) =>
+        "ab".Max(tree =>
         {
-            return File.ReadLines(Path.Combine(keeper.DataDir, $"homes/db/0.standby/{tree}/rows")).Count();
-        }
-        catch (IOException)
-        {
-            // A round has not made this tree yet, or is replacing the file.
-            return 0;
-        }
-    });
+            try
+            {
+                return File.ReadLines(Path.Combine(keeper.DataDir, $"homes/db/0.standby/{tree}/rows")).Count();
+            }
+            catch (IOException)
+            {
+                // A round has not made this tree yet, or is replacing the file.
+                return 0;
+            }
+        });
 
-    private static async Task<IReadOnlyList<Copy>> CopiesAsync(Node apiNode) => [.. (await apiNode.CliJson("component", "show", "store")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()
-        .Select(instance => new Copy(instance.GetProperty("node").GetString()!, instance.GetProperty("role").GetString()!, instance.GetProperty("state").GetString()!))];
+    private static async Task<IReadOnlyList<Copy>> CopiesAsync(Node apiNode) =>
+        [
+            .. (await apiNode.CliJson("component", "show", "store"))
+                .Ok()
+                .Json.GetProperty("component")
+                .GetProperty("instances")
+                .EnumerateArray()
+                .Select(instance => new Copy(
+                    instance.GetProperty("node").GetString()!,
+                    instance.GetProperty("role").GetString()!,
+                    instance.GetProperty("state").GetString()!
+                )),
+        ];
 
-    private static int Rows(Node node, string component = "db") => File.Exists(RowsOf(node, component)) ? File.ReadLines(RowsOf(node, component)).Count() : 0;
+    private static int Rows(Node node, string component = "db") =>
+        File.Exists(RowsOf(node, component)) ? File.ReadLines(RowsOf(node, component)).Count() : 0;
 
-    private static string RowsOf(Node node, string component) => Directory.GetDirectories(Path.Combine(node.DataDir, "homes", component)).Where(home => !Path.GetFileName(home).Any(char.IsLetter)).Select(home => Path.Combine(home, "rows")).SingleOrDefault("");
+    private static string RowsOf(Node node, string component) =>
+        Directory
+            .GetDirectories(Path.Combine(node.DataDir, "homes", component))
+            .Where(home => !Path.GetFileName(home).Any(char.IsLetter))
+            .Select(home => Path.Combine(home, "rows"))
+            .SingleOrDefault("");
 
     private static async Task WaitForWritesAsync(Node node)
     {
@@ -245,7 +314,16 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     /// <summary>Copies the node's disk as it is now, without the guard's runtime files.</summary>
     private static async Task CopyAsync(Node from, Node to)
     {
-        using var copy = Process.Start("/bin/sh", ["-c", "mkdir -p \"$2\" && tar -C \"$1\" --exclude=./guard -cf - . 2>/dev/null | tar -C \"$2\" -xf -", "sh", from.DataDir, to.DataDir]);
+        using var copy = Process.Start(
+            "/bin/sh",
+            [
+                "-c",
+                "mkdir -p \"$2\" && tar -C \"$1\" --exclude=./guard -cf - . 2>/dev/null | tar -C \"$2\" -xf -",
+                "sh",
+                from.DataDir,
+                to.DataDir,
+            ]
+        );
         await copy.WaitForExitAsync();
         Assert.Equal(0, copy.ExitCode);
     }

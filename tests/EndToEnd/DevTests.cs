@@ -38,7 +38,9 @@ public sealed class DevTests : IDisposable
     {
         Directory.Delete(_folder);
         using var dev = await StartAsync("--no-examples", "--reset");
-        await Until.Holds("the cluster is up", () => Task.FromResult(_output.Any(line => line.Contains("cluster is up", StringComparison.Ordinal))));
+        await Until.Holds("the cluster is up", () =>
+            Task.FromResult(_output.Any(line => line.Contains("cluster is up", StringComparison.Ordinal)))
+        );
         var killed = Daemons().Single(IsDaemon);
         using (var process = Process.GetProcessById(killed))
         {
@@ -53,8 +55,13 @@ public sealed class DevTests : IDisposable
 
         using var again = await StartAsync("--no-examples", "--reset");
 
-        await Until.Holds("a new cluster is made", () => Task.FromResult(
-            File.Exists(Path.Combine(_folder, "n1", "recovery.key")) && File.ReadAllText(Path.Combine(_folder, "n1", "recovery.key")) is { Length: > 0 } key && key != old));
+        await Until.Holds("a new cluster is made", () =>
+            Task.FromResult(
+                File.Exists(Path.Combine(_folder, "n1", "recovery.key"))
+                    && File.ReadAllText(Path.Combine(_folder, "n1", "recovery.key")) is { Length: > 0 } key
+                    && key != old
+            )
+        );
         Assert.True(File.Exists(Path.Combine(_folder, "mine")));
     }
 
@@ -75,7 +82,12 @@ public sealed class DevTests : IDisposable
         await Until.Holds("no daemon is left", () => Task.FromResult(!Daemons().Any()));
     }
 
-    private Task WaitForOutputAsync(string text) => Until.Holds($"it says: {text}", () => Task.FromResult(_output.Any(line => line.Contains(text, StringComparison.Ordinal))), TimeSpan.FromMinutes(2));
+    private Task WaitForOutputAsync(string text) =>
+        Until.Holds(
+            $"it says: {text}",
+            () => Task.FromResult(_output.Any(line => line.Contains(text, StringComparison.Ordinal))),
+            TimeSpan.FromMinutes(2)
+        );
 
     public void Dispose()
     {
@@ -91,7 +103,10 @@ public sealed class DevTests : IDisposable
 
     private async Task<Process> StartAsync(params string[] more)
     {
-        var dev = PryvdProgram.Start(["dev", "--nodes", "1", "--data-dir", _folder, .. more], commandPrefix: _network.Habitats[0].CommandPrefix);
+        var dev = PryvdProgram.Start(
+            ["dev", "--nodes", "1", "--data-dir", _folder, .. more],
+            commandPrefix: _network.Habitats[0].CommandPrefix
+        );
         Orphans.Adopt(dev);
         dev.OutputDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
         dev.BeginOutputReadLine();
@@ -100,7 +115,10 @@ public sealed class DevTests : IDisposable
     }
 
     /// <summary>Excludes each daemon's companion shell, which has the same arguments.</summary>
-    private static bool IsDaemon(int id) => ReadCommandLine($"/proc/{id}") is var line && !line.StartsWith("sh\0", StringComparison.Ordinal) && line.Contains("\0run\0--config\0", StringComparison.Ordinal);
+    private static bool IsDaemon(int id) =>
+        ReadCommandLine($"/proc/{id}") is var line
+        && !line.StartsWith("sh\0", StringComparison.Ordinal)
+        && line.Contains("\0run\0--config\0", StringComparison.Ordinal);
 
     /// <summary>
     /// Returns the processes that were started with this test's node directory. 'pryvd dev' itself only names the parent
@@ -110,7 +128,10 @@ public sealed class DevTests : IDisposable
     {
         foreach (var folder in Directory.GetDirectories("/proc"))
         {
-            if (int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var id) && ReadCommandLine(folder).Contains($"{_folder}/n1\0", StringComparison.Ordinal))
+            if (
+                int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var id)
+                && ReadCommandLine(folder).Contains($"{_folder}/n1\0", StringComparison.Ordinal)
+            )
             {
                 yield return id;
             }

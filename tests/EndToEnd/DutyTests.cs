@@ -10,7 +10,9 @@ public sealed class DutyTests(ITestOutputHelper output) : ClusterTest(output)
     [Trait("requirement", "M12")]
     public async Task M12_only_managers_vote_and_there_are_always_enough()
     {
-        var worker = Nodes.Add(habitat: new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_DUTIES"] = "worker,logs" } });
+        var worker = Nodes.Add(
+            habitat: new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_DUTIES"] = "worker,logs" } }
+        );
         await Task.WhenAll(worker.StartAsync(), Nodes.StartAsync(), Nodes.StartAsync(), Nodes.StartAsync());
 
         // The first node has to vote, whatever its settings say.
@@ -32,6 +34,9 @@ public sealed class DutyTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.SameDigestAsync();
     }
 
-    private Task VotersAsync(params string[] names) => Until.Holds($"{string.Join(", ", names)} vote", async () =>
-        await Nodes[1].TryStatusAsync() is { Quorum: true } status && status.Members.Where(m => m.Role == "voter").Select(m => m.Name).Order().SequenceEqual(names));
+    private Task VotersAsync(params string[] names) =>
+        Until.Holds($"{string.Join(", ", names)} vote", async () =>
+            await Nodes[1].TryStatusAsync() is { Quorum: true } status
+            && status.Members.Where(m => m.Role == "voter").Select(m => m.Name).Order().SequenceEqual(names)
+        );
 }

@@ -19,7 +19,9 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
         using var onLeader = new CliWatch(leader, since);
         await using var writers = new Writers(8, [.. Nodes.Others(leader)]);
         await writers.MoreAsync(200);
-        await Until.Holds("both watches follow", () => Task.FromResult(onSurvivor.Positions.Count > 0 && onLeader.Positions.Count > 0));
+        await Until.Holds("both watches follow", () =>
+            Task.FromResult(onSurvivor.Positions.Count > 0 && onLeader.Positions.Count > 0)
+        );
         leader.Kill();
         await writers.MoreAsync(200);
         await leader.StartAsync();
@@ -49,7 +51,14 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
         var value = $"\"{new string('v', 20_000)}\"";
         for (var i = 0; i < 100; i++)
         {
-            var request = new SetVarsRequest { Scope = "cluster", Vars = { new VarAssignment { Key = $"k{i}", Json = value } } };
+            var request = new SetVarsRequest
+            {
+                Scope = "cluster",
+                Vars =
+                {
+                    new VarAssignment { Key = $"k{i}", Json = value },
+                },
+            };
             await node.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + TimeSpan.FromSeconds(5));
         }
 
@@ -62,12 +71,17 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
     {
         try
         {
-            await Until.Holds("the watch has seen as many events as there are", () => Task.FromResult(watch.Positions.Count >= expected.Count));
+            await Until.Holds("the watch has seen as many events as there are", () =>
+                Task.FromResult(watch.Positions.Count >= expected.Count)
+            );
         }
         catch (Exception timeout)
         {
             var missing = expected.Except(watch.Positions).ToList();
-            throw new InvalidOperationException($"{missing.Count} of {expected.Count} events are missing, from {missing.FirstOrDefault()} to {missing.LastOrDefault()}; {watch}", timeout);
+            throw new InvalidOperationException(
+                $"{missing.Count} of {expected.Count} events are missing, from {missing.FirstOrDefault()} to {missing.LastOrDefault()}; {watch}",
+                timeout
+            );
         }
 
         Assert.Equal(expected, watch.Positions.Take(expected.Count));
@@ -79,7 +93,12 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
         var all = new List<string>();
         while (true)
         {
-            var request = new ListEventsRequest { Since = since, Limit = 1000, Mode = new ReadMode() };
+            var request = new ListEventsRequest
+            {
+                Since = since,
+                Limit = 1000,
+                Mode = new ReadMode(),
+            };
             var page = await node.Events.ListEventsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout);
             all.AddRange(page.Events.Select(e => e.Position));
             if (since.Length == 0 || page.Events.Count < 1000)

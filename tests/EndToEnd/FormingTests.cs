@@ -17,7 +17,9 @@ public sealed class FormingTests(ITestOutputHelper output) : ClusterTest(output)
         (await Nodes[1].JoinAsync(Nodes[0], token)).Refused(3, "No peer admitted this node");
 
         var joining = Nodes[1].JoinAsync(Nodes[0], token, "--timeout", "40s");
-        await Until.Holds("the join is retried", () => Task.FromResult(Nodes[1].Log.Read().Any(line => line.Contains(" Retrying", StringComparison.Ordinal))));
+        await Until.Holds("the join is retried", () =>
+            Task.FromResult(Nodes[1].Log.Read().Any(line => line.Contains(" Retrying", StringComparison.Ordinal)))
+        );
         await Nodes[0].StartAsync();
 
         (await joining).Ok();
@@ -48,7 +50,9 @@ public sealed class FormingTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.True(three.GetProperty("applied_index").GetInt64() <= three.GetProperty("commit_index").GetInt64());
 
         // Ignore the warning about a slow disk, which depends on the test machine.
-        Assert.DoesNotContain(three.GetProperty("notices").EnumerateArray(), n => !n.GetString()!.StartsWith("Network round trips", StringComparison.Ordinal));
+        Assert.DoesNotContain(three.GetProperty("notices").EnumerateArray(), n =>
+            !n.GetString()!.StartsWith("Network round trips", StringComparison.Ordinal)
+        );
         Assert.Equal(["n1", "n2", "n3"], Members(three).Select(m => m.GetProperty("name").GetString()));
         Assert.Single(Members(three), m => m.GetProperty("leader").GetBoolean());
         Assert.All(Members(three), m => Assert.Equal("ready", m.GetProperty("state").GetString()));

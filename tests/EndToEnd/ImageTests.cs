@@ -30,7 +30,11 @@ public sealed class ImageTests(ITestOutputHelper output) : ClusterTest(output)
         await WaitForStatusError(image, "chmod 600");
 
         File.SetUnixFileMode(token, OwnerOnly);
-        await Until.Holds("the image has joined", async () => await image.StatusAsync() is { State: "running", Members.Count: 2 }, TimeSpan.FromSeconds(60));
+        await Until.Holds(
+            "the image has joined",
+            async () => await image.StatusAsync() is { State: "running", Members.Count: 2 },
+            TimeSpan.FromSeconds(60)
+        );
         (await image.Cli("init")).Refused(5, "belongs to cluster");
     }
 
@@ -55,6 +59,10 @@ public sealed class ImageTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static string Peer(Node node) => string.Create(CultureInfo.InvariantCulture, $"{node.Listen}");
 
-    private static Task<TimeSpan> WaitForStatusError(Node node, string reason) => Until.Holds(
-        $"status of {node.Name} says {reason}", async () => (await node.StatusAsync()).Problem.Contains(reason, StringComparison.OrdinalIgnoreCase), TimeSpan.FromSeconds(60));
+    private static Task<TimeSpan> WaitForStatusError(Node node, string reason) =>
+        Until.Holds(
+            $"status of {node.Name} says {reason}",
+            async () => (await node.StatusAsync()).Problem.Contains(reason, StringComparison.OrdinalIgnoreCase),
+            TimeSpan.FromSeconds(60)
+        );
 }

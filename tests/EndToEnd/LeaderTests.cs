@@ -55,7 +55,9 @@ public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
         Measured("SIGTERM to a new leader", Stopwatch.GetElapsedTime(signalledAt));
         var next = (await (await Nodes.LeaderAsync()).StatusAsync()).Term;
         Assert.Equal(0, await exitCode);
-        Assert.Contains(leader.Log.Read(), line => line.Contains("Leadership was handed over before the stop", StringComparison.Ordinal));
+        Assert.Contains(leader.Log.Read(), line =>
+            line.Contains("Leadership was handed over before the stop", StringComparison.Ordinal)
+        );
         Measured("SIGTERM to the end of the process", Stopwatch.GetElapsedTime(signalledAt));
         await writers.MoreAsync(500);
         var longestGap = writers.LongestGapSince(signalledAt);

@@ -17,10 +17,16 @@ public sealed class LeavingTests(ITestOutputHelper output) : ClusterTest(output)
         (await leader.Cli("node", "decommission", removed.Name, "--cause", "disk is dying", "--yes")).Ok();
         await OneVoterOneLearnerAsync([.. Nodes.Others(removed)]);
         await Until.Holds("the removed node says that it is refused", async () =>
-            (await removed.StatusAsync()).Notices.Concat([(await removed.StatusAsync()).Problem]).Any(n => n.Contains("removed", StringComparison.Ordinal)));
+            (await removed.StatusAsync())
+                .Notices.Concat([(await removed.StatusAsync()).Problem])
+                .Any(n => n.Contains("removed", StringComparison.Ordinal))
+        );
 
         await Until.Holds("its status opens with that", async () =>
-            (await removed.Cli("status")).Ok().Out is var page && page.StartsWith("REFUSED", StringComparison.Ordinal) && !page.Contains("raft recover", StringComparison.Ordinal));
+            (await removed.Cli("status")).Ok().Out is var page
+            && page.StartsWith("REFUSED", StringComparison.Ordinal)
+            && !page.Contains("raft recover", StringComparison.Ordinal)
+        );
 
         // The error must say that the node was removed, not that there is no leader, whether or not the node still follows a
         // leader.
@@ -33,7 +39,8 @@ public sealed class LeavingTests(ITestOutputHelper output) : ClusterTest(output)
         Directory.Delete(Path.Combine(removed.DataDir, "log"), recursive: true);
         await removed.StartAsync();
         await Until.Holds("its old identity is not taken back", async () =>
-            await removed.StatusAsync() is { State: "stopped" } s && s.Problem.Contains("removed", StringComparison.Ordinal));
+            await removed.StatusAsync() is { State: "stopped" } s && s.Problem.Contains("removed", StringComparison.Ordinal)
+        );
 
         (await removed.Cli("leave", "--force", "--yes")).Ok();
         (await removed.JoinAsync(leader, await TestCluster.TokenAsync(leader))).Ok();
@@ -52,7 +59,9 @@ public sealed class LeavingTests(ITestOutputHelper output) : ClusterTest(output)
         await OneVoterOneLearnerAsync([.. Nodes.Running]);
         await removed.StartAsync();
         await Until.Holds("it says that it was removed", async () =>
-            await removed.StatusAsync() is { } s && s.Notices.Append(s.Problem).Any(n => n.Contains("removed", StringComparison.Ordinal)));
+            await removed.StatusAsync() is { } s
+            && s.Notices.Append(s.Problem).Any(n => n.Contains("removed", StringComparison.Ordinal))
+        );
         await OneVoterOneLearnerAsync([.. Nodes.Others(removed)]);
     }
 
@@ -91,12 +100,16 @@ public sealed class LeavingTests(ITestOutputHelper output) : ClusterTest(output)
         await OneVoterOneLearnerAsync([.. Nodes.Others(removed)]);
         Assert.Contains("decommissioned", (await leader.Cli("node", "show", removed.Name)).Ok().Out, StringComparison.Ordinal);
         await Until.Holds("the removed node says that it is refused", async () =>
-            (await removed.StatusAsync()).Notices.Append((await removed.StatusAsync()).Problem).Any(n => n.Contains("removed", StringComparison.Ordinal)));
+            (await removed.StatusAsync())
+                .Notices.Append((await removed.StatusAsync()).Problem)
+                .Any(n => n.Contains("removed", StringComparison.Ordinal))
+        );
     }
 
-    private static Task OneVoterOneLearnerAsync(IReadOnlyList<Node> remaining) => Until.Holds("one voter and one learner stay", async () =>
-    {
-        var all = await Task.WhenAll(remaining.Select(n => n.StatusAsync()));
-        return all.All(s => s.Quorum && s.Members.Select(m => m.Role).Order().SequenceEqual(["learner", "voter"]));
-    });
+    private static Task OneVoterOneLearnerAsync(IReadOnlyList<Node> remaining) =>
+        Until.Holds("one voter and one learner stay", async () =>
+        {
+            var all = await Task.WhenAll(remaining.Select(n => n.StatusAsync()));
+            return all.All(s => s.Quorum && s.Members.Select(m => m.Role).Order().SequenceEqual(["learner", "voter"]));
+        });
 }

@@ -22,7 +22,8 @@ public sealed class LostQuorumTests(ITestOutputHelper output) : ClusterTest(outp
         Assert.Equal(2, done.GetProperty("lost_members").GetArrayLength());
         Assert.True(done.GetProperty("last_term").GetInt64() > 0);
         await Until.Holds("the survivor leads alone in epoch 2", async () =>
-            await survivor.StatusAsync() is { Quorum: true, Epoch: 2, Members.Count: 1 } status && status.Leader == survivor.Name);
+            await survivor.StatusAsync() is { Quorum: true, Epoch: 2, Members.Count: 1 } status && status.Leader == survivor.Name
+        );
         (await survivor.Cli("var", "set", "after=recovery")).Ok();
 
         foreach (var old in lost)

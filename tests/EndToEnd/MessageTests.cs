@@ -47,16 +47,32 @@ public sealed class MessageTests : ClusterTest
         await Until.Holds("the first alert is delivered", () => Task.FromResult(CountMessages("one") == 1), Timeout);
 
         // Kill the leader after the notification. The next alert finds the receiver unavailable.
-        await Until.Holds("it is known that one was told", async () => (await Nodes[0].CliJson("notify", "list")).Ok().Out.Contains("\"last_message\": \"", StringComparison.Ordinal));
+        await Until.Holds("it is known that one was told", async () =>
+            (await Nodes[0].CliJson("notify", "list")).Ok().Out.Contains("\"last_message\": \"", StringComparison.Ordinal)
+        );
         _status = 503;
         await KillLeaderAsync();
         await AddBrokenSourceAsync("two");
-        await Until.Holds("status reports that notifications fail", async () => (await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Notifications to ops are failing", StringComparison.Ordinal)), Timeout);
+        await Until.Holds(
+            "status reports that notifications fail",
+            async () =>
+                (await Nodes[1].StatusAsync()).Notices.Any(notice =>
+                    notice.StartsWith("Notifications to ops are failing", StringComparison.Ordinal)
+                ),
+            Timeout
+        );
         await KillLeaderAsync();
         var refused = CountMessages("two");
         _status = 200;
         await Until.Holds("the second alert is delivered", () => Task.FromResult(CountMessages("two") > refused), Timeout);
-        await Until.Holds("status no longer reports failing notifications", async () => !(await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Notifications to ops", StringComparison.Ordinal)), Timeout);
+        await Until.Holds(
+            "status no longer reports failing notifications",
+            async () =>
+                !(await Nodes[1].StatusAsync()).Notices.Any(notice =>
+                    notice.StartsWith("Notifications to ops", StringComparison.Ordinal)
+                ),
+            Timeout
+        );
 
         Assert.Equal((1, refused + 1), (CountMessages("one"), CountMessages("two")));
     }
@@ -68,19 +84,36 @@ public sealed class MessageTests : ClusterTest
         await node.StartAsync();
         await Nodes.InitAsync();
         var messageFile = node.PathOf("told");
-        (await node.Cli("var", "set", $$"""pryvd.notify.program={"command": ["/bin/sh", "-c", "printf %s \"$1\" >{{messageFile}}; echo noted", "sh"]}""")).Ok();
+        (
+            await node.Cli(
+                "var",
+                "set",
+                $$"""pryvd.notify.program={"command": ["/bin/sh", "-c", "printf %s \"$1\" >{{messageFile}}; echo noted", "sh"]}"""
+            )
+        ).Ok();
 
-        Assert.Contains("/bin/sh exited with code 0: noted", (await node.Cli("notify", "test", "program")).Ok().Out, StringComparison.Ordinal);
-        Assert.StartsWith("This is a test notification from the cluster ", await File.ReadAllTextAsync(messageFile), StringComparison.Ordinal);
+        Assert.Contains(
+            "/bin/sh exited with code 0: noted",
+            (await node.Cli("notify", "test", "program")).Ok().Out,
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "This is a test notification from the cluster ",
+            await File.ReadAllTextAsync(messageFile),
+            StringComparison.Ordinal
+        );
     }
 
-    private int CountMessages(string name) => _messages.Count(message => message.Contains($"Source {name} of machines", StringComparison.Ordinal));
+    private int CountMessages(string name) =>
+        _messages.Count(message => message.Contains($"Source {name} of machines", StringComparison.Ordinal));
 
     private async Task AddBrokenSourceAsync(string name)
     {
         var leader = await Nodes.LeaderAsync();
         (await leader.Cli("var", "set", $$"""pryvd.discovery.{{name}}={"file": "/no/such/file", "every": "1s"}""")).Ok();
-        await Until.Holds($"status names {name}", async () => (await leader.StatusAsync()).Notices.Any(notice => notice.StartsWith($"Source {name}", StringComparison.Ordinal)));
+        await Until.Holds($"status names {name}", async () =>
+            (await leader.StatusAsync()).Notices.Any(notice => notice.StartsWith($"Source {name}", StringComparison.Ordinal))
+        );
     }
 
     private async Task KillLeaderAsync()

@@ -51,11 +51,19 @@ public sealed class NewerVersionTests(ITestOutputHelper output) : ClusterTest(ou
     {
         using var log = DurableLog.Open(new LibcDisk(Path.Combine(node.DataDir, "log")), LogOptions.Default);
         var command = new CommandEnvelope { Version = 99, SetVars = new SetVars() };
-        log.Append(log.HardState with { Commit = log.Last.Next() }, [new Entry(log.Last.Next(), log.TermAt(log.Last), EntryKind.Command, command.ToByteArray())]);
+        log.Append(
+            log.HardState with
+            {
+                Commit = log.Last.Next(),
+            },
+            [new Entry(log.Last.Next(), log.TermAt(log.Last), EntryKind.Command, command.ToByteArray())]
+        );
         log.Flush();
     }
 
     /// <summary>Returns null if the age is unknown.</summary>
     private static long? AgeOf(System.Text.Json.JsonElement read) =>
-        read.GetProperty("info").GetProperty("age_ms") is { ValueKind: System.Text.Json.JsonValueKind.Number } age ? age.GetInt64() : null;
+        read.GetProperty("info").GetProperty("age_ms") is { ValueKind: System.Text.Json.JsonValueKind.Number } age
+            ? age.GetInt64()
+            : null;
 }

@@ -31,8 +31,12 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
         {
             using var channel = ChannelTo(node, presented);
             var peer = new Peer.PeerClient(channel);
-            await AssertDeniedAsync(async () => await peer.HelloAsync(new HelloRequest { ProtocolVersion = 1 }, deadline: Deadline()));
-            await AssertDeniedAsync(async () => await peer.RejoinAsync(new RejoinRequest { NodeId = status.NodeId }, deadline: Deadline()));
+            await AssertDeniedAsync(async () =>
+                await peer.HelloAsync(new HelloRequest { ProtocolVersion = 1 }, deadline: Deadline())
+            );
+            await AssertDeniedAsync(async () =>
+                await peer.RejoinAsync(new RejoinRequest { NodeId = status.NodeId }, deadline: Deadline())
+            );
             await AssertDeniedAsync(async () => await peer.TakeCustodyAsync(new TakeCustodyRequest(), deadline: Deadline()));
             await AssertDeniedAsync(async () => await ForwardAsync(node, presented));
             await AssertDeniedAsync(async () => await SendAsync(node, presented, status.ClusterId));
@@ -58,12 +62,16 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
                 var client = new TcpClient();
                 open.Add(client);
                 await client.ConnectAsync(node.Listen);
-                await client.GetStream().WriteAsync((i % 3) switch
-                {
-                    0 => RandomNumberGenerator.GetBytes(4096),
-                    1 => "GET / HTTP/1.1\r\nHost: x\r\n\r\n"u8.ToArray(),
-                    _ => [0x16, 0x03, 0x01],
-                });
+                await client
+                    .GetStream()
+                    .WriteAsync(
+                        (i % 3) switch
+                        {
+                            0 => RandomNumberGenerator.GetBytes(4096),
+                            1 => "GET / HTTP/1.1\r\nHost: x\r\n\r\n"u8.ToArray(),
+                            _ => [0x16, 0x03, 0x01],
+                        }
+                    );
             }
         }
 
@@ -84,47 +92,66 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
     }
 
     private static GrpcChannel ChannelTo(Node node, X509Certificate2? certificate) =>
-        GrpcChannel.ForAddress($"https://{node.Listen}", new GrpcChannelOptions
-        {
-            DisposeHttpClient = true,
-            HttpHandler = new SocketsHttpHandler
+        GrpcChannel.ForAddress(
+            $"https://{node.Listen}",
+            new GrpcChannelOptions
             {
-                SslOptions = new SslClientAuthenticationOptions
+                DisposeHttpClient = true,
+                HttpHandler = new SocketsHttpHandler
                 {
-                    RemoteCertificateValidationCallback = (_, _, _, _) => true,
-                    ClientCertificates = certificate is null ? null : [certificate],
-                    LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate!,
+                    SslOptions = new SslClientAuthenticationOptions
+                    {
+                        RemoteCertificateValidationCallback = (_, _, _, _) => true,
+                        ClientCertificates = certificate is null ? null : [certificate],
+                        LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate!,
+                    },
                 },
-            },
-        });
+            }
+        );
 
     private static async Task ForwardAsync(Node node, X509Certificate2? certificate)
     {
-        var leave = new ForwardCall { Id = 1, Request = new ForwardRequest { Method = "/pryv.v1.Cluster/Leave" } };
+        var leave = new ForwardCall
+        {
+            Id = 1,
+            Request = new ForwardRequest { Method = "/pryv.v1.Cluster/Leave" },
+        };
         var answer = ForwardAnswer.Parser.ParseFrom(await ExchangeAsync(node, certificate, PeerProtocol.Calls, leave));
         throw new RpcException(new Status((StatusCode)answer.Reply.Status, answer.Reply.Message));
     }
 
     private static async Task SendAsync(Node node, X509Certificate2? certificate, string cluster)
     {
-        var opening = new LinkOpening { ProtocolVersion = 1, ClusterId = cluster, Epoch = 9 };
+        var opening = new LinkOpening
+        {
+            ProtocolVersion = 1,
+            ClusterId = cluster,
+            Epoch = 9,
+        };
         var answer = LinkAnswer.Parser.ParseFrom(await ExchangeAsync(node, certificate, PeerProtocol.Messages, opening));
         throw new RpcException(new Status((StatusCode)answer.Status, answer.Message));
     }
 
     /// <summary>Opens a link, sends one message and returns the node's response.</summary>
-    private static async Task<byte[]> ExchangeAsync(Node node, X509Certificate2? certificate, SslApplicationProtocol protocol, IMessage message)
+    private static async Task<byte[]> ExchangeAsync(
+        Node node,
+        X509Certificate2? certificate,
+        SslApplicationProtocol protocol,
+        IMessage message
+    )
     {
         using var client = new TcpClient();
         await client.ConnectAsync(node.Listen);
         await using var stream = new SslStream(client.GetStream());
-        await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
-        {
-            TargetHost = "localhost",
-            ApplicationProtocols = [protocol],
-            RemoteCertificateValidationCallback = (_, _, _, _) => true,
-            LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate!,
-        });
+        await stream.AuthenticateAsClientAsync(
+            new SslClientAuthenticationOptions
+            {
+                TargetHost = "localhost",
+                ApplicationProtocols = [protocol],
+                RemoteCertificateValidationCallback = (_, _, _, _) => true,
+                LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate!,
+            }
+        );
         var record = message.ToByteArray();
         await stream.WriteAsync((byte[])[.. BitConverter.GetBytes(record.Length), .. record]);
         var length = new byte[4];

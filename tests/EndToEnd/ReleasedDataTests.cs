@@ -14,7 +14,8 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
 {
     private const int ReleasedPort = 7411;
 
-    public static TheoryData<string> Releases => [.. Directory.GetFiles(Released, "*.tar.gz").Select(file => Path.GetFileName(file)!)];
+    public static TheoryData<string> Releases =>
+        [.. Directory.GetFiles(Released, "*.tar.gz").Select(file => Path.GetFileName(file)!)];
 
     private static string Released => Path.Combine(AppContext.BaseDirectory, "released");
 
@@ -25,24 +26,52 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
         var folder = Own(new Unpacked(Path.Combine(Released, release)));
         foreach (var number in (int[])[1, 2, 3])
         {
-            var node = Nodes.Add(habitat: new Habitat { Listen = new IPEndPoint(IPAddress.Parse($"127.0.30.{number}"), ReleasedPort) });
+            var node = Nodes.Add(
+                habitat: new Habitat { Listen = new IPEndPoint(IPAddress.Parse($"127.0.30.{number}"), ReleasedPort) }
+            );
             Directory.Move(folder.In(node.Name), node.DataDir);
         }
 
-        await Task.WhenAll(Nodes.Nodes.Select((node, i) => node.StartAsync("--datacenter", $"dc{(i + 2) / 2}", "--group", "eu", "--tag", "disk=ssd")));
+        await Task.WhenAll(
+            Nodes.Nodes.Select(
+                (node, i) => node.StartAsync("--datacenter", $"dc{(i + 2) / 2}", "--group", "eu", "--tag", "disk=ssd")
+            )
+        );
         await Nodes.VotersAsync(3);
         foreach (var node in Nodes.Nodes)
         {
             Assert.Equal(Variables(folder.Json("var.json")), Variables((await node.CliJson("var", "list")).Ok().Json));
         }
 
-        Assert.Equal("correct-horse", (await Nodes[2].Cli("var", "get", "db.password", "--scope", "component/keeper", "--reveal")).Ok().Out.Trim());
+        Assert.Equal(
+            "correct-horse",
+            (await Nodes[2].Cli("var", "get", "db.password", "--scope", "component/keeper", "--reveal")).Ok().Out.Trim()
+        );
         Assert.Equal(3, (await Nodes[1].CliJson("var", "history", "workers")).Ok().Json.GetProperty("versions").GetArrayLength());
-        var events = (await Nodes[0].CliJson("event", "list", "--limit", "1000")).Ok().Json.GetProperty("events").EnumerateArray().Select(item => item.GetProperty("position").GetString());
-        Assert.Subset(events.ToHashSet(), folder.Json("event.json").GetProperty("events").EnumerateArray().Select(item => item.GetProperty("position").GetString()).ToHashSet());
+        var events = (await Nodes[0].CliJson("event", "list", "--limit", "1000"))
+            .Ok()
+            .Json.GetProperty("events")
+            .EnumerateArray()
+            .Select(item => item.GetProperty("position").GetString());
+        Assert.Subset(
+            events.ToHashSet(),
+            folder
+                .Json("event.json")
+                .GetProperty("events")
+                .EnumerateArray()
+                .Select(item => item.GetProperty("position").GetString())
+                .ToHashSet()
+        );
         await Until.Holds("the components run again where their data is", async () =>
-            (await Nodes[0].CliJson("component", "list")).Ok().Json.GetProperty("components").EnumerateArray().SelectMany(item => item.GetProperty("instances").EnumerateArray()).All(IsHealthy)
-            && Starts().All(lines => lines > 1) && Starts().Count() == 2);
+            (await Nodes[0].CliJson("component", "list"))
+                .Ok()
+                .Json.GetProperty("components")
+                .EnumerateArray()
+                .SelectMany(item => item.GetProperty("instances").EnumerateArray())
+                .All(IsHealthy)
+            && Starts().All(lines => lines > 1)
+            && Starts().Count() == 2
+        );
     }
 
     [Theory]
@@ -51,8 +80,22 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
     {
         var folder = Own(new Unpacked(Path.Combine(Released, release)));
         var node = Nodes.Add("n1");
-        (await PryvdProgram.RunAsync(
-            ["snapshot", "restore", folder.In("released.snapshot"), "--data-dir", node.DataDir, "--recovery-key", folder.In("recovery.key"), "--name", "n1", "--advertise", node.Listen.ToString(), "--yes"])).Ok();
+        (
+            await PryvdProgram.RunAsync([
+                "snapshot",
+                "restore",
+                folder.In("released.snapshot"),
+                "--data-dir",
+                node.DataDir,
+                "--recovery-key",
+                folder.In("recovery.key"),
+                "--name",
+                "n1",
+                "--advertise",
+                node.Listen.ToString(),
+                "--yes",
+            ])
+        ).Ok();
 
         await node.StartAsync();
 
@@ -66,15 +109,20 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
     /// Returns the start count of each instance of the component "keeper", which appends a line to a file in its home at every
     /// start.
     /// </summary>
-    private IEnumerable<int> Starts() => Nodes.Nodes
-        .Select(node => Path.Combine(node.DataDir, "homes", "keeper"))
-        .Where(Directory.Exists)
-        .SelectMany(home => Directory.GetFiles(home, "starts", SearchOption.AllDirectories))
-        .Select(file => File.ReadLines(file).Count());
+    private IEnumerable<int> Starts() =>
+        Nodes
+            .Nodes.Select(node => Path.Combine(node.DataDir, "homes", "keeper"))
+            .Where(Directory.Exists)
+            .SelectMany(home => Directory.GetFiles(home, "starts", SearchOption.AllDirectories))
+            .Select(file => File.ReadLines(file).Count());
 
-    private static IEnumerable<string> Variables(JsonElement list) => list.GetProperty("vars").EnumerateArray()
-        .Select(item => $"{item.GetProperty("scope")} {item.GetProperty("key")} = {item.GetProperty("value")}, version {item.GetProperty("version")}")
-        .Order(StringComparer.Ordinal);
+    private static IEnumerable<string> Variables(JsonElement list) =>
+        list.GetProperty("vars")
+            .EnumerateArray()
+            .Select(item =>
+                $"{item.GetProperty("scope")} {item.GetProperty("key")} = {item.GetProperty("value")}, version {item.GetProperty("version")}"
+            )
+            .Order(StringComparer.Ordinal);
 
     private sealed class Unpacked : IDisposable
     {

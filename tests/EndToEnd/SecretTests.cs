@@ -19,7 +19,17 @@ public sealed class SecretTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.SameDigestAsync();
         foreach (var node in Nodes.Nodes)
         {
-            foreach (var command in new[] { "var list", "var get api_key", "var history api_key", "event list", "var export", "var resolve --node n1" })
+            foreach (
+                var command in new[]
+                {
+                    "var list",
+                    "var get api_key",
+                    "var history api_key",
+                    "event list",
+                    "var export",
+                    "var resolve --node n1",
+                }
+            )
             {
                 var output = (await node.CliJson(command.Split(' '))).Ok();
                 Assert.DoesNotContain(Secret, output.Out + output.Error);
@@ -36,8 +46,11 @@ public sealed class SecretTests(ITestOutputHelper output) : ClusterTest(output)
             Assert.False(node.Log.Contains(Secret), $"the log of {node.Name} holds the secret");
         }
 
-        var files = Nodes.Nodes.SelectMany(n => Directory.EnumerateFiles(n.DataDir, "*", SearchOption.AllDirectories)).Append(snapshot);
-        Assert.All(files, file => Assert.True(
-            File.ReadAllBytes(file).AsSpan().IndexOf(Encoding.UTF8.GetBytes(Secret)) < 0, $"{file} holds the secret"));
+        var files = Nodes
+            .Nodes.SelectMany(n => Directory.EnumerateFiles(n.DataDir, "*", SearchOption.AllDirectories))
+            .Append(snapshot);
+        Assert.All(files, file =>
+            Assert.True(File.ReadAllBytes(file).AsSpan().IndexOf(Encoding.UTF8.GetBytes(Secret)) < 0, $"{file} holds the secret")
+        );
     }
 }

@@ -36,12 +36,26 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output
             one.Kill();
         }
 
-        string[] restore = ["snapshot", "restore", file, "--data-dir", node.DataDir, "--recovery-key", key, "--name", "n1", "--yes"];
+        string[] restore =
+        [
+            "snapshot",
+            "restore",
+            file,
+            "--data-dir",
+            node.DataDir,
+            "--recovery-key",
+            key,
+            "--name",
+            "n1",
+            "--yes",
+        ];
         (await node.Cli(restore)).Refused(1, "empty");
         node.Wipe(keepIdentity: false);
         (await node.Cli(restore)).Ok();
         await node.StartAsync();
-        await Until.Holds("the restored node leads alone in epoch 2", async () => await node.StatusAsync() is { Quorum: true, Epoch: 2, Members.Count: 1 });
+        await Until.Holds("the restored node leads alone in epoch 2", async () =>
+            await node.StatusAsync() is { Quorum: true, Epoch: 2, Members.Count: 1 }
+        );
         Assert.Equal("yes", (await node.Cli("var", "get", "kept")).Ok().Out.Trim());
         Assert.Equal("hidden", (await node.Cli("var", "get", "api_key", "--reveal")).Ok().Out.Trim());
         (await node.Cli("var", "get", "later")).Refused(4, "later");
@@ -76,13 +90,24 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output
     private static async Task WriteManyAsync(Node leader)
     {
         var next = 0;
-        await Task.WhenAll(Enumerable.Range(0, Concurrency).Select(async client =>
-        {
-            while (Interlocked.Increment(ref next) is var i && i <= Writes)
-            {
-                var request = new SetVarsRequest { Scope = "cluster", Vars = { new VarAssignment { Key = $"k{client}", Json = $"{i}" } } };
-                await leader.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout);
-            }
-        }));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, Concurrency)
+                .Select(async client =>
+                {
+                    while (Interlocked.Increment(ref next) is var i && i <= Writes)
+                    {
+                        var request = new SetVarsRequest
+                        {
+                            Scope = "cluster",
+                            Vars =
+                            {
+                                new VarAssignment { Key = $"k{client}", Json = $"{i}" },
+                            },
+                        };
+                        await leader.Vars.SetVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout);
+                    }
+                })
+        );
     }
 }

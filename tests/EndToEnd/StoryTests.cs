@@ -59,14 +59,17 @@ public sealed class StoryTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task ApplyAsync(string component, string more, int version)
     {
         var file = Nodes[0].PathOf($"{component}.yaml");
-        await File.WriteAllTextAsync(file, $$"""
+        await File.WriteAllTextAsync(
+            file,
+            $$"""
             component: {{component}}
             {{more}}
             command: [sh, -c, 'echo "version $VERSION" >>"$PRYVD_DATA/starts"; exec sleep 100000']
             environment: { VERSION: "{{version}}" }
             stop: { grace: 1s }
 
-            """);
+            """
+        );
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok();
     }
 }

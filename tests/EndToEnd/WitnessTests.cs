@@ -21,7 +21,8 @@ public sealed class WitnessTests(ITestOutputHelper output) : ClusterTest(output)
             var leader = await Nodes.LeaderAsync();
             leader.Kill();
             await Until.Holds("the other voter leads, not the witness", async () =>
-                (await Nodes[2].StatusAsync()) is { Quorum: true } s && s.Leader == Nodes.Others(Nodes[2]).Single().Name);
+                (await Nodes[2].StatusAsync()) is { Quorum: true } s && s.Leader == Nodes.Others(Nodes[2]).Single().Name
+            );
             (await Nodes[2].Cli("var", "set", $"round={i}")).Ok();
             await leader.StartAsync();
             await Nodes.VotersAsync(3);

@@ -75,27 +75,37 @@ public sealed class Cluster
     }
 
     /// <summary>Returns the running leader with the highest term. Stale leaders of earlier terms may also exist.</summary>
-    public Machine? Leader() => _machines
-        .Where(m => m.IsUp && m.Process!.Core.Role == RaftRole.Leader)
-        .MaxBy(m => m.Process!.Core.Term);
+    public Machine? Leader() =>
+        _machines.Where(m => m.IsUp && m.Process!.Core.Role == RaftRole.Leader).MaxBy(m => m.Process!.Core.Term);
 
     /// <summary>
     /// Returns a machine that still believes it leads although a later term has a leader, or null if there is none.
     /// </summary>
-    public Machine? StaleLeader() => Leader() is { } leader
-        ? _machines.FirstOrDefault(m => m.IsUp && m.Process!.Core.Role == RaftRole.Leader && m.Process.Core.Term < leader.Process!.Core.Term)
-        : null;
+    public Machine? StaleLeader() =>
+        Leader() is { } leader
+            ? _machines.FirstOrDefault(m =>
+                m.IsUp && m.Process!.Core.Role == RaftRole.Leader && m.Process.Core.Term < leader.Process!.Core.Term
+            )
+            : null;
 
     /// <summary>Returns the configuration if all its members are up and agree on it, and null otherwise.</summary>
     public Configuration? SettledConfiguration()
     {
-        if (Leader()?.Process is not { } leader || leader.Core.Configuration.IsJoint || leader.Core.ConfigurationIndex > leader.Core.Commit)
+        if (
+            Leader()?.Process is not { } leader
+            || leader.Core.Configuration.IsJoint
+            || leader.Core.ConfigurationIndex > leader.Core.Commit
+        )
         {
             return null;
         }
 
         var members = leader.Core.Configuration.Members.Keys;
-        return members.All(id => _machines.Any(m => m.Member == id && m.IsUp && ConvergenceCheck.IsSame(m.Process!.Core.Configuration, leader.Core.Configuration)))
+        return members.All(id =>
+            _machines.Any(m =>
+                m.Member == id && m.IsUp && ConvergenceCheck.IsSame(m.Process!.Core.Configuration, leader.Core.Configuration)
+            )
+        )
             ? leader.Core.Configuration
             : null;
     }
@@ -127,8 +137,7 @@ public sealed class Cluster
         }
     }
 
-    private long DrawTickLength() =>
-        (long)(SimOptions.Tick * (1 + (((Random.NextDouble() * 2) - 1) * Options.Faults.Drift)));
+    private long DrawTickLength() => (long)(SimOptions.Tick * (1 + (((Random.NextDouble() * 2) - 1) * Options.Faults.Drift)));
 
     private Member FirstMember(Machine machine)
     {

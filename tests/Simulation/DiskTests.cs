@@ -19,7 +19,9 @@ public sealed class DiskTests
             var isWritten = false;
             old.HangDisk();
             new Client(cluster).Write(0, () => isWritten = true);
-            Within(cluster, elections: 14, $"seed {seed}: another leads and takes writes", () => isWritten && cluster.Leader() != old);
+            Within(cluster, elections: 14, $"seed {seed}: another leads and takes writes", () =>
+                isWritten && cluster.Leader() != old
+            );
 
             cluster.Heal();
             Within(cluster, elections: 20, $"seed {seed}: whole again", () => ConvergenceCheck.FindObstacle(cluster) is null);
@@ -31,10 +33,21 @@ public sealed class DiskTests
     {
         var drawn = SimOptions.FromSeed(seed);
         var cluster = new Cluster(
-            drawn with { Machines = 3, Members = 3, Voters = 3, HasWitness = false, Network = NetworkOptions.Healthy, Faults = FaultOptions.None },
-            isTraced: false);
+            drawn with
+            {
+                Machines = 3,
+                Members = 3,
+                Voters = 3,
+                HasWitness = false,
+                Network = NetworkOptions.Healthy,
+                Faults = FaultOptions.None,
+            },
+            isTraced: false
+        );
         cluster.Start();
-        Within(cluster, elections: 20, $"seed {seed}: somebody leads", () => cluster.Leader()?.Process!.Core.HasCommittedInTerm == true);
+        Within(cluster, elections: 20, $"seed {seed}: somebody leads", () =>
+            cluster.Leader()?.Process!.Core.HasCommittedInTerm == true
+        );
         return cluster;
     }
 
@@ -43,7 +56,10 @@ public sealed class DiskTests
         var deadline = cluster.Scheduler.Now + (elections * cluster.Options.Replica.Raft.ElectionTicks * SimOptions.Tick);
         while (!condition())
         {
-            Assert.True(cluster.Scheduler.Now < deadline && cluster.Scheduler.RunNext(), $"not within {elections} election timeouts: {what}");
+            Assert.True(
+                cluster.Scheduler.Now < deadline && cluster.Scheduler.RunNext(),
+                $"not within {elections} election timeouts: {what}"
+            );
         }
     }
 }

@@ -4,8 +4,11 @@ namespace Simulation;
 public sealed class LinearizabilityTests
 {
     [Fact]
-    public void Empty_and_sequential_histories_are_linearizable() => Assert.True(
-        Linearizability.IsLinearizable([]) && Linearizability.IsLinearizable([Write(1, 0, 1, 2), Read(1, 3, 4), Write(2, 1, 5, 6), Read(2, 7, 8)]));
+    public void Empty_and_sequential_histories_are_linearizable() =>
+        Assert.True(
+            Linearizability.IsLinearizable([])
+                && Linearizability.IsLinearizable([Write(1, 0, 1, 2), Read(1, 3, 4), Write(2, 1, 5, 6), Read(2, 7, 8)])
+        );
 
     [Fact]
     public void A_planted_stale_read_is_caught() =>
@@ -16,8 +19,7 @@ public sealed class LinearizabilityTests
         Assert.False(Linearizability.IsLinearizable([Write(1, 0, 1, 2), Write(2, 1, 3, 20), Read(2, 5, 6), Read(1, 7, 8)]));
 
     [Fact]
-    public void A_lost_write_is_caught() =>
-        Assert.False(Linearizability.IsLinearizable([Write(1, 0, 1, 2), Write(2, 0, 3, 4)]));
+    public void A_lost_write_is_caught() => Assert.False(Linearizability.IsLinearizable([Write(1, 0, 1, 2), Write(2, 0, 3, 4)]));
 
     [Fact]
     public void A_write_that_was_applied_twice_is_caught() =>
@@ -64,12 +66,14 @@ public sealed class LinearizabilityTests
         {
             var start = (random.Next(20) * 10) + i;
             var end = start + (10 * (1 + random.Next(8))) + 5;
-            history.Add(random.Next(5) switch
-            {
-                0 => Open(i + 1, start),
-                < 3 => Write(i + 1, random.Next(3), start, end),
-                _ => Read(random.Next(4), start, end),
-            });
+            history.Add(
+                random.Next(5) switch
+                {
+                    0 => Open(i + 1, start),
+                    < 3 => Write(i + 1, random.Next(3), start, end),
+                    _ => Read(random.Next(4), start, end),
+                }
+            );
         }
 
         return history;
@@ -85,7 +89,8 @@ public sealed class LinearizabilityTests
         return remaining.Any(next =>
             remaining.All(o => o == next || o.End >= next.Start)
             && (next.IsWrite ? next.Before is null || next.Before == value : next.Value == value)
-            && TriesEveryOrder([.. remaining.Where(o => o != next)], next.IsWrite ? next.Value : value));
+            && TriesEveryOrder([.. remaining.Where(o => o != next)], next.IsWrite ? next.Value : value)
+        );
     }
 
     private static Operation Write(long value, long before, long start, long end) => new(0, true, value, before, start, end);

@@ -42,13 +42,24 @@ public sealed class RecoveryTests
         }
 
         var known = Committed(survivor, options);
-        var cluster = new Cluster(options with { Machines = 3, Network = NetworkOptions.Healthy, Faults = FaultOptions.None }, isTraced: false);
+        var cluster = new Cluster(
+            options with
+            {
+                Machines = 3,
+                Network = NetworkOptions.Healthy,
+                Faults = FaultOptions.None,
+            },
+            isTraced: false
+        );
         cluster.StartFrom(survivor);
         Within(cluster, "it leads alone", () => cluster.Leader() is { } leader && leader.Process!.Core.HasCommittedInTerm);
         var core = cluster.Machines[0].Process!.Core;
         foreach (var (index, term) in known)
         {
-            SimulationException.Require(core.TermAt(index) == term, $"{index}/{term} was known to be committed and is {core.TermAt(index)} now");
+            SimulationException.Require(
+                core.TermAt(index) == term,
+                $"{index}/{term} was known to be committed and is {core.TermAt(index)} now"
+            );
         }
 
         foreach (var spare in cluster.Machines.Skip(1))
@@ -58,15 +69,16 @@ public sealed class RecoveryTests
         }
 
         // Skips the client ids used before the recovery, because the state still remembers their requests.
-        for (var used = old.NextName(); cluster.NextName() < used;)
-        {
-        }
+        for (var used = old.NextName(); cluster.NextName() < used; ) { }
 
         var isDone = false;
         var client = new Client(cluster);
         client.Write(UnusedKey, () => client.Read(UnusedKey, () => isDone = true));
         Within(cluster, "three vote, all have the same state, clients are served", () =>
-            isDone && ConvergenceCheck.FindObstacle(cluster) is null && cluster.Leader()!.Process!.Core.Configuration.Voters.Count() == 3);
+            isDone
+            && ConvergenceCheck.FindObstacle(cluster) is null
+            && cluster.Leader()!.Process!.Core.Configuration.Voters.Count() == 3
+        );
         cluster.History.RequireLinearizable();
         return true;
     }
@@ -94,9 +106,7 @@ public sealed class RecoveryTests
         }
 
         chaos.Start();
-        while (cluster.Scheduler.Now < options.ChaosTicks * SimOptions.Tick / 2 && cluster.Scheduler.RunNext())
-        {
-        }
+        while (cluster.Scheduler.Now < options.ChaosTicks * SimOptions.Tick / 2 && cluster.Scheduler.RunNext()) { }
 
         foreach (var machine in cluster.Machines)
         {
@@ -108,7 +118,9 @@ public sealed class RecoveryTests
     }
 
     private static void Work(Cluster cluster, Client client) =>
-        client.Write(cluster.Random.Next(cluster.Options.Keys), () => cluster.Scheduler.After(SimOptions.Tick, () => Work(cluster, client)));
+        client.Write(cluster.Random.Next(cluster.Options.Keys), () =>
+            cluster.Scheduler.After(SimOptions.Tick, () => Work(cluster, client))
+        );
 
     /// <summary>
     /// Returns the entries that the survivor itself knows are committed. Entries known only to the others may be lost, as the
@@ -118,7 +130,11 @@ public sealed class RecoveryTests
     {
         using var log = DurableLog.Open(survivor.Disk, options.Log);
         var known = new List<(LogIndex, Term)>();
-        for (var index = log.First; index <= LogIndex.Max(log.HardState.Commit, survivor.Store.Current.Applied.Index) && index <= log.Last; index = index.Next())
+        for (
+            var index = log.First;
+            index <= LogIndex.Max(log.HardState.Commit, survivor.Store.Current.Applied.Index) && index <= log.Last;
+            index = index.Next()
+        )
         {
             known.Add((index, log.TermAt(index)));
         }
@@ -131,7 +147,10 @@ public sealed class RecoveryTests
         var deadline = cluster.Scheduler.Now + (cluster.Options.ConvergenceTicks * SimOptions.Tick);
         while (!condition())
         {
-            SimulationException.Require(cluster.Scheduler.Now < deadline && cluster.Scheduler.RunNext(), $"not within {cluster.Options.ConvergenceTicks} ticks: {what}");
+            SimulationException.Require(
+                cluster.Scheduler.Now < deadline && cluster.Scheduler.RunNext(),
+                $"not within {cluster.Options.ConvergenceTicks} ticks: {what}"
+            );
         }
     }
 }

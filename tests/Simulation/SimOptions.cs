@@ -64,7 +64,12 @@ public sealed record SimOptions
             PaddingBytes = random.Next(3) == 0 ? 600 : 40,
             ChaosTicks = 400 + random.Next(1000),
             Network = NetworkOptions.Draw(random),
-            Faults = FaultOptions.Draw(random) with { HangingDisks = seed % 4 == 0 ? 2 : 0, BitFlips = seed % 4 == 1 ? 2 : 0, Isolations = seed % 4 == 2 ? 8 : 0 },
+            Faults = FaultOptions.Draw(random) with
+            {
+                HangingDisks = seed % 4 == 0 ? 2 : 0,
+                BitFlips = seed % 4 == 1 ? 2 : 0,
+                Isolations = seed % 4 == 2 ? 8 : 0,
+            },
             Replica = WithEarlyFirstElection(DrawReplica(random, gatherEntries: seed % 3 == 0 ? 0 : 1 + (int)(seed % 7))),
             Policy = DrawPolicy(random),
             Log = new LogOptions(8192 << random.Next(3)),
@@ -73,38 +78,45 @@ public sealed record SimOptions
 
     /// <summary>Half of the clusters hold their first election early, as the daemon does.</summary>
     private static ReplicaOptions WithEarlyFirstElection(ReplicaOptions drawn) =>
-        drawn.Raft.ElectionTicks % 2 == 0 ? drawn with { Raft = drawn.Raft with { StartTicks = drawn.Raft.HeartbeatTicks } } : drawn;
+        drawn.Raft.ElectionTicks % 2 == 0
+            ? drawn with
+            {
+                Raft = drawn.Raft with { StartTicks = drawn.Raft.HeartbeatTicks },
+            }
+            : drawn;
 
-    private static ReplicaOptions DrawReplica(SeededRandom random, int gatherEntries) => new()
-    {
-        Raft = new RaftOptions
+    private static ReplicaOptions DrawReplica(SeededRandom random, int gatherEntries) =>
+        new()
         {
-            HeartbeatTicks = 1 + random.Next(3),
-            ElectionTicks = 8 + random.Next(8),
-            MaxAppendBytes = 64 << random.Next(8),
-            MaxInflightMessages = 1 + random.Next(8),
-            MaxInflightBytes = 256 << random.Next(8),
-            GatherEntries = gatherEntries,
-            MaxUncommittedBytes = 1024 << random.Next(8),
-            MaxPendingReads = 1 + random.Next(20),
-            CacheBytes = 128 << random.Next(10),
-            MaxApplyBytes = 64 << random.Next(8),
-        },
-        CheckpointEntries = 4 + random.Next(40),
-        CheckpointBytes = 1024,
-        KeepEntries = random.Next(20),
-        ChunkBytes = 32 << random.Next(6),
-        MaxSnapshotReceivers = 1 + random.Next(4),
-        ChunkRetryTicks = 4 + random.Next(20),
-        MaxAppliesUnderWay = 1 + random.Next(3),
-        AutopilotTicks = 2 + random.Next(10),
-    };
+            Raft = new RaftOptions
+            {
+                HeartbeatTicks = 1 + random.Next(3),
+                ElectionTicks = 8 + random.Next(8),
+                MaxAppendBytes = 64 << random.Next(8),
+                MaxInflightMessages = 1 + random.Next(8),
+                MaxInflightBytes = 256 << random.Next(8),
+                GatherEntries = gatherEntries,
+                MaxUncommittedBytes = 1024 << random.Next(8),
+                MaxPendingReads = 1 + random.Next(20),
+                CacheBytes = 128 << random.Next(10),
+                MaxApplyBytes = 64 << random.Next(8),
+            },
+            CheckpointEntries = 4 + random.Next(40),
+            CheckpointBytes = 1024,
+            KeepEntries = random.Next(20),
+            ChunkBytes = 32 << random.Next(6),
+            MaxSnapshotReceivers = 1 + random.Next(4),
+            ChunkRetryTicks = 4 + random.Next(20),
+            MaxAppliesUnderWay = 1 + random.Next(3),
+            AutopilotTicks = 2 + random.Next(10),
+        };
 
-    private static AutopilotPolicy DrawPolicy(SeededRandom random) => new()
-    {
-        TargetVoters = random.Next(2) == 0 ? 3 : 5,
-        StableTicks = 5 + random.Next(30),
-        DeadTicks = 40 + random.Next(150),
-        CaughtUpEntries = 2 + random.Next(20),
-    };
+    private static AutopilotPolicy DrawPolicy(SeededRandom random) =>
+        new()
+        {
+            TargetVoters = random.Next(2) == 0 ? 3 : 5,
+            StableTicks = 5 + random.Next(30),
+            DeadTicks = 40 + random.Next(150),
+            CaughtUpEntries = 2 + random.Next(20),
+        };
 }

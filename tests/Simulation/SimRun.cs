@@ -46,7 +46,9 @@ public sealed class SimRun
         _isChaotic = false;
         _chaos.End();
         _cluster.Heal();
-        Within(Options.ConvergenceTicks, () => ConvergenceCheck.FindObstacle(_cluster) ?? (_busyClients > 0 ? "clients wait for answers" : null));
+        Within(Options.ConvergenceTicks, () =>
+            ConvergenceCheck.FindObstacle(_cluster) ?? (_busyClients > 0 ? "clients wait for answers" : null)
+        );
         CheckProgress();
         _cluster.History.RequireLinearizable();
     }
@@ -61,7 +63,9 @@ public sealed class SimRun
             client.Read(register, () => client.Write(register, () => client.Read(register, () => remaining -= 2)));
         }
 
-        Within(Options.ConvergenceTicks, () => remaining > 0 ? "no progress on new writes" : ConvergenceCheck.FindObstacle(_cluster));
+        Within(Options.ConvergenceTicks, () =>
+            remaining > 0 ? "no progress on new writes" : ConvergenceCheck.FindObstacle(_cluster)
+        );
     }
 
     private void RunClient(Client client)
@@ -98,9 +102,7 @@ public sealed class SimRun
 
     private void Until(Func<bool> reached)
     {
-        while (!reached() && _cluster.Scheduler.RunNext())
-        {
-        }
+        while (!reached() && _cluster.Scheduler.RunNext()) { }
     }
 
     private void Within(long ticks, Func<string?> whyNot)

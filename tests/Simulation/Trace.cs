@@ -27,12 +27,13 @@ public sealed class Trace(EventScheduler scheduler, bool isOn)
         }
 
         var time = (scheduler.Now / (double)SimOptions.Tick).ToString("F3", CultureInfo.InvariantCulture);
-        _lines.Enqueue($"{time,10} {who,-4} {what}");
+        _lines.Enqueue($"{time, 10} {who, -4} {what}");
         if (_lines.Count > MaxLines)
         {
             _lines.Dequeue();
         }
     }
 
-    public void AddToFingerprint(ulong eventHash) => Fingerprint = (Fingerprint ^ eventHash ^ (ulong)scheduler.Now) * 1099511628211UL;
+    public void AddToFingerprint(ulong eventHash) =>
+        Fingerprint = (Fingerprint ^ eventHash ^ (ulong)scheduler.Now) * 1099511628211UL;
 }

@@ -17,8 +17,13 @@ public abstract record Message(MemberId From, MemberId To, Term Term)
 
     /// <summary>AppendEntries (Raft, figure 2).</summary>
     public sealed record Append(
-        MemberId From, MemberId To, Term Term, LogPosition Previous, LogIndex Commit, IReadOnlyList<Entry> Entries)
-        : Message(From, To, Term);
+        MemberId From,
+        MemberId To,
+        Term Term,
+        LogPosition Previous,
+        LogIndex Commit,
+        IReadOnlyList<Entry> Entries
+    ) : Message(From, To, Term);
 
     /// <summary>
     /// Accepted: everything up to <paramref name="Index"/> is on the sender's disk and matches. Refused: the entry at
@@ -42,11 +47,17 @@ public abstract record Message(MemberId From, MemberId To, Term Term)
 
     /// <summary>One piece of a snapshot (Raft, section 7). A piece without data asks how far the receiver is.</summary>
     public sealed record SnapshotChunk(
-        MemberId From, MemberId To, Term Term, SnapshotMeta Snapshot, long Offset, ReadOnlyMemory<byte> Data)
-        : Message(From, To, Term);
+        MemberId From,
+        MemberId To,
+        Term Term,
+        SnapshotMeta Snapshot,
+        long Offset,
+        ReadOnlyMemory<byte> Data
+    ) : Message(From, To, Term);
 
     /// <summary>The receiver has everything before <paramref name="Offset"/> of the snapshot at <paramref name="Index"/>.</summary>
-    public sealed record SnapshotReply(MemberId From, MemberId To, Term Term, LogIndex Index, long Offset) : Message(From, To, Term);
+    public sealed record SnapshotReply(MemberId From, MemberId To, Term Term, LogIndex Index, long Offset)
+        : Message(From, To, Term);
 }
 
 /// <summary>What a snapshot stands for.</summary>

@@ -38,12 +38,13 @@ internal sealed class Progress(LogIndex next, Inflight inflight)
     /// <summary>An Append was sent since the last tick.</summary>
     public bool SentInTick { get; set; }
 
-    public bool IsPaused => State switch
-    {
-        ReplicationState.Probe => ProbeSent,
-        ReplicationState.Replicate => inflight.IsFull,
-        _ => true,
-    };
+    public bool IsPaused =>
+        State switch
+        {
+            ReplicationState.Probe => ProbeSent,
+            ReplicationState.Replicate => inflight.IsFull,
+            _ => true,
+        };
 
     public void Heard()
     {

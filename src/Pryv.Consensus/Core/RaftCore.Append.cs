@@ -172,9 +172,7 @@ public sealed partial class RaftCore
                 continue;
             }
 
-            while (!p.IsPaused && p.Next <= _log.Last && !Gathers(p) && SendAppend(id, p))
-            {
-            }
+            while (!p.IsPaused && p.Next <= _log.Last && !Gathers(p) && SendAppend(id, p)) { }
 
             if (LacksCommit(p) && (p.IsCommitDue || _options.GatherEntries == 0))
             {
@@ -187,7 +185,8 @@ public sealed partial class RaftCore
 
     /// <summary>Whether a few entries wait for the answer to an earlier message, see <see cref="RaftOptions.GatherEntries"/>.</summary>
     private bool Gathers(Progress p) =>
-        p is { State: ReplicationState.Replicate, InflightCount: > 0, SentInTick: true } && _log.Last - p.Next.Previous() < _options.GatherEntries;
+        p is { State: ReplicationState.Replicate, InflightCount: > 0, SentInTick: true }
+        && _log.Last - p.Next.Previous() < _options.GatherEntries;
 
     /// <summary>One Append message; false when nothing was sent.</summary>
     private bool SendAppend(MemberId to, Progress p, bool evenIfEmpty = false)

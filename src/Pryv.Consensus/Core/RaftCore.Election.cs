@@ -107,9 +107,14 @@ public sealed partial class RaftCore
         _votes.TryAdd(m.From, m.Granted);
         switch (Tally())
         {
-            case VoteResult.Won: Campaign(preVote: false, transfer: false); break;
-            case VoteResult.Lost: BecomeFollower(Term, MemberId.None); break;
-            default: break;
+            case VoteResult.Won:
+                Campaign(preVote: false, transfer: false);
+                break;
+            case VoteResult.Lost:
+                BecomeFollower(Term, MemberId.None);
+                break;
+            default:
+                break;
         }
     }
 
@@ -140,14 +145,18 @@ public sealed partial class RaftCore
         _votes.TryAdd(m.From, m.Granted);
         switch (Tally())
         {
-            case VoteResult.Won: BecomeLeader(); break;
-            case VoteResult.Lost: BecomeFollower(Term, MemberId.None); break;
-            default: break;
+            case VoteResult.Won:
+                BecomeLeader();
+                break;
+            case VoteResult.Lost:
+                BecomeFollower(Term, MemberId.None);
+                break;
+            default:
+                break;
         }
     }
 
-    private VoteResult Tally() =>
-        Configuration.Quorum.Result(id => _votes.TryGetValue(id, out var granted) ? granted : null);
+    private VoteResult Tally() => Configuration.Quorum.Result(id => _votes.TryGetValue(id, out var granted) ? granted : null);
 
     /// <summary>Only the current leader may ask for this. It need not be a member: one that was removed hands over, too.</summary>
     private void OnTimeoutNow(Message.TimeoutNow m)

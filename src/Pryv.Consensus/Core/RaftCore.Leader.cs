@@ -144,8 +144,7 @@ public sealed partial class RaftCore
     /// <summary>A leader that has not heard of a majority for an election timeout steps down, so that its clients look elsewhere (thesis, section 6.2).</summary>
     private void CheckQuorum()
     {
-        var active = Configuration.Quorum.Result(id =>
-            id == Self || (_progress.TryGetValue(id, out var p) && p.RecentlyActive));
+        var active = Configuration.Quorum.Result(id => id == Self || (_progress.TryGetValue(id, out var p) && p.RecentlyActive));
         foreach (var p in _progress.Values)
         {
             p.RecentlyActive = false;
@@ -166,8 +165,14 @@ public sealed partial class RaftCore
     }
 
     private MemberId BestSuccessor() =>
-        Configuration.Voters
-            .Where(m => m.Id != Self && m.Role == MemberRole.Voter && _progress.TryGetValue(m.Id, out var p) && p.EverHeard && p.SilentTicks < _options.ElectionTicks)
+        Configuration
+            .Voters.Where(m =>
+                m.Id != Self
+                && m.Role == MemberRole.Voter
+                && _progress.TryGetValue(m.Id, out var p)
+                && p.EverHeard
+                && p.SilentTicks < _options.ElectionTicks
+            )
             .OrderByDescending(m => _progress[m.Id].Match.Value)
             .Select(m => m.Id)
             .FirstOrDefault(MemberId.None);
@@ -206,7 +211,10 @@ public sealed partial class RaftCore
 
         foreach (var member in Configuration.All.Where(m => !_progress.ContainsKey(m.Id)))
         {
-            _progress[member.Id] = new Progress(_log.Last.Next(), new Inflight(_options.MaxInflightMessages, _options.MaxInflightBytes))
+            _progress[member.Id] = new Progress(
+                _log.Last.Next(),
+                new Inflight(_options.MaxInflightMessages, _options.MaxInflightBytes)
+            )
             {
                 RecentlyActive = true,
             };
@@ -216,8 +224,7 @@ public sealed partial class RaftCore
     /// <summary>Commits what a quorum has on disk, but counts only for entries of its own term (Raft, section 5.4.2).</summary>
     private void AdvanceCommit()
     {
-        var acknowledged = Configuration.Quorum.Committed(id =>
-            _progress.TryGetValue(id, out var p) ? p.Match : LogIndex.Zero);
+        var acknowledged = Configuration.Quorum.Committed(id => _progress.TryGetValue(id, out var p) ? p.Match : LogIndex.Zero);
         if (acknowledged <= Commit || _log.TermAt(acknowledged) != Term)
         {
             return;
@@ -231,9 +238,10 @@ public sealed partial class RaftCore
 
     private void ReleaseUncommitted(LogIndex before)
     {
-        _uncommittedBytes = Commit == _log.Last
-            ? 0
-            : Math.Max(0, _uncommittedBytes - _log.Read(before.Next(), Commit, int.MaxValue).Sum(e => (long)e.Size));
+        _uncommittedBytes =
+            Commit == _log.Last
+                ? 0
+                : Math.Max(0, _uncommittedBytes - _log.Read(before.Next(), Commit, int.MaxValue).Sum(e => (long)e.Size));
     }
 
     /// <summary>A committed joint configuration is followed by the plain one; a leader that is no voter of that hands over and steps down (Raft, section 6).</summary>

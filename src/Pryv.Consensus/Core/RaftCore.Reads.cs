@@ -65,8 +65,9 @@ public sealed partial class RaftCore
 
     private void ConfirmReads()
     {
-        var confirmed = _reads.Confirm(Configuration.Quorum, id =>
-            id == Self ? long.MaxValue : _progress.TryGetValue(id, out var p) ? p.Round : 0);
+        var confirmed = _reads.Confirm(Configuration.Quorum, id => id == Self ? long.MaxValue
+            : _progress.TryGetValue(id, out var p) ? p.Round
+            : 0);
         foreach (var (from, id, index) in confirmed)
         {
             if (from == Self)
@@ -100,7 +101,11 @@ public sealed partial class RaftCore
     private void TickForwardedReads()
     {
         _ticks++;
-        while (_forwardedReads.Count > 0 && _forwardedReads.First() is var (sent, read) && _ticks - read.AskedAt >= _options.ElectionTicks)
+        while (
+            _forwardedReads.Count > 0
+            && _forwardedReads.First() is var (sent, read)
+            && _ticks - read.AskedAt >= _options.ElectionTicks
+        )
         {
             _forwardedReads.Remove(sent);
             _readOutcomes.Add(new ReadOutcome(read.Id, null));

@@ -35,7 +35,8 @@ public sealed partial class RaftCore
             withCommitted && _log.HasCommitted ? _log.TakeCommitted(_options.MaxApplyBytes) : [],
             Take(ref _readOutcomes, []),
             Take(ref _chunks, []),
-            [.. Take(ref _snapshotsWanted, [])]);
+            [.. Take(ref _snapshotsWanted, [])]
+        );
         StepDownIfRemoved();
         return IsNothing(ready) ? null : ready;
     }
@@ -71,8 +72,13 @@ public sealed partial class RaftCore
     private void SendAfterPersist(Message message) => _messagesAfterPersist.Add(message);
 
     private static bool IsNothing(Ready ready) =>
-        !ready.MustPersist && ready.Messages.Count == 0 && ready.MessagesAfterPersist.Count == 0
-        && ready.Committed.Count == 0 && ready.Reads.Count == 0 && ready.Chunks.Count == 0 && ready.SnapshotsWanted.Count == 0;
+        !ready.MustPersist
+        && ready.Messages.Count == 0
+        && ready.MessagesAfterPersist.Count == 0
+        && ready.Committed.Count == 0
+        && ready.Reads.Count == 0
+        && ready.Chunks.Count == 0
+        && ready.SnapshotsWanted.Count == 0;
 
     private static T Take<T>(ref T collection, T next)
     {

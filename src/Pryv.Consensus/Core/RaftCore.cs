@@ -51,14 +51,16 @@ public sealed partial class RaftCore
         IReadOnlyList<Entry> configurationEntries,
         HardState hardState,
         LogIndex applied,
-        ulong seed)
+        ulong seed
+    )
     {
         Self = self;
         _options = options;
         _random = new SeededRandom(seed);
         InvariantException.Require(
             applied >= start.Position.Index,
-            $"the state machine is at {applied}, the log holds only what comes after {start.Position.Index}: wipe the member and let it join again");
+            $"the state machine is at {applied}, the log holds only what comes after {start.Position.Index}: wipe the member and let it join again"
+        );
         _log = new RaftLog(stored, start.Position, LogIndex.Max(hardState.Commit, applied), applied, _options.CacheBytes);
         _nextReadId = (long)(_random.NextUnsigned() >> 2);
         _configurations = new ConfigurationHistory(ConfigurationCodec.Decode(start.Configuration), start.Position.Index);
@@ -127,15 +129,26 @@ public sealed partial class RaftCore
 
     /// <summary>What the leader knows of the members, itself included; empty on others.</summary>
     public IReadOnlyList<MemberProgress> ReadProgress() =>
-        [.. _progress.Select(p => new MemberProgress(p.Key, p.Value.Match, p.Value.State, p.Value.SilentTicks, p.Value.EverHeard))];
+        [
+            .. _progress.Select(p => new MemberProgress(
+                p.Key,
+                p.Value.Match,
+                p.Value.State,
+                p.Value.SilentTicks,
+                p.Value.EverHeard
+            )),
+        ];
 
     /// <summary>A follower campaigns after this many to twice as many ticks without a leader.</summary>
     public int ElectionTicks => _options.ElectionTicks;
 
     /// <summary>How many ticks may pass before the clock alone makes this member campaign or send something; at least 1.</summary>
-    public int TicksUntilDue => Role == RaftRole.Leader
-        ? _progress.Any(p => p.Key != Self && LacksCommit(p.Value)) ? 1 : Math.Max(1, _options.HeartbeatTicks - _heartbeatElapsed)
-        : Math.Max(1, _electionTimeout - _electionElapsed);
+    public int TicksUntilDue =>
+        Role == RaftRole.Leader
+            ? _progress.Any(p => p.Key != Self && LacksCommit(p.Value))
+                ? 1
+                : Math.Max(1, _options.HeartbeatTicks - _heartbeatElapsed)
+            : Math.Max(1, _electionTimeout - _electionElapsed);
 
     /// <summary>
     /// How many missed ticks may follow each other after a pause of the process. They are too few to start an election by themselves,
@@ -147,7 +160,9 @@ public sealed partial class RaftCore
     public void SetTiming(int heartbeatTicks, int electionTicks)
     {
         InvariantException.Require(
-            heartbeatTicks > 0 && electionTicks > heartbeatTicks, $"a heartbeat of {heartbeatTicks} ticks does not fit an election timeout of {electionTicks}");
+            heartbeatTicks > 0 && electionTicks > heartbeatTicks,
+            $"a heartbeat of {heartbeatTicks} ticks does not fit an election timeout of {electionTicks}"
+        );
         _options = _options with { HeartbeatTicks = heartbeatTicks, ElectionTicks = electionTicks };
         ResetElectionTimer();
     }
@@ -185,7 +200,10 @@ public sealed partial class RaftCore
     public void Installed(LogPosition position, Configuration configuration)
     {
         IsInstalling = false;
-        InvariantException.Require(position.Index >= _log.Commit, $"snapshot {position.Index} is older than what is committed, {_log.Commit}");
+        InvariantException.Require(
+            position.Index >= _log.Commit,
+            $"snapshot {position.Index} is older than what is committed, {_log.Commit}"
+        );
         _log.Reset(position);
         _configurations.Reset(position.Index, configuration);
         if (!Leader.IsNone)
@@ -198,20 +216,47 @@ public sealed partial class RaftCore
     {
         switch (message)
         {
-            case Message.PreVote m: OnPreVote(m); break;
-            case Message.PreVoteReply m: OnPreVoteReply(m); break;
-            case Message.Vote m: OnVote(m); break;
-            case Message.VoteReply m: OnVoteReply(m); break;
-            case Message.Append m: OnAppend(m); break;
-            case Message.AppendReply m: OnAppendReply(m); break;
-            case Message.Heartbeat m: OnHeartbeat(m); break;
-            case Message.HeartbeatReply m: OnHeartbeatReply(m); break;
-            case Message.ReadIndex m: OnReadIndex(m); break;
-            case Message.ReadIndexReply m: OnReadIndexReply(m); break;
-            case Message.TimeoutNow m: OnTimeoutNow(m); break;
-            case Message.SnapshotChunk m: OnSnapshotChunk(m); break;
-            case Message.SnapshotReply m: OnSnapshotReply(m); break;
-            default: throw new InvariantException($"no handler for {message.GetType().Name}");
+            case Message.PreVote m:
+                OnPreVote(m);
+                break;
+            case Message.PreVoteReply m:
+                OnPreVoteReply(m);
+                break;
+            case Message.Vote m:
+                OnVote(m);
+                break;
+            case Message.VoteReply m:
+                OnVoteReply(m);
+                break;
+            case Message.Append m:
+                OnAppend(m);
+                break;
+            case Message.AppendReply m:
+                OnAppendReply(m);
+                break;
+            case Message.Heartbeat m:
+                OnHeartbeat(m);
+                break;
+            case Message.HeartbeatReply m:
+                OnHeartbeatReply(m);
+                break;
+            case Message.ReadIndex m:
+                OnReadIndex(m);
+                break;
+            case Message.ReadIndexReply m:
+                OnReadIndexReply(m);
+                break;
+            case Message.TimeoutNow m:
+                OnTimeoutNow(m);
+                break;
+            case Message.SnapshotChunk m:
+                OnSnapshotChunk(m);
+                break;
+            case Message.SnapshotReply m:
+                OnSnapshotReply(m);
+                break;
+            default:
+                throw new InvariantException($"no handler for {message.GetType().Name}");
         }
     }
 

@@ -33,7 +33,10 @@ internal sealed class RaftLog
         Commit = commit;
         Applied = applied;
         _lastTerm = _stored.TermAt(_stored.Last);
-        InvariantException.Require(applied <= commit && commit <= _stored.Last, $"the log ends at {_stored.Last} but {commit} is committed and {applied} applied: entries were lost");
+        InvariantException.Require(
+            applied <= commit && commit <= _stored.Last,
+            $"the log ends at {_stored.Last} but {commit} is committed and {applied} applied: entries were lost"
+        );
     }
 
     /// <summary>The position before the first entry.</summary>

@@ -21,7 +21,8 @@ public sealed record Ready(
     IReadOnlyList<Entry> Committed,
     IReadOnlyList<ReadOutcome> Reads,
     IReadOnlyList<Message.SnapshotChunk> Chunks,
-    IReadOnlyList<MemberId> SnapshotsWanted)
+    IReadOnlyList<MemberId> SnapshotsWanted
+)
 {
     /// <summary>Whether anything must be on disk before <see cref="MessagesAfterPersist"/> may go.</summary>
     public bool MustPersist => HardState is not null || Entries.Count > 0;

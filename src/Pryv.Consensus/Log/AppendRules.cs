@@ -46,7 +46,8 @@ internal static class AppendRules
         {
             throw new ArgumentException(
                 $"Entry {first} does not fit: the log ends at {contents.Last} and is committed up to {contents.HardState.Commit}.",
-                nameof(entries));
+                nameof(entries)
+            );
         }
 
         var before = new LogPosition(first.Previous(), contents.TermAt(first.Previous()));
@@ -72,7 +73,9 @@ internal static class AppendRules
         if (entry.Kind == EntryKind.Configuration && entry.Data.Length > SegmentHeaderCodec.MaxConfigurationBytes)
         {
             throw new ArgumentException(
-                $"A configuration holds at most {SegmentHeaderCodec.MaxConfigurationBytes} bytes.", nameof(entry));
+                $"A configuration holds at most {SegmentHeaderCodec.MaxConfigurationBytes} bytes.",
+                nameof(entry)
+            );
         }
     }
 }

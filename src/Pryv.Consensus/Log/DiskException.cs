@@ -4,14 +4,10 @@ namespace Pryv.Consensus.Log;
 public class DiskException : Exception
 {
     public DiskException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     public DiskException(string message, Exception inner)
-        : base(message, inner)
-    {
-    }
+        : base(message, inner) { }
 
     /// <summary>There was no room for what was to be written.</summary>
     public bool IsFull { get; init; }

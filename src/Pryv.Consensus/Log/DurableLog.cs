@@ -230,7 +230,12 @@ public sealed class DurableLog : IEntryReader, IDisposable
     }
 
     private void AppendInNewSegment(
-        SegmentKind kind, LogIdentity identity, HardState inForce, HardState? hardState, IReadOnlyList<Entry> entries)
+        SegmentKind kind,
+        LogIdentity identity,
+        HardState inForce,
+        HardState? hardState,
+        IReadOnlyList<Entry> entries
+    )
     {
         var start = _contents.BaseAt(entries.Count > 0 ? entries[0].Index.Previous() : _contents.Last);
         var segment = _writer.Begin(kind, identity, _contents.Active, start, inForce, hardState, entries);

@@ -16,10 +16,12 @@ internal sealed record EntryRun(Segment Segment, LogIndex First, IReadOnlyList<S
 
     private Entry EntryAt(ReadOnlyMemory<byte> bytes, int origin, Slot slot, LogIndex index)
     {
-        if (slot.End - origin > bytes.Length
+        if (
+            slot.End - origin > bytes.Length
             || !Record.TryRead(bytes, origin, slot.Offset, Segment.Header.Salt, out var record)
             || !record.Header.IsEntry
-            || record.Header.Index != index)
+            || record.Header.Index != index
+        )
         {
             throw new LogDamageException(Segment.File.Name, slot.Offset, $"entry {index} cannot be read back");
         }

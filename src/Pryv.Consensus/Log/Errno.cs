@@ -20,26 +20,30 @@ internal static class Errno
     /// <summary>The exception for a call that just failed.</summary>
     public static DiskException Last(string what) => Failure(what, Marshal.GetLastPInvokeError());
 
-    public static DiskException Failure(string what, int error) => new($"{what} failed: {Words(error)}") { IsFull = error is NoSpace or QuotaExceeded };
+    public static DiskException Failure(string what, int error) =>
+        new($"{what} failed: {Words(error)}") { IsFull = error is NoSpace or QuotaExceeded };
 
     /// <summary>As <see cref="Failure"/>, for making a file: a full disk may take it later.</summary>
-    public static DiskException NotMade(string what, int error) => error switch
-    {
-        NoSpace => new NoRoomException($"{what} failed: no space left on device. Free some or enlarge it."),
-        QuotaExceeded => new NoRoomException($"{what} failed: disk quota exceeded. Raise the quota."),
-        _ => Failure(what, error),
-    };
+    public static DiskException NotMade(string what, int error) =>
+        error switch
+        {
+            NoSpace => new NoRoomException($"{what} failed: no space left on device. Free some or enlarge it."),
+            QuotaExceeded => new NoRoomException($"{what} failed: disk quota exceeded. Raise the quota."),
+            _ => Failure(what, error),
+        };
 
-    private static string Words(int error) => error switch
-    {
-        NoSpace => "no space left on device. Free some or enlarge it, then start the daemon again.",
-        QuotaExceeded => "disk quota exceeded. Raise the quota, then start the daemon again.",
-        InputOutput => "input/output error. The disk may be failing: look at the kernel's log; replace it and let the node rejoin.",
-        ReadOnlyFileSystem => "read-only file system. Look at the kernel's log for the reason, then mount it writable.",
-        AccessDenied => "permission denied. The folder and its files must belong to the user of the daemon.",
-        NotFound => "no such file or folder. Something else removed it while the daemon ran.",
-        Exists => "the file exists already. Another daemon may use the same data folder.",
-        TooManyFiles => "too many open files. Raise the limit of the daemon (LimitNOFILE).",
-        _ => $"{Marshal.GetPInvokeErrorMessage(error)} (errno {error}). Look at the kernel's log.",
-    };
+    private static string Words(int error) =>
+        error switch
+        {
+            NoSpace => "no space left on device. Free some or enlarge it, then start the daemon again.",
+            QuotaExceeded => "disk quota exceeded. Raise the quota, then start the daemon again.",
+            InputOutput =>
+                "input/output error. The disk may be failing: look at the kernel's log; replace it and let the node rejoin.",
+            ReadOnlyFileSystem => "read-only file system. Look at the kernel's log for the reason, then mount it writable.",
+            AccessDenied => "permission denied. The folder and its files must belong to the user of the daemon.",
+            NotFound => "no such file or folder. Something else removed it while the daemon ran.",
+            Exists => "the file exists already. Another daemon may use the same data folder.",
+            TooManyFiles => "too many open files. Raise the limit of the daemon (LimitNOFILE).",
+            _ => $"{Marshal.GetPInvokeErrorMessage(error)} (errno {error}). Look at the kernel's log.",
+        };
 }

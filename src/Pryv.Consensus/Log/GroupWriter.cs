@@ -37,13 +37,14 @@ internal ref struct GroupWriter(Span<byte> target, int origin, uint salt, long g
         }
     }
 
-    private static RecordType TypeOf(EntryKind kind) => kind switch
-    {
-        EntryKind.Noop => RecordType.Noop,
-        EntryKind.Command => RecordType.Command,
-        EntryKind.Configuration => RecordType.Configuration,
-        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "It is checked before the append."),
-    };
+    private static RecordType TypeOf(EntryKind kind) =>
+        kind switch
+        {
+            EntryKind.Noop => RecordType.Noop,
+            EntryKind.Command => RecordType.Command,
+            EntryKind.Configuration => RecordType.Configuration,
+            _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "It is checked before the append."),
+        };
 
     private void Put(RecordType type, LogIndex index, Term term, scoped ReadOnlySpan<byte> data, bool endsGroup)
     {
@@ -52,7 +53,15 @@ internal ref struct GroupWriter(Span<byte> target, int origin, uint salt, long g
         data.CopyTo(payload);
         payload[data.Length..].Clear();
         var header = new RecordHeader(
-            type, endsGroup, group, (uint)(group - flushed), index, term, data.Length, Crc32C.Add(Crc32C.Seed, payload));
+            type,
+            endsGroup,
+            group,
+            (uint)(group - flushed),
+            index,
+            term,
+            data.Length,
+            Crc32C.Add(Crc32C.Seed, payload)
+        );
         header.Write(record, salt, origin + _position);
         _position += record.Length;
     }

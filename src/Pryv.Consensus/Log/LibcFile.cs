@@ -55,9 +55,10 @@ internal sealed unsafe class LibcFile : IDiskFile
         do
         {
             descriptor = Libc.Open(path, flags | Libc.CloseOnExec, ownerOnly);
-        }
-        while (descriptor < 0 && Marshal.GetLastPInvokeError() == Errno.Interrupted);
-        return descriptor >= 0 ? new SafeFileHandle(descriptor, ownsHandle: true) : throw Errno.NotMade($"Opening {path}", Marshal.GetLastPInvokeError());
+        } while (descriptor < 0 && Marshal.GetLastPInvokeError() == Errno.Interrupted);
+        return descriptor >= 0
+            ? new SafeFileHandle(descriptor, ownsHandle: true)
+            : throw Errno.NotMade($"Opening {path}", Marshal.GetLastPInvokeError());
     }
 
     public int Read(long offset, Span<byte> buffer)
@@ -86,8 +87,7 @@ internal sealed unsafe class LibcFile : IDiskFile
             do
             {
                 written = Libc.Write(_handle, start, bytes.Length, offset);
-            }
-            while (written < 0 && Marshal.GetLastPInvokeError() == Errno.Interrupted);
+            } while (written < 0 && Marshal.GetLastPInvokeError() == Errno.Interrupted);
         }
 
         if (written < 0)
@@ -98,7 +98,11 @@ internal sealed unsafe class LibcFile : IDiskFile
         if (written != bytes.Length)
         {
             throw new DiskException(
-                $"Writing to {_path} stopped after {written} of {bytes.Length} bytes. The disk may be full: look for free space.") { IsFull = true };
+                $"Writing to {_path} stopped after {written} of {bytes.Length} bytes. The disk may be full: look for free space."
+            )
+            {
+                IsFull = true,
+            };
         }
 
         Length = Math.Max(Length, offset + bytes.Length);
@@ -137,8 +141,7 @@ internal sealed unsafe class LibcFile : IDiskFile
             do
             {
                 read = Libc.Read(_handle, start, buffer.Length, offset);
-            }
-            while (read < 0 && Marshal.GetLastPInvokeError() == Errno.Interrupted);
+            } while (read < 0 && Marshal.GetLastPInvokeError() == Errno.Interrupted);
         }
 
         return read >= 0 ? (int)read : throw Errno.Last($"Reading {_path} at {offset}");
@@ -159,8 +162,7 @@ internal sealed unsafe class LibcFile : IDiskFile
         do
         {
             error = Libc.Allocate(_handle, 0, size);
-        }
-        while (error == Errno.Interrupted);
+        } while (error == Errno.Interrupted);
 
         if (error is Errno.NotSupported or Errno.InvalidArgument)
         {

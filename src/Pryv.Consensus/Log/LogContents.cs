@@ -133,7 +133,10 @@ internal sealed class LogContents(Segment first)
         if (index <= Base.Position.Index || index > Last)
         {
             throw new ArgumentOutOfRangeException(
-                nameof(index), index, $"The log holds entries {Base.Position.Index.Next()} to {Last}.");
+                nameof(index),
+                index,
+                $"The log holds entries {Base.Position.Index.Next()} to {Last}."
+            );
         }
     }
 

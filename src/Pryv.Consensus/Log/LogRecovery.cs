@@ -16,7 +16,11 @@ internal sealed class LogRecovery(SegmentFolder folder)
         try
         {
             folder.DeleteUnfinished();
-            folder.Delete(sequences.TakeWhile(sequence => sequence < segments[0].Header.Sequence).Select(sequence => (sequence, IsRead: false)));
+            folder.Delete(
+                sequences
+                    .TakeWhile(sequence => sequence < segments[0].Header.Sequence)
+                    .Select(sequence => (sequence, IsRead: false))
+            );
             return Replay(segments);
         }
         catch
@@ -32,7 +36,11 @@ internal sealed class LogRecovery(SegmentFolder folder)
         var segments = new List<Segment>();
         try
         {
-            for (var i = sequences.Count - 1; i >= 0 && (segments.Count == 0 || segments[0].Header.Kind != SegmentKind.Start); i--)
+            for (
+                var i = sequences.Count - 1;
+                i >= 0 && (segments.Count == 0 || segments[0].Header.Kind != SegmentKind.Start);
+                i--
+            )
             {
                 segments.Insert(0, OpenSegment(sequences[i]));
             }
@@ -97,27 +105,32 @@ internal sealed class LogRecovery(SegmentFolder folder)
         var header = segment.Header;
         var position = header.Base.Position;
         var what =
-            header.Sequence != before.Sequence + 1 ? $"segment {before.Sequence + 1} before it is missing" :
-            !IdentityContinues(before.Identity, header) ? $"it belongs to {header.Identity}, the one before it to {before.Identity}" :
-            header.FirstGroup != group ? $"it begins with group {header.FirstGroup}, the one before it ends before group {group}" :
-            position.Index > contents.Last ? $"it begins after entry {position.Index}, the one before it ends at {contents.Last}" :
-            contents.TermAt(position.Index) != position.Term ? $"the entry before it is not of term {position.Term}" :
-            !HardStateContinues(contents.HardState, header) ? "its hard state is not the one that was in force" :
-            null;
+            header.Sequence != before.Sequence + 1 ? $"segment {before.Sequence + 1} before it is missing"
+            : !IdentityContinues(before.Identity, header)
+                ? $"it belongs to {header.Identity}, the one before it to {before.Identity}"
+            : header.FirstGroup != group
+                ? $"it begins with group {header.FirstGroup}, the one before it ends before group {group}"
+            : position.Index > contents.Last
+                ? $"it begins after entry {position.Index}, the one before it ends at {contents.Last}"
+            : contents.TermAt(position.Index) != position.Term ? $"the entry before it is not of term {position.Term}"
+            : !HardStateContinues(contents.HardState, header) ? "its hard state is not the one that was in force"
+            : null;
         if (what is not null)
         {
             throw new LogDamageException(segment.File.Name, 0, what);
         }
     }
 
-    private static bool IdentityContinues(LogIdentity before, SegmentHeader header) => header.Kind == SegmentKind.Rebase
-        ? header.Identity.Cluster == before.Cluster && header.Identity.Epoch > before.Epoch
-        : header.Identity == before;
+    private static bool IdentityContinues(LogIdentity before, SegmentHeader header) =>
+        header.Kind == SegmentKind.Rebase
+            ? header.Identity.Cluster == before.Cluster && header.Identity.Epoch > before.Epoch
+            : header.Identity == before;
 
     /// <summary>The commit index may differ: compaction raises it without a record.</summary>
-    private static bool HardStateContinues(HardState before, SegmentHeader header) => header.Kind == SegmentKind.Rebase
-        ? header.HardState.Term >= before.Term
-        : header.HardState.Term == before.Term && header.HardState.VotedFor == before.VotedFor;
+    private static bool HardStateContinues(HardState before, SegmentHeader header) =>
+        header.Kind == SegmentKind.Rebase
+            ? header.HardState.Term >= before.Term
+            : header.HardState.Term == before.Term && header.HardState.VotedFor == before.VotedFor;
 
     private static void RequireCommitted(LogContents contents)
     {
@@ -127,7 +140,8 @@ internal sealed class LogRecovery(SegmentFolder folder)
             throw new LogDamageException(
                 active.File.Name,
                 active.End,
-                $"the log ends at entry {contents.Last}, although {contents.HardState.Commit} was known to be committed");
+                $"the log ends at entry {contents.Last}, although {contents.HardState.Commit} was known to be committed"
+            );
         }
     }
 }

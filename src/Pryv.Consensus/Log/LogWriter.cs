@@ -47,7 +47,8 @@ internal sealed class LogWriter(SegmentFolder folder, LogOptions options, long l
         LogBase start,
         HardState inForce,
         HardState? hardState,
-        IReadOnlyList<Entry> entries)
+        IReadOnlyList<Entry> entries
+    )
     {
         Flush(active);
         var sequence = active.Header.Sequence + 1;
@@ -60,10 +61,17 @@ internal sealed class LogWriter(SegmentFolder folder, LogOptions options, long l
     public Segment BeginLog(LogIdentity identity, long sequence, LogBase start, HardState hardState) =>
         Publish(Prepare(SegmentKind.Start, identity, sequence, start, hardState, 0));
 
-    public void Delete(IEnumerable<Segment> ascending) => folder.Delete(ascending.Select(segment => (segment.Header.Sequence, segment.IsRead)));
+    public void Delete(IEnumerable<Segment> ascending) =>
+        folder.Delete(ascending.Select(segment => (segment.Header.Sequence, segment.IsRead)));
 
     private Segment Prepare(
-        SegmentKind kind, LogIdentity identity, long sequence, LogBase start, HardState inForce, long groupBytes)
+        SegmentKind kind,
+        LogIdentity identity,
+        long sequence,
+        LogBase start,
+        HardState inForce,
+        long groupBytes
+    )
     {
         const int block = SegmentHeaderCodec.BlockSize;
         var needed = SegmentHeaderCodec.SizeFor(start.Configuration.Length) + groupBytes;

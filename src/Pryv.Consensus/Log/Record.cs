@@ -7,13 +7,14 @@ internal readonly record struct Record(RecordHeader Header, int Offset, ReadOnly
 {
     public const int HardStatePayload = 8;
 
-    public EntryKind Kind => Header.Type switch
-    {
-        RecordType.Noop => EntryKind.Noop,
-        RecordType.Command => EntryKind.Command,
-        RecordType.Configuration => EntryKind.Configuration,
-        _ => throw new InvalidOperationException($"A record of type {Header.Type} is not an entry."),
-    };
+    public EntryKind Kind =>
+        Header.Type switch
+        {
+            RecordType.Noop => EntryKind.Noop,
+            RecordType.Command => EntryKind.Command,
+            RecordType.Configuration => EntryKind.Configuration,
+            _ => throw new InvalidOperationException($"A record of type {Header.Type} is not an entry."),
+        };
 
     public Entry ToEntry() => new(Header.Index, Header.Term, Kind, Payload);
 
@@ -34,8 +35,10 @@ internal readonly record struct Record(RecordHeader Header, int Offset, ReadOnly
         }
 
         var padded = RecordHeader.PaddedLength(header.Length);
-        if (padded > rest.Length - RecordHeader.Size
-            || Crc32C.Add(Crc32C.Seed, rest.Span.Slice(RecordHeader.Size, padded)) != header.PayloadChecksum)
+        if (
+            padded > rest.Length - RecordHeader.Size
+            || Crc32C.Add(Crc32C.Seed, rest.Span.Slice(RecordHeader.Size, padded)) != header.PayloadChecksum
+        )
         {
             return false;
         }

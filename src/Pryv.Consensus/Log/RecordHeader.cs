@@ -11,7 +11,15 @@ namespace Pryv.Consensus.Log;
 /// <param name="Index">The entry's index; of a hard state the commit index.</param>
 /// <param name="Length">Bytes of the payload without its padding.</param>
 internal readonly record struct RecordHeader(
-    RecordType Type, bool EndsGroup, long Group, uint Behind, LogIndex Index, Term Term, int Length, uint PayloadChecksum)
+    RecordType Type,
+    bool EndsGroup,
+    long Group,
+    uint Behind,
+    LogIndex Index,
+    Term Term,
+    int Length,
+    uint PayloadChecksum
+)
 {
     public const int Size = 48;
     private const int Alignment = 8;
@@ -60,15 +68,17 @@ internal readonly record struct RecordHeader(
         return header.Length >= 0;
     }
 
-    private static RecordHeader Parse(ReadOnlySpan<byte> source) => new(
-        (RecordType)source[40],
-        source[41] == EndsGroupFlag,
-        BinaryPrimitives.ReadInt64LittleEndian(source[16..]),
-        BinaryPrimitives.ReadUInt32LittleEndian(source[12..]),
-        new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(source[24..])),
-        new Term(BinaryPrimitives.ReadInt64LittleEndian(source[32..])),
-        BinaryPrimitives.ReadInt32LittleEndian(source[8..]),
-        BinaryPrimitives.ReadUInt32LittleEndian(source[4..]));
+    private static RecordHeader Parse(ReadOnlySpan<byte> source) =>
+        new(
+            (RecordType)source[40],
+            source[41] == EndsGroupFlag,
+            BinaryPrimitives.ReadInt64LittleEndian(source[16..]),
+            BinaryPrimitives.ReadUInt32LittleEndian(source[12..]),
+            new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(source[24..])),
+            new Term(BinaryPrimitives.ReadInt64LittleEndian(source[32..])),
+            BinaryPrimitives.ReadInt32LittleEndian(source[8..]),
+            BinaryPrimitives.ReadUInt32LittleEndian(source[4..])
+        );
 
     private static uint Checksum(ReadOnlySpan<byte> bytes, uint salt, int offset) =>
         Crc32C.Add(Crc32C.Add(salt, (ulong)offset), bytes[4..Size]);

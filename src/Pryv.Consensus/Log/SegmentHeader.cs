@@ -7,7 +7,14 @@ namespace Pryv.Consensus.Log;
 /// <param name="Base">The position just before the segment's first entry and the configuration in force there.</param>
 /// <param name="HardState">The hard state in force when the segment was begun.</param>
 internal sealed record SegmentHeader(
-    SegmentKind Kind, LogIdentity Identity, long Sequence, long FirstGroup, int Capacity, LogBase Base, HardState HardState)
+    SegmentKind Kind,
+    LogIdentity Identity,
+    long Sequence,
+    long FirstGroup,
+    int Capacity,
+    LogBase Base,
+    HardState HardState
+)
 {
     /// <summary>Salts the checksums of the segment's records.</summary>
     public uint Salt { get; } = Crc32C.Add(Crc32C.Add(Crc32C.Seed, Identity.Member.Value), (ulong)Sequence);

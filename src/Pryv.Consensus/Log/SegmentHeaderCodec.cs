@@ -62,7 +62,10 @@ internal static class SegmentHeaderCodec
         if (header.Capacity != file.Length)
         {
             throw new LogDamageException(
-                file.Name, file.Length, $"the file has {file.Length} bytes and was allocated with {header.Capacity}");
+                file.Name,
+                file.Length,
+                $"the file has {file.Length} bytes and was allocated with {header.Capacity}"
+            );
         }
 
         return header;
@@ -88,24 +91,30 @@ internal static class SegmentHeaderCodec
             : throw new LogDamageException(file.Name, file.Length, "the file ends within the segment header");
     }
 
-    private static SegmentHeader Decode(ReadOnlySpan<byte> span) => new(
-        (SegmentKind)span[20],
-        new LogIdentity(
-            new Guid(span.Slice(48, 16)),
-            new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(span[64..])),
-            new Epoch(BinaryPrimitives.ReadInt64LittleEndian(span[72..]))),
-        BinaryPrimitives.ReadInt64LittleEndian(span[24..]),
-        BinaryPrimitives.ReadInt64LittleEndian(span[32..]),
-        BinaryPrimitives.ReadInt32LittleEndian(span[40..]),
-        new LogBase(
-            new LogPosition(
-                new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[80..])),
-                new Term(BinaryPrimitives.ReadInt64LittleEndian(span[88..]))),
-            span.Slice(ConfigurationAt, BinaryPrimitives.ReadInt32LittleEndian(span[44..])).ToArray()),
-        new HardState(
-            new Term(BinaryPrimitives.ReadInt64LittleEndian(span[96..])),
-            new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(span[104..])),
-            new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[112..]))));
+    private static SegmentHeader Decode(ReadOnlySpan<byte> span) =>
+        new(
+            (SegmentKind)span[20],
+            new LogIdentity(
+                new Guid(span.Slice(48, 16)),
+                new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(span[64..])),
+                new Epoch(BinaryPrimitives.ReadInt64LittleEndian(span[72..]))
+            ),
+            BinaryPrimitives.ReadInt64LittleEndian(span[24..]),
+            BinaryPrimitives.ReadInt64LittleEndian(span[32..]),
+            BinaryPrimitives.ReadInt32LittleEndian(span[40..]),
+            new LogBase(
+                new LogPosition(
+                    new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[80..])),
+                    new Term(BinaryPrimitives.ReadInt64LittleEndian(span[88..]))
+                ),
+                span.Slice(ConfigurationAt, BinaryPrimitives.ReadInt32LittleEndian(span[44..])).ToArray()
+            ),
+            new HardState(
+                new Term(BinaryPrimitives.ReadInt64LittleEndian(span[96..])),
+                new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(span[104..])),
+                new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[112..]))
+            )
+        );
 
     private static uint Checksum(ReadOnlySpan<byte> bytes) =>
         Crc32C.Add(Crc32C.Add(Crc32C.Seed, bytes[..ChecksumAt]), bytes[(ChecksumAt + 4)..]);
@@ -113,7 +122,9 @@ internal static class SegmentHeaderCodec
 
 /// <summary>The log has a format that only a newer version of this program knows; it is left untouched.</summary>
 public sealed class LogVersionException(string file, uint version, uint known)
-    : Exception($"log file {file} was written by a newer version (format {version}, this one knows up to {known}). Start the newer version again; nothing was changed.")
+    : Exception(
+        $"log file {file} was written by a newer version (format {version}, this one knows up to {known}). Start the newer version again; nothing was changed."
+    )
 {
     public uint Version { get; } = version;
 }

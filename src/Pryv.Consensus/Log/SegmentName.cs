@@ -11,8 +11,7 @@ internal static class SegmentName
     public static string Of(long sequence) => sequence.ToString("x16", CultureInfo.InvariantCulture) + Extension;
 
     /// <summary>The name that a segment has until its header is on the disk.</summary>
-    public static string UnfinishedOf(long sequence) =>
-        sequence.ToString("x16", CultureInfo.InvariantCulture) + Unfinished;
+    public static string UnfinishedOf(long sequence) => sequence.ToString("x16", CultureInfo.InvariantCulture) + Unfinished;
 
     public static bool IsUnfinished(string name) => name.EndsWith(Unfinished, StringComparison.Ordinal);
 
@@ -20,7 +19,12 @@ internal static class SegmentName
     {
         sequence = 0;
         return name.EndsWith(Extension, StringComparison.Ordinal)
-            && long.TryParse(name[..^Extension.Length], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out sequence)
+            && long.TryParse(
+                name[..^Extension.Length],
+                NumberStyles.AllowHexSpecifier,
+                CultureInfo.InvariantCulture,
+                out sequence
+            )
             && Of(sequence) == name;
     }
 }

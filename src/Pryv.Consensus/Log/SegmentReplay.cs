@@ -81,7 +81,10 @@ internal sealed class SegmentReplay
     {
         if (_groupStarts.Count == 0 && _segment.Header.Kind != SegmentKind.Start)
         {
-            throw Damage(_segment.End, "a record does not hold its checksum, and the segment was flushed with it before it was given its name");
+            throw Damage(
+                _segment.End,
+                "a record does not hold its checksum, and the segment was flushed with it before it was given its name"
+            );
         }
     }
 
@@ -90,12 +93,21 @@ internal sealed class SegmentReplay
     /// <summary>A group that does not hold was flushed once if any later record was written after the flush of it.</summary>
     private void RequireNoFlushedGroupBehindEnd()
     {
-        for (var offset = FirstPossible(_segment.End); offset <= _bytes.Length - RecordHeader.Size; offset = FirstPossible(offset + Alignment))
+        for (
+            var offset = FirstPossible(_segment.End);
+            offset <= _bytes.Length - RecordHeader.Size;
+            offset = FirstPossible(offset + Alignment)
+        )
         {
-            if (RecordHeader.TryRead(_bytes.AsSpan(offset), _segment.Header.Salt, offset, out var later) && later.Flushed >= NextGroup)
+            if (
+                RecordHeader.TryRead(_bytes.AsSpan(offset), _segment.Header.Salt, offset, out var later)
+                && later.Flushed >= NextGroup
+            )
             {
                 throw Damage(
-                    _segment.End, $"a record does not hold its checksum, and the one at offset {offset} proves that it had been flushed");
+                    _segment.End,
+                    $"a record does not hold its checksum, and the one at offset {offset} proves that it had been flushed"
+                );
             }
         }
     }

@@ -11,18 +11,27 @@ public static class Autopilot
 {
     /// <summary>The change to make now, or null. A joint configuration waits for its end.</summary>
     public static AutopilotDecision? Decide(
-        Configuration configuration, MemberId leader, Func<MemberId, MemberView> view, AutopilotPolicy policy) =>
+        Configuration configuration,
+        MemberId leader,
+        Func<MemberId, MemberView> view,
+        AutopilotPolicy policy
+    ) =>
         configuration.IsJoint
             ? null
             : SwapReplaced(configuration, view, policy)
-              ?? SwapDead(configuration, leader, view, policy)
-              ?? SwapRelieved(configuration, view, policy)
-              ?? PromoteAsked(configuration, view, policy)
-              ?? Grow(configuration, view, policy);
+                ?? SwapDead(configuration, leader, view, policy)
+                ?? SwapRelieved(configuration, view, policy)
+                ?? PromoteAsked(configuration, view, policy)
+                ?? Grow(configuration, view, policy);
 
     /// <summary>The change that takes <paramref name="leaving"/> out and leaves a sensible set of voters.</summary>
     public static AutopilotDecision Remove(
-        Configuration configuration, MemberId leaving, MemberId leader, Func<MemberId, MemberView> view, AutopilotPolicy policy)
+        Configuration configuration,
+        MemberId leaving,
+        MemberId leader,
+        Func<MemberId, MemberView> view,
+        AutopilotPolicy policy
+    )
     {
         var changes = new List<MemberChange> { new MemberChange.Remove(leaving) };
         var reason = $"member {leaving} leaves";
@@ -40,8 +49,9 @@ public static class Autopilot
             return new AutopilotDecision(changes, $"{reason}, member {successor.Id} votes in its place");
         }
 
-        var spare = rest
-            .Where(m => m.Wanted != WantedRole.Voter && (m.Role == MemberRole.Witness || rest.Count(v => v.Role == MemberRole.Voter) > 1))
+        var spare = rest.Where(m =>
+                m.Wanted != WantedRole.Voter && (m.Role == MemberRole.Witness || rest.Count(v => v.Role == MemberRole.Voter) > 1)
+            )
             .OrderBy(m => m.Wanted != WantedRole.Observer)
             .ThenBy(m => m.Id == leader)
             .ThenByDescending(m => view(m.Id).SilentTicks)
@@ -64,10 +74,15 @@ public static class Autopilot
         var old = configuration.Members.Values.Where(m => m.Node == newcomer.Node && m.Id != newcomer.Id && !m.Votes);
         return new AutopilotDecision(
             [new MemberChange.Put(newcomer), .. old.Select(m => new MemberChange.Remove(m.Id))],
-            $"node {newcomer.Node} comes back as member {newcomer.Id}");
+            $"node {newcomer.Node} comes back as member {newcomer.Id}"
+        );
     }
 
-    private static AutopilotDecision? SwapReplaced(Configuration configuration, Func<MemberId, MemberView> view, AutopilotPolicy policy)
+    private static AutopilotDecision? SwapReplaced(
+        Configuration configuration,
+        Func<MemberId, MemberView> view,
+        AutopilotPolicy policy
+    )
     {
         foreach (var successor in Ready(configuration, view, policy))
         {
@@ -76,7 +91,8 @@ public static class Autopilot
             {
                 return new AutopilotDecision(
                     [new MemberChange.Remove(old.Id), Promote(successor)],
-                    $"member {successor.Id} takes the place of {old.Id}, the former one of its node");
+                    $"member {successor.Id} takes the place of {old.Id}, the former one of its node"
+                );
             }
         }
 
@@ -84,7 +100,11 @@ public static class Autopilot
     }
 
     private static AutopilotDecision? SwapDead(
-        Configuration configuration, MemberId leader, Func<MemberId, MemberView> view, AutopilotPolicy policy)
+        Configuration configuration,
+        MemberId leader,
+        Func<MemberId, MemberView> view,
+        AutopilotPolicy policy
+    )
     {
         var dead = configuration.Voters.FirstOrDefault(m => m.Id != leader && view(m.Id).SilentTicks > policy.DeadTicks);
         var successor = dead is null ? null : Ready(configuration, view, policy).FirstOrDefault();
@@ -93,20 +113,34 @@ public static class Autopilot
             ? null
             : new AutopilotDecision(
                 [isReplaced ? new MemberChange.Remove(dead!.Id) : Demote(dead!), Promote(successor)],
-                $"voter {dead!.Id} has been silent for {view(dead.Id).SilentTicks} ticks, learner {successor.Id} takes its place");
+                $"voter {dead!.Id} has been silent for {view(dead.Id).SilentTicks} ticks, learner {successor.Id} takes its place"
+            );
     }
 
     /// <summary>A voter that is not to vote any more keeps its vote until a learner can take it.</summary>
-    private static AutopilotDecision? SwapRelieved(Configuration configuration, Func<MemberId, MemberView> view, AutopilotPolicy policy)
+    private static AutopilotDecision? SwapRelieved(
+        Configuration configuration,
+        Func<MemberId, MemberView> view,
+        AutopilotPolicy policy
+    )
     {
         var relieved = configuration.Voters.FirstOrDefault(m => m.Wanted == WantedRole.Observer);
-        var successor = relieved is null ? null : Ready(configuration, view, policy).FirstOrDefault(m => m.Wanted != WantedRole.Witness);
+        var successor = relieved is null
+            ? null
+            : Ready(configuration, view, policy).FirstOrDefault(m => m.Wanted != WantedRole.Witness);
         return successor is null
             ? null
-            : new AutopilotDecision([Demote(relieved!), Promote(successor)], $"voter {relieved!.Id} is not to vote any more, learner {successor.Id} takes its place");
+            : new AutopilotDecision(
+                [Demote(relieved!), Promote(successor)],
+                $"voter {relieved!.Id} is not to vote any more, learner {successor.Id} takes its place"
+            );
     }
 
-    private static AutopilotDecision? PromoteAsked(Configuration configuration, Func<MemberId, MemberView> view, AutopilotPolicy policy)
+    private static AutopilotDecision? PromoteAsked(
+        Configuration configuration,
+        Func<MemberId, MemberView> view,
+        AutopilotPolicy policy
+    )
     {
         var asked = Ready(configuration, view, policy).FirstOrDefault(m => m.Wanted == WantedRole.Voter);
         return asked is null
@@ -123,15 +157,21 @@ public static class Autopilot
             ? null
             : new AutopilotDecision(
                 [.. ready.Select(Promote)],
-                $"{string.Join(" and ", ready.Select(m => $"learner {m.Id}"))} caught up, {voters} voters become {voters + needed}");
+                $"{string.Join(" and ", ready.Select(m => $"learner {m.Id}"))} caught up, {voters} voters become {voters + needed}"
+            );
     }
 
     /// <summary>Learners that may vote now; those of failure domains with few voters first, then by id, so that the choice is the same each time.</summary>
     private static IEnumerable<Member> Ready(Configuration configuration, Func<MemberId, MemberView> view, AutopilotPolicy policy)
     {
         var votersIn = configuration.Voters.GroupBy(m => policy.ZoneOf(m.Id)).ToDictionary(g => g.Key, g => g.Count());
-        return configuration.Members.Values
-            .Where(m => !m.Votes && m.Wanted != WantedRole.Observer && policy.IsPrepared(m.Id) && view(m.Id).StableTicks >= policy.StableTicks)
+        return configuration
+            .Members.Values.Where(m =>
+                !m.Votes
+                && m.Wanted != WantedRole.Observer
+                && policy.IsPrepared(m.Id)
+                && view(m.Id).StableTicks >= policy.StableTicks
+            )
             .OrderBy(m => votersIn.GetValueOrDefault(policy.ZoneOf(m.Id)))
             .ThenBy(m => m.Id);
     }

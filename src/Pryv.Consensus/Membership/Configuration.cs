@@ -40,14 +40,11 @@ public sealed class Configuration
 
     public IEnumerable<Member> Voters => Members.Values.Where(m => m.Votes);
 
-    public bool IsVoter(MemberId id) =>
-        (Members.TryGetValue(id, out var member) && member.Votes) || Outgoing.ContainsKey(id);
+    public bool IsVoter(MemberId id) => (Members.TryGetValue(id, out var member) && member.Votes) || Outgoing.ContainsKey(id);
 
-    public bool IsWitness(MemberId id) =>
-        Members.TryGetValue(id, out var member) && member.Role == MemberRole.Witness;
+    public bool IsWitness(MemberId id) => Members.TryGetValue(id, out var member) && member.Role == MemberRole.Witness;
 
-    public Member? Find(MemberId id) =>
-        Members.TryGetValue(id, out var member) ? member : Outgoing.GetValueOrDefault(id);
+    public Member? Find(MemberId id) => Members.TryGetValue(id, out var member) ? member : Outgoing.GetValueOrDefault(id);
 
     /// <summary>
     /// The configuration that carries out <paramref name="changes"/>: joint when the set of voters differs, plain

@@ -10,14 +10,16 @@ public abstract record MemberChange
     /// <summary>Adds a member or replaces what is recorded of it.</summary>
     public sealed record Put(Member Member) : MemberChange
     {
-        internal override ImmutableSortedDictionary<MemberId, Member> Apply(ImmutableSortedDictionary<MemberId, Member> members) =>
-            members.SetItem(Member.Id, Member);
+        internal override ImmutableSortedDictionary<MemberId, Member> Apply(
+            ImmutableSortedDictionary<MemberId, Member> members
+        ) => members.SetItem(Member.Id, Member);
     }
 
     /// <summary>Removes a member; no change when it is not there.</summary>
     public sealed record Remove(MemberId Id) : MemberChange
     {
-        internal override ImmutableSortedDictionary<MemberId, Member> Apply(ImmutableSortedDictionary<MemberId, Member> members) =>
-            members.Remove(Id);
+        internal override ImmutableSortedDictionary<MemberId, Member> Apply(
+            ImmutableSortedDictionary<MemberId, Member> members
+        ) => members.Remove(Id);
     }
 }

@@ -24,12 +24,13 @@ public static class TreeShape
     public static int Capacity(bool leads, int members) => leads && members > 1 ? LeaderChildren : MaxChildren;
 
     /// <summary>How many observers pull from the members themselves. It does not depend on who leads, or a change of leader would move the whole tree.</summary>
-    public static int TopWidth(int membersInZone) => membersInZone switch
-    {
-        0 => RemoteRoots,
-        1 => PlannedChildren,
-        _ => PlannedChildren * (membersInZone - 1),
-    };
+    public static int TopWidth(int membersInZone) =>
+        membersInZone switch
+        {
+            0 => RemoteRoots,
+            1 => PlannedChildren,
+            _ => PlannedChildren * (membersInZone - 1),
+        };
 
     /// <summary>The level of the observer with this rank, the index of the level's first one, and that of the level above; level 0 pulls from members.</summary>
     public static (int Level, int First, int FirstAbove) LevelOf(int rank, int topWidth)

@@ -11,7 +11,9 @@ public sealed class UpstreamChoice
     /// <summary>The one to try now; or none, and how long to wait until one may be tried.</summary>
     public (TreeNode? Upstream, TimeSpan Wait) Next(IReadOnlyList<TreeNode> candidates, TimeSpan now)
     {
-        _failed = _failed.Where(f => candidates.Any(c => c.Node == f.Key)).ToDictionary(f => f.Key, f => f.Value, StringComparer.Ordinal);
+        _failed = _failed
+            .Where(f => candidates.Any(c => c.Node == f.Key))
+            .ToDictionary(f => f.Key, f => f.Value, StringComparer.Ordinal);
         var free = candidates.FirstOrDefault(c => !IsLeftAlone(c.Node, now));
         return free is not null || candidates.Count == 0
             ? (free, free is null ? FirstPause : TimeSpan.Zero)

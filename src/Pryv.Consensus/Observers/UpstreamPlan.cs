@@ -17,10 +17,23 @@ public static class UpstreamPlan
     /// <param name="zone">Its datacenter.</param>
     /// <param name="nodes">All that may serve, from its own copy of the state.</param>
     /// <param name="leader">Who leads, when known: it is asked last.</param>
-    public static IReadOnlyList<TreeNode> Candidates(string self, string zone, IReadOnlyCollection<TreeNode> nodes, string? leader)
+    public static IReadOnlyList<TreeNode> Candidates(
+        string self,
+        string zone,
+        IReadOnlyCollection<TreeNode> nodes,
+        string? leader
+    )
     {
-        var members = nodes.Where(n => n.IsMember && n.Node != self).OrderBy(n => Distance(n, zone, leader)).ThenByDescending(n => Weight(self, n.Node)).ThenBy(n => n.Node, StringComparer.Ordinal).ToList();
-        var peers = nodes.Where(n => !n.IsMember && n.Zone == zone && Precedes(n.Node, self)).OrderBy(n => n.Node, StringComparer.Ordinal).ToList();
+        var members = nodes
+            .Where(n => n.IsMember && n.Node != self)
+            .OrderBy(n => Distance(n, zone, leader))
+            .ThenByDescending(n => Weight(self, n.Node))
+            .ThenBy(n => n.Node, StringComparer.Ordinal)
+            .ToList();
+        var peers = nodes
+            .Where(n => !n.IsMember && n.Zone == zone && Precedes(n.Node, self))
+            .OrderBy(n => n.Node, StringComparer.Ordinal)
+            .ToList();
         var top = TreeShape.TopWidth(members.Count(m => m.Zone == zone));
         return [.. Above(self, peers, top).Concat(members).Take(MaxCandidates)];
     }

@@ -17,7 +17,8 @@ internal sealed class MemberWatch
     {
         foreach (var member in members)
         {
-            var caughtUp = member.EverHeard
+            var caughtUp =
+                member.EverHeard
                 && member.State == ReplicationState.Replicate
                 && member.SilentTicks < silenceLimit
                 && commit - member.Match <= policy.CaughtUpEntries;

@@ -27,7 +27,12 @@ internal sealed class PendingProposals
         {
             _waiting.Dequeue();
             yield return new ReplicaEffect.ProposalDone(
-                proposal.Token, ProposalStatus.Unknown, proposal.Index, null, "leadership was lost before the entry was committed");
+                proposal.Token,
+                ProposalStatus.Unknown,
+                proposal.Index,
+                null,
+                "leadership was lost before the entry was committed"
+            );
         }
     }
 }

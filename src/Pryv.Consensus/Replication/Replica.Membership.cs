@@ -52,21 +52,33 @@ public sealed partial class Replica
     private void OnTransferAsked(ReplicaEvent.TransferAsked asked)
     {
         var begun = Core.Transfer(asked.Target);
-        _effects.Add(new ReplicaEffect.ProposalDone(
-            asked.Token,
-            begun ? ProposalStatus.Applied : Core.Role == RaftRole.Leader ? ProposalStatus.Invalid : ProposalStatus.NotLeader,
-            Core.Commit,
-            null,
-            begun ? null : "there is no other voter that could lead, or this node does not lead"));
+        _effects.Add(
+            new ReplicaEffect.ProposalDone(
+                asked.Token,
+                begun ? ProposalStatus.Applied
+                    : Core.Role == RaftRole.Leader ? ProposalStatus.Invalid
+                    : ProposalStatus.NotLeader,
+                Core.Commit,
+                null,
+                begun ? null : "there is no other voter that could lead, or this node does not lead"
+            )
+        );
     }
 
     /// <summary>A change is done when the plain configuration that it leads to is committed; a leader that removed itself has stepped down by then.</summary>
     private void FinishChange()
     {
-        if (_change is { } change && change.Term == Core.Term && !Core.Configuration.IsJoint && Core.ConfigurationIndex <= Core.Commit)
+        if (
+            _change is { } change
+            && change.Term == Core.Term
+            && !Core.Configuration.IsJoint
+            && Core.ConfigurationIndex <= Core.Commit
+        )
         {
             _change = null;
-            _effects.Add(new ReplicaEffect.ProposalDone(change.Token, ProposalStatus.Applied, Core.ConfigurationIndex, null, null));
+            _effects.Add(
+                new ReplicaEffect.ProposalDone(change.Token, ProposalStatus.Applied, Core.ConfigurationIndex, null, null)
+            );
         }
     }
 }

@@ -51,8 +51,11 @@ public sealed partial class Replica
     {
         if (Core.Role == RaftRole.Leader && _senders.Find(loaded.To)?.Snapshot == loaded.Snapshot)
         {
-            _effects.Add(new ReplicaEffect.Send(new Message.SnapshotChunk(
-                Core.Self, loaded.To, Core.Term, loaded.Snapshot, loaded.Offset, loaded.Data)));
+            _effects.Add(
+                new ReplicaEffect.Send(
+                    new Message.SnapshotChunk(Core.Self, loaded.To, Core.Term, loaded.Snapshot, loaded.Offset, loaded.Data)
+                )
+            );
         }
     }
 
@@ -66,8 +69,11 @@ public sealed partial class Replica
 
         if (!Core.Leader.IsNone)
         {
-            _effects.Add(new ReplicaEffect.Send(new Message.SnapshotReply(
-                Core.Self, Core.Leader, Core.Term, stored.Snapshot.Position.Index, next)));
+            _effects.Add(
+                new ReplicaEffect.Send(
+                    new Message.SnapshotReply(Core.Self, Core.Leader, Core.Term, stored.Snapshot.Position.Index, next)
+                )
+            );
         }
 
         if (next == stored.Snapshot.Size)

@@ -49,7 +49,8 @@ public sealed partial class Replica
         HardState hardState,
         LogIndex applied,
         ReplicaOptions options,
-        ulong seed)
+        ulong seed
+    )
     {
         _options = options;
         Core = new RaftCore(identity.Member, _options.Raft, log, start, configurations, hardState, applied, seed);
@@ -74,26 +75,65 @@ public sealed partial class Replica
     {
         switch (happened)
         {
-            case ReplicaEvent.Ticked: OnTicked(); break;
-            case ReplicaEvent.Received e: OnReceived(e.Message); break;
-            case ReplicaEvent.Proposed e: OnProposed(e); break;
-            case ReplicaEvent.ReadAsked e: Core.Read(e.Token); break;
-            case ReplicaEvent.ChangeAsked e: OnChangeAsked(e.Token, e.Changes); break;
-            case ReplicaEvent.RemovalAsked e: OnRemovalAsked(e); break;
-            case ReplicaEvent.TransferAsked e: OnTransferAsked(e); break;
-            case ReplicaEvent.TimingChanged e: Core.SetTiming(e.HeartbeatTicks, e.ElectionTicks); break;
-            case ReplicaEvent.PolicyChanged e: _policy = e.Policy; break;
-            case ReplicaEvent.Persisted e: OnPersisted(e); break;
-            case ReplicaEvent.RoomWanted: OnRoomWanted(); break;
-            case ReplicaEvent.Applied e: OnApplied(e); break;
-            case ReplicaEvent.Checkpointed e: OnCheckpointed(e); break;
-            case ReplicaEvent.SnapshotTaken e: _senders.Taken(e.Snapshot); break;
-            case ReplicaEvent.SnapshotFailed: OnSnapshotFailed(); break;
-            case ReplicaEvent.ChunkLoaded e: OnChunkLoaded(e); break;
-            case ReplicaEvent.ChunkStored e: OnChunkStored(e); break;
-            case ReplicaEvent.SnapshotInstalled e: OnSnapshotInstalled(e); break;
-            case ReplicaEvent.SnapshotRejected: OnSnapshotRejected(); break;
-            default: throw new InvariantException($"no handler for {happened.GetType().Name}");
+            case ReplicaEvent.Ticked:
+                OnTicked();
+                break;
+            case ReplicaEvent.Received e:
+                OnReceived(e.Message);
+                break;
+            case ReplicaEvent.Proposed e:
+                OnProposed(e);
+                break;
+            case ReplicaEvent.ReadAsked e:
+                Core.Read(e.Token);
+                break;
+            case ReplicaEvent.ChangeAsked e:
+                OnChangeAsked(e.Token, e.Changes);
+                break;
+            case ReplicaEvent.RemovalAsked e:
+                OnRemovalAsked(e);
+                break;
+            case ReplicaEvent.TransferAsked e:
+                OnTransferAsked(e);
+                break;
+            case ReplicaEvent.TimingChanged e:
+                Core.SetTiming(e.HeartbeatTicks, e.ElectionTicks);
+                break;
+            case ReplicaEvent.PolicyChanged e:
+                _policy = e.Policy;
+                break;
+            case ReplicaEvent.Persisted e:
+                OnPersisted(e);
+                break;
+            case ReplicaEvent.RoomWanted:
+                OnRoomWanted();
+                break;
+            case ReplicaEvent.Applied e:
+                OnApplied(e);
+                break;
+            case ReplicaEvent.Checkpointed e:
+                OnCheckpointed(e);
+                break;
+            case ReplicaEvent.SnapshotTaken e:
+                _senders.Taken(e.Snapshot);
+                break;
+            case ReplicaEvent.SnapshotFailed:
+                OnSnapshotFailed();
+                break;
+            case ReplicaEvent.ChunkLoaded e:
+                OnChunkLoaded(e);
+                break;
+            case ReplicaEvent.ChunkStored e:
+                OnChunkStored(e);
+                break;
+            case ReplicaEvent.SnapshotInstalled e:
+                OnSnapshotInstalled(e);
+                break;
+            case ReplicaEvent.SnapshotRejected:
+                OnSnapshotRejected();
+                break;
+            default:
+                throw new InvariantException($"no handler for {happened.GetType().Name}");
         }
     }
 
@@ -215,11 +255,13 @@ public sealed partial class Replica
         }
 
         Core.Step(message);
-        if (message is Message.SnapshotReply reply
+        if (
+            message is Message.SnapshotReply reply
             && Core.Role == RaftRole.Leader
             && _senders.Find(reply.From) is { } sender
             && sender.Snapshot.Position.Index == reply.Index
-            && sender.Answered(reply.Offset) is { } load)
+            && sender.Answered(reply.Offset) is { } load
+        )
         {
             _effects.Add(load);
         }
@@ -294,7 +336,15 @@ public sealed partial class Replica
         if (_change is { } change && change.Term != led)
         {
             _change = null;
-            _effects.Add(new ReplicaEffect.ProposalDone(change.Token, ProposalStatus.Unknown, LogIndex.Zero, null, "leadership was lost while the members changed"));
+            _effects.Add(
+                new ReplicaEffect.ProposalDone(
+                    change.Token,
+                    ProposalStatus.Unknown,
+                    LogIndex.Zero,
+                    null,
+                    "leadership was lost while the members changed"
+                )
+            );
         }
 
         if (_led is not null && _led != led)

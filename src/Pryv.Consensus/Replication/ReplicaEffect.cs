@@ -12,17 +12,28 @@ public abstract record ReplicaEffect
     public sealed record Persist(long Batch, HardState? HardState, IReadOnlyList<Entry> Entries) : ReplicaEffect;
 
     /// <summary>Apply in order, then <see cref="ReplicaEvent.Applied"/>, and answer those who proposed some of them here.</summary>
-    public sealed record Apply(IReadOnlyList<Entry> Entries, IReadOnlyList<(LogIndex Index, long Token)> Proposals) : ReplicaEffect
+    public sealed record Apply(IReadOnlyList<Entry> Entries, IReadOnlyList<(LogIndex Index, long Token)> Proposals)
+        : ReplicaEffect
     {
         /// <param name="results">One for each entry, in order.</param>
         public IEnumerable<ProposalDone> Answers(IReadOnlyList<object?> results)
         {
-            InvariantException.Require(results.Count == Entries.Count, $"{Entries.Count} entries up to {Entries[^1].Index} were applied with {results.Count} results");
-            return Proposals.Select(p => new ProposalDone(p.Token, ProposalStatus.Applied, p.Index, results[(int)(p.Index - Entries[0].Index)], null));
+            InvariantException.Require(
+                results.Count == Entries.Count,
+                $"{Entries.Count} entries up to {Entries[^1].Index} were applied with {results.Count} results"
+            );
+            return Proposals.Select(p => new ProposalDone(
+                p.Token,
+                ProposalStatus.Applied,
+                p.Index,
+                results[(int)(p.Index - Entries[0].Index)],
+                null
+            ));
         }
     }
 
-    public sealed record ProposalDone(long Token, ProposalStatus Status, LogIndex Index, object? Result, string? Reason) : ReplicaEffect;
+    public sealed record ProposalDone(long Token, ProposalStatus Status, LogIndex Index, object? Result, string? Reason)
+        : ReplicaEffect;
 
     /// <summary>The state as applied here now may be read; null when leadership could not be confirmed.</summary>
     public sealed record ReadDone(long Token, LogIndex? Index) : ReplicaEffect;

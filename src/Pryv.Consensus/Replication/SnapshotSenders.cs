@@ -16,9 +16,8 @@ internal sealed class SnapshotSenders(ReplicaOptions options)
     /// The log must not be cut past here while a snapshot is being taken or is on its way, or its receivers would need another
     /// one at once. Those who do not answer hold nothing back: a member that is gone must not let the log grow for ever.
     /// </summary>
-    public LogIndex? NeededFrom => _isTaking
-        ? LogIndex.Zero
-        : _senders.Values.Where(s => s.PinsLog).Select(s => (LogIndex?)s.Snapshot.Position.Index).Min();
+    public LogIndex? NeededFrom =>
+        _isTaking ? LogIndex.Zero : _senders.Values.Where(s => s.PinsLog).Select(s => (LogIndex?)s.Snapshot.Position.Index).Min();
 
     /// <summary>These members need a snapshot. A sending is given up when the log no longer has the entries after its snapshot.</summary>
     /// <param name="members">Who they are.</param>

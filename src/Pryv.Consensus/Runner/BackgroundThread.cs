@@ -18,7 +18,11 @@ public static class BackgroundThread
             // If the system refuses, the thread runs at the usual priority.
             _ = Libc.TryBeNice(Nice);
             run();
-        }) { Name = name, IsBackground = true };
+        })
+        {
+            Name = name,
+            IsBackground = true,
+        };
         thread.Start();
         return thread;
     }

@@ -25,13 +25,29 @@ public sealed partial class ReplicaRunner
         {
             switch (effect)
             {
-                case ReplicaEffect.Send e: Send(e.Message); break;
-                case ReplicaEffect.Persist or ReplicaEffect.Compact: _logQueue.Add(effect); break;
-                case ReplicaEffect.Apply or ReplicaEffect.InstallSnapshot: _applyQueue.Add(effect); break;
-                case ReplicaEffect.Checkpoint or ReplicaEffect.TakeSnapshot or ReplicaEffect.LoadChunk or ReplicaEffect.StoreChunk: _snapshotQueue.Add(effect); break;
-                case ReplicaEffect.ProposalDone e: AnswerOnPool(e); break;
-                case ReplicaEffect.ReadDone e: _question!.TrySetResult(e.Index); break;
-                default: throw new InvariantException($"no executor for {effect.GetType().Name}");
+                case ReplicaEffect.Send e:
+                    Send(e.Message);
+                    break;
+                case ReplicaEffect.Persist or ReplicaEffect.Compact:
+                    _logQueue.Add(effect);
+                    break;
+                case ReplicaEffect.Apply or ReplicaEffect.InstallSnapshot:
+                    _applyQueue.Add(effect);
+                    break;
+                case ReplicaEffect.Checkpoint
+                or ReplicaEffect.TakeSnapshot
+                or ReplicaEffect.LoadChunk
+                or ReplicaEffect.StoreChunk:
+                    _snapshotQueue.Add(effect);
+                    break;
+                case ReplicaEffect.ProposalDone e:
+                    AnswerOnPool(e);
+                    break;
+                case ReplicaEffect.ReadDone e:
+                    _question!.TrySetResult(e.Index);
+                    break;
+                default:
+                    throw new InvariantException($"no executor for {effect.GetType().Name}");
             }
         }
     }
@@ -144,15 +160,25 @@ public sealed partial class ReplicaRunner
 
     private void OnSnapshotWork(ReplicaEffect effect)
     {
-        _inbox.Add(effect switch
-        {
-            ReplicaEffect.Checkpoint => new ReplicaEvent.Checkpointed(_stateMachine.Checkpoint()),
-            ReplicaEffect.TakeSnapshot => _stateMachine.TakeSnapshot() is { } taken ? new ReplicaEvent.SnapshotTaken(taken) : (ReplicaEvent)new ReplicaEvent.SnapshotFailed(),
-            ReplicaEffect.LoadChunk e => new ReplicaEvent.ChunkLoaded(
-                e.To, e.Snapshot, e.Offset, _stateMachine.LoadChunk(e.Snapshot, e.Offset, e.Length)),
-            ReplicaEffect.StoreChunk e => new ReplicaEvent.ChunkStored(
-                e.Snapshot, _stateMachine.StoreChunk(e.Snapshot, e.Offset, e.Data)),
-            _ => throw new InvariantException($"snapshots have no work {effect.GetType().Name}"),
-        });
+        _inbox.Add(
+            effect switch
+            {
+                ReplicaEffect.Checkpoint => new ReplicaEvent.Checkpointed(_stateMachine.Checkpoint()),
+                ReplicaEffect.TakeSnapshot => _stateMachine.TakeSnapshot() is { } taken
+                    ? new ReplicaEvent.SnapshotTaken(taken)
+                    : (ReplicaEvent)new ReplicaEvent.SnapshotFailed(),
+                ReplicaEffect.LoadChunk e => new ReplicaEvent.ChunkLoaded(
+                    e.To,
+                    e.Snapshot,
+                    e.Offset,
+                    _stateMachine.LoadChunk(e.Snapshot, e.Offset, e.Length)
+                ),
+                ReplicaEffect.StoreChunk e => new ReplicaEvent.ChunkStored(
+                    e.Snapshot,
+                    _stateMachine.StoreChunk(e.Snapshot, e.Offset, e.Data)
+                ),
+                _ => throw new InvariantException($"snapshots have no work {effect.GetType().Name}"),
+            }
+        );
     }
 }

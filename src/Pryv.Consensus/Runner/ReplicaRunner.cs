@@ -45,11 +45,25 @@ public sealed partial class ReplicaRunner : IDisposable
     /// <param name="tick">How long a tick is.</param>
     /// <param name="seed">For election timeouts; different on each member.</param>
     public ReplicaRunner(
-        DurableLog log, IStateMachine stateMachine, ITransport transport, ReplicaOptions options, TimeSpan tick, ulong seed)
+        DurableLog log,
+        IStateMachine stateMachine,
+        ITransport transport,
+        ReplicaOptions options,
+        TimeSpan tick,
+        ulong seed
+    )
     {
         (_log, _stateMachine, _transport, _tick) = (log, stateMachine, transport, tick);
         _replica = new Replica(
-            log.Identity, log, log.Base, log.Configurations, log.HardState, stateMachine.Applied, options, seed);
+            log.Identity,
+            log,
+            log.Base,
+            log.Configurations,
+            log.HardState,
+            stateMachine.Applied,
+            options,
+            seed
+        );
         _reads = new ReadRounds(AskForIndex);
         _roundTrips = new RoundTrips(RoundTripSamples);
         _writeTimes = new WriteTimes(WriteSamples);
@@ -111,14 +125,13 @@ public sealed partial class ReplicaRunner : IDisposable
     public Task<ProposalResult> ChangeAsync(IReadOnlyCollection<MemberChange> changes) =>
         Ask(token => new ReplicaEvent.ChangeAsked(token, changes));
 
-    public Task<ProposalResult> RemoveAsync(MemberId member) =>
-        Ask(token => new ReplicaEvent.RemovalAsked(token, member));
+    public Task<ProposalResult> RemoveAsync(MemberId member) => Ask(token => new ReplicaEvent.RemovalAsked(token, member));
 
-    public Task<ProposalResult> TransferAsync(MemberId target) =>
-        Ask(token => new ReplicaEvent.TransferAsked(token, target));
+    public Task<ProposalResult> TransferAsync(MemberId target) => Ask(token => new ReplicaEvent.TransferAsked(token, target));
 
     /// <summary>New timing, in whole ticks.</summary>
-    public void SetTiming(RaftOptions timing) => _inbox.Add(new ReplicaEvent.TimingChanged(timing.HeartbeatTicks, timing.ElectionTicks));
+    public void SetTiming(RaftOptions timing) =>
+        _inbox.Add(new ReplicaEvent.TimingChanged(timing.HeartbeatTicks, timing.ElectionTicks));
 
     public void SetPolicy(AutopilotPolicy policy) => _inbox.Add(new ReplicaEvent.PolicyChanged(policy));
 
@@ -252,9 +265,14 @@ public sealed partial class ReplicaRunner : IDisposable
             UpdateTransport();
         }
 
-        if (before.Leader != now.Leader || before.Term != now.Term || before.Role != now.Role
-            || before.Configuration != now.Configuration || before.HasCommittedInTerm != now.HasCommittedInTerm
-            || IsConfigurationCommitted(before) != IsConfigurationCommitted(now))
+        if (
+            before.Leader != now.Leader
+            || before.Term != now.Term
+            || before.Role != now.Role
+            || before.Configuration != now.Configuration
+            || before.HasCommittedInTerm != now.HasCommittedInTerm
+            || IsConfigurationCommitted(before) != IsConfigurationCommitted(now)
+        )
         {
             Changed?.Invoke(now);
         }
@@ -273,9 +291,21 @@ public sealed partial class ReplicaRunner : IDisposable
     {
         var core = _replica.Core;
         return new ReplicaStatus(
-            core.Self, core.Role, core.Leader, core.Term, core.Commit, _replica.Applied, core.LastPosition, core.Start.Index,
-            core.Configuration, core.ConfigurationIndex, core.HasCommittedInTerm, core.IsTransferring,
-            core.Role == RaftRole.Leader ? core.ReadProgress() : [], _replica.LastDecision);
+            core.Self,
+            core.Role,
+            core.Leader,
+            core.Term,
+            core.Commit,
+            _replica.Applied,
+            core.LastPosition,
+            core.Start.Index,
+            core.Configuration,
+            core.ConfigurationIndex,
+            core.HasCommittedInTerm,
+            core.IsTransferring,
+            core.Role == RaftRole.Leader ? core.ReadProgress() : [],
+            _replica.LastDecision
+        );
     }
 
     private void Fail(Exception failure)

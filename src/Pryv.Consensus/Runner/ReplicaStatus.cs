@@ -18,4 +18,5 @@ public sealed record ReplicaStatus(
     bool HasCommittedInTerm,
     bool IsTransferring,
     IReadOnlyList<MemberProgress> Members,
-    string? LastDecision);
+    string? LastDecision
+);

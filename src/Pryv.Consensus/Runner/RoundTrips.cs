@@ -23,8 +23,11 @@ internal sealed class RoundTrips(Samples samples)
 
     public void Observe(ReplicaEvent happened)
     {
-        if (happened is ReplicaEvent.Received { Message: Message.HeartbeatReply reply }
-            && _underWay.TryGetValue(reply.From, out var sent) && reply.Round >= sent.Round)
+        if (
+            happened is ReplicaEvent.Received { Message: Message.HeartbeatReply reply }
+            && _underWay.TryGetValue(reply.From, out var sent)
+            && reply.Round >= sent.Round
+        )
         {
             _underWay.Remove(reply.From);
             if (!_reached.Add(reply.From) && reply.Round == sent.Round)

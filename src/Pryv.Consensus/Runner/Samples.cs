@@ -19,7 +19,8 @@ public sealed class Samples(int capacity = 512)
         lock (_gate)
         {
             var hundred = _count / Fewest % Hundreds;
-            _slowest[hundred] = _count % Fewest == 0 ? duration.TotalMilliseconds : Math.Max(_slowest[hundred], duration.TotalMilliseconds);
+            _slowest[hundred] =
+                _count % Fewest == 0 ? duration.TotalMilliseconds : Math.Max(_slowest[hundred], duration.TotalMilliseconds);
             _milliseconds[_count++ % _milliseconds.Length] = duration.TotalMilliseconds;
         }
     }
@@ -33,7 +34,9 @@ public sealed class Samples(int capacity = 512)
         lock (_gate)
         {
             // The hundred under way says nothing before it is full.
-            return _count < Fewest * Hundreds ? 0 : _slowest.Where((_, hundred) => _count % Fewest == 0 || hundred != _count / Fewest % Hundreds).Min();
+            return _count < Fewest * Hundreds
+                ? 0
+                : _slowest.Where((_, hundred) => _count % Fewest == 0 || hundred != _count / Fewest % Hundreds).Min();
         }
     }
 
@@ -42,7 +45,9 @@ public sealed class Samples(int capacity = 512)
     {
         lock (_gate)
         {
-            return _count < last ? 0 : Enumerable.Range(1, last).Min(back => _milliseconds[(_count - back) % _milliseconds.Length]);
+            return _count < last
+                ? 0
+                : Enumerable.Range(1, last).Min(back => _milliseconds[(_count - back) % _milliseconds.Length]);
         }
     }
 

@@ -32,7 +32,8 @@ internal sealed class WorkQueue<T> : IDisposable
     }
 
     /// <summary>How long the item under way has taken so far; zero while there is none.</summary>
-    public TimeSpan UnderWay => Volatile.Read(ref _begun) is var begun && begun == 0 ? TimeSpan.Zero : Stopwatch.GetElapsedTime(begun);
+    public TimeSpan UnderWay =>
+        Volatile.Read(ref _begun) is var begun && begun == 0 ? TimeSpan.Zero : Stopwatch.GetElapsedTime(begun);
 
     public void Add(T item)
     {

@@ -62,61 +62,101 @@ public static class MessageCodec
         return message;
     }
 
-    private static Kind KindOf(Message message) => message switch
-    {
-        Message.PreVote => Kind.PreVote,
-        Message.PreVoteReply => Kind.PreVoteReply,
-        Message.Vote => Kind.Vote,
-        Message.VoteReply => Kind.VoteReply,
-        Message.Append => Kind.Append,
-        Message.AppendReply => Kind.AppendReply,
-        Message.Heartbeat => Kind.Heartbeat,
-        Message.HeartbeatReply => Kind.HeartbeatReply,
-        Message.ReadIndex => Kind.ReadIndex,
-        Message.ReadIndexReply => Kind.ReadIndexReply,
-        Message.TimeoutNow => Kind.TimeoutNow,
-        Message.SnapshotChunk => Kind.SnapshotChunk,
-        Message.SnapshotReply => Kind.SnapshotReply,
-        _ => throw new InvariantException($"{message.GetType().Name} has no encoding"),
-    };
+    private static Kind KindOf(Message message) =>
+        message switch
+        {
+            Message.PreVote => Kind.PreVote,
+            Message.PreVoteReply => Kind.PreVoteReply,
+            Message.Vote => Kind.Vote,
+            Message.VoteReply => Kind.VoteReply,
+            Message.Append => Kind.Append,
+            Message.AppendReply => Kind.AppendReply,
+            Message.Heartbeat => Kind.Heartbeat,
+            Message.HeartbeatReply => Kind.HeartbeatReply,
+            Message.ReadIndex => Kind.ReadIndex,
+            Message.ReadIndexReply => Kind.ReadIndexReply,
+            Message.TimeoutNow => Kind.TimeoutNow,
+            Message.SnapshotChunk => Kind.SnapshotChunk,
+            Message.SnapshotReply => Kind.SnapshotReply,
+            _ => throw new InvariantException($"{message.GetType().Name} has no encoding"),
+        };
 
     private static void WriteBody(WireWriter writer, Message message)
     {
         switch (message)
         {
-            case Message.PreVote m: writer.Position(m.Last); break;
-            case Message.PreVoteReply m: writer.Bool(m.Granted); break;
-            case Message.Vote m: writer.Position(m.Last); writer.Bool(m.Transfer); break;
-            case Message.VoteReply m: writer.Bool(m.Granted); break;
-            case Message.Append m: WriteAppend(writer, m); break;
-            case Message.AppendReply m: writer.Bool(m.Accepted); writer.Long(m.Index.Value); writer.Position(m.Hint); break;
-            case Message.Heartbeat m: writer.Long(m.Commit.Value); writer.Long(m.Round); break;
-            case Message.HeartbeatReply m: writer.Long(m.Round); break;
-            case Message.ReadIndex m: writer.Long(m.Id); break;
-            case Message.ReadIndexReply m: writer.Long(m.Id); writer.Long(m.Index.Value); break;
-            case Message.SnapshotChunk m: WriteChunk(writer, m); break;
-            case Message.SnapshotReply m: writer.Long(m.Index.Value); writer.Long(m.Offset); break;
-            default: break;
+            case Message.PreVote m:
+                writer.Position(m.Last);
+                break;
+            case Message.PreVoteReply m:
+                writer.Bool(m.Granted);
+                break;
+            case Message.Vote m:
+                writer.Position(m.Last);
+                writer.Bool(m.Transfer);
+                break;
+            case Message.VoteReply m:
+                writer.Bool(m.Granted);
+                break;
+            case Message.Append m:
+                WriteAppend(writer, m);
+                break;
+            case Message.AppendReply m:
+                writer.Bool(m.Accepted);
+                writer.Long(m.Index.Value);
+                writer.Position(m.Hint);
+                break;
+            case Message.Heartbeat m:
+                writer.Long(m.Commit.Value);
+                writer.Long(m.Round);
+                break;
+            case Message.HeartbeatReply m:
+                writer.Long(m.Round);
+                break;
+            case Message.ReadIndex m:
+                writer.Long(m.Id);
+                break;
+            case Message.ReadIndexReply m:
+                writer.Long(m.Id);
+                writer.Long(m.Index.Value);
+                break;
+            case Message.SnapshotChunk m:
+                WriteChunk(writer, m);
+                break;
+            case Message.SnapshotReply m:
+                writer.Long(m.Index.Value);
+                writer.Long(m.Offset);
+                break;
+            default:
+                break;
         }
     }
 
-    private static Message ReadBody(ref WireReader reader, Kind kind, MemberId from, MemberId to, Term term) => kind switch
-    {
-        Kind.PreVote => new Message.PreVote(from, to, term, reader.Position()),
-        Kind.PreVoteReply => new Message.PreVoteReply(from, to, term, reader.Bool()),
-        Kind.Vote => new Message.Vote(from, to, term, reader.Position(), reader.Bool()),
-        Kind.VoteReply => new Message.VoteReply(from, to, term, reader.Bool()),
-        Kind.Append => ReadAppend(ref reader, from, to, term),
-        Kind.AppendReply => new Message.AppendReply(from, to, term, reader.Bool(), new LogIndex(reader.Natural()), reader.Position()),
-        Kind.Heartbeat => new Message.Heartbeat(from, to, term, new LogIndex(reader.Natural()), reader.Natural()),
-        Kind.HeartbeatReply => new Message.HeartbeatReply(from, to, term, reader.Natural()),
-        Kind.ReadIndex => new Message.ReadIndex(from, to, term, reader.Long()),
-        Kind.ReadIndexReply => new Message.ReadIndexReply(from, to, term, reader.Long(), new LogIndex(reader.Natural())),
-        Kind.TimeoutNow => new Message.TimeoutNow(from, to, term),
-        Kind.SnapshotChunk => ReadChunk(ref reader, from, to, term),
-        Kind.SnapshotReply => new Message.SnapshotReply(from, to, term, new LogIndex(reader.Natural()), reader.Natural()),
-        _ => throw new WireFormatException($"no message has kind {(byte)kind}"),
-    };
+    private static Message ReadBody(ref WireReader reader, Kind kind, MemberId from, MemberId to, Term term) =>
+        kind switch
+        {
+            Kind.PreVote => new Message.PreVote(from, to, term, reader.Position()),
+            Kind.PreVoteReply => new Message.PreVoteReply(from, to, term, reader.Bool()),
+            Kind.Vote => new Message.Vote(from, to, term, reader.Position(), reader.Bool()),
+            Kind.VoteReply => new Message.VoteReply(from, to, term, reader.Bool()),
+            Kind.Append => ReadAppend(ref reader, from, to, term),
+            Kind.AppendReply => new Message.AppendReply(
+                from,
+                to,
+                term,
+                reader.Bool(),
+                new LogIndex(reader.Natural()),
+                reader.Position()
+            ),
+            Kind.Heartbeat => new Message.Heartbeat(from, to, term, new LogIndex(reader.Natural()), reader.Natural()),
+            Kind.HeartbeatReply => new Message.HeartbeatReply(from, to, term, reader.Natural()),
+            Kind.ReadIndex => new Message.ReadIndex(from, to, term, reader.Long()),
+            Kind.ReadIndexReply => new Message.ReadIndexReply(from, to, term, reader.Long(), new LogIndex(reader.Natural())),
+            Kind.TimeoutNow => new Message.TimeoutNow(from, to, term),
+            Kind.SnapshotChunk => ReadChunk(ref reader, from, to, term),
+            Kind.SnapshotReply => new Message.SnapshotReply(from, to, term, new LogIndex(reader.Natural()), reader.Natural()),
+            _ => throw new WireFormatException($"no message has kind {(byte)kind}"),
+        };
 
     private static void WriteAppend(WireWriter writer, Message.Append m)
     {
@@ -147,7 +187,9 @@ public static class MessageCodec
             entries[i] = ReadEntry(ref reader, previous.Index + (i + 1));
             if (entries[i].Term > term || entries[i].Term < (i == 0 ? previous.Term : entries[i - 1].Term))
             {
-                throw new WireFormatException($"entry {entries[i].Index} of term {entries[i].Term} cannot stand there in a message of term {term}: terms never go back");
+                throw new WireFormatException(
+                    $"entry {entries[i].Index} of term {entries[i].Term} cannot stand there in a message of term {term}: terms never go back"
+                );
             }
         }
 

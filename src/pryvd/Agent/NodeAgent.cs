@@ -6,11 +6,11 @@ using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Exec;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.HostInfo;
 using Pryvd.Agent.Images;
 using Pryvd.Agent.Monitoring;
-using Pryvd.Agent.Exec;
 using Pryvd.Agent.Runner;
 using Pryvd.Agent.Traffic;
 using Pryvd.Membership;
@@ -26,7 +26,9 @@ namespace Pryvd.Agent;
 /// The node's agent for the lifetime of the daemon. It starts a runner for each cluster session (member or observer), one at a
 /// time.
 /// </summary>
-internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, IDriver driver, NodeImages images) : IWorkloads, IDisposable
+internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, IDriver driver, NodeImages images)
+    : IWorkloads,
+        IDisposable
 {
     private static readonly TimeSpan PrepareStopTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan StopAllTimeout = TimeSpan.FromSeconds(10);
@@ -34,8 +36,15 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>Timeout for secrets that the leader has to decrypt.</summary>
     private static readonly TimeSpan SecretTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly SecretCache _secrets = new((items, cancel) => new SecretDecryptor(host, leader).OpenAsync(
-        items, new Actor(host.RequireSession().NodeName, -1, 0), DateTime.UtcNow + SecretTimeout, cancel));
+    private readonly SecretCache _secrets = new(
+        (items, cancel) =>
+            new SecretDecryptor(host, leader).OpenAsync(
+                items,
+                new Actor(host.RequireSession().NodeName, -1, 0),
+                DateTime.UtcNow + SecretTimeout,
+                cancel
+            )
+    );
 
     private readonly SemaphoreSlim _sessionLock = new(1);
     private readonly ExecSessions _execSessions = new();
@@ -82,7 +91,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Memory = new MemoryFile(local),
                 Versions = new VersionInstaller(self, fetcher, UnpackLimits.Default, driver, images)
                 {
-                    StayOf = (component, content) => VersionRetentionPolicy.RetentionOf(session.Store.Read().State.Running, component, content),
+                    StayOf = (component, content) =>
+                        VersionRetentionPolicy.RetentionOf(session.Store.Read().State.Running, component, content),
                 },
                 Images = images,
                 Counts = Counts,
@@ -98,14 +108,27 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Mirror = stop => ArtifactMirror.RunAsync(session, artifacts, fetcher, stop),
             };
             var runner = new AgentRunner(
-                context, stop => Operations(context, local, stop), new NodeMeter(host.Folder.Path), new TagPlugins(host.Options.TagPlugins, error => host.Logger.LogWarning("{Problem}", error)) { Driver = driver });
+                context,
+                stop => Operations(context, local, stop),
+                new NodeMeter(host.Folder.Path),
+                new TagPlugins(host.Options.TagPlugins, error => host.Logger.LogWarning("{Problem}", error)) { Driver = driver }
+            );
             _runner = runner;
             var run = runner.RunAsync();
             await Task.WhenAll(
                 run,
-                session.Faults.RunWithRestartAsync("reading the logs of proxies", () => new TrafficCollector(context, local, Traffic).RunAsync(run), run),
+                session.Faults.RunWithRestartAsync(
+                    "reading the logs of proxies",
+                    () => new TrafficCollector(context, local, Traffic).RunAsync(run),
+                    run
+                ),
                 session.Faults.RunWithRestartAsync(context.Certificates.Periodic(context, run), run),
-                session.Faults.RunWithRestartAsync("collecting this node's metrics", () => new MetricSampler(session, driver.ListAsync, Metrics, Traffic, host.Folder.Path).RunAsync(run), run));
+                session.Faults.RunWithRestartAsync(
+                    "collecting this node's metrics",
+                    () => new MetricSampler(session, driver.ListAsync, Metrics, Traffic, host.Folder.Path).RunAsync(run),
+                    run
+                )
+            );
         }
         finally
         {
@@ -121,7 +144,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// Handles a machine shutdown: notifies the cluster, then stops the instances as their component files specify.
     /// </summary>
     /// <param name="extendTimeout">Receives the time that the shutdown may take.</param>
-    public Task ShutDownMachineAsync(Action<TimeSpan> extendTimeout) => _runner?.ShutDownMachineAsync(extendTimeout) ?? Task.CompletedTask;
+    public Task ShutDownMachineAsync(Action<TimeSpan> extendTimeout) =>
+        _runner?.ShutDownMachineAsync(extendTimeout) ?? Task.CompletedTask;
 
     /// <summary>Applies an operator's decision about a home on this node whose data is missing.</summary>
     /// <exception cref="RpcException">The decision was rejected or could not be applied.</exception>
@@ -130,8 +154,12 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     /// <summary>Runs a discovery command, which lists machines.</summary>
     /// <returns>The command's output, and an error message or null.</returns>
-    public Task<(string Output, string? Problem)> RunCommandAsync(IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel) =>
-        HostCommand.RunAsync(driver, command, timeout, maxOutput, cancel);
+    public Task<(string Output, string? Problem)> RunCommandAsync(
+        IReadOnlyList<string> command,
+        TimeSpan timeout,
+        int maxOutput,
+        CancellationToken cancel
+    ) => HostCommand.RunAsync(driver, command, timeout, maxOutput, cancel);
 
     /// <summary>Renders the configuration that an instance on this node would get if it started now.</summary>
     /// <exception cref="RpcException">The instance is not on this node.</exception>
@@ -139,11 +167,13 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         _runner?.RenderAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
     /// <summary>Returns the status of the parts of a component's instances on this node.</summary>
-    public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) => RequireRunner().ReadPartsAsync(request.Component, cancel);
+    public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) =>
+        RequireRunner().ReadPartsAsync(request.Component, cancel);
 
     /// <summary>Restarts one part of an instance on this node.</summary>
     /// <exception cref="RpcException">The part is not running on this node.</exception>
-    public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) => RequireRunner().RestartPartAsync(request, cancel);
+    public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) =>
+        RequireRunner().RestartPartAsync(request, cancel);
 
     public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => BackupRepositoryCheck(Context, cancel);
 
@@ -157,8 +187,15 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     /// <summary>Runs a program in an instance on this node until the program exits or the client disconnects.</summary>
     /// <exception cref="RpcException">The program could not be started.</exception>
-    public Task ExecAsync(ProgramOrder request, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken cancel) =>
-        Context is { } context ? _execSessions.RunAsync(context, request, from, to, cancel) : throw Errors.NoLeader("This node is changing its cluster membership");
+    public Task ExecAsync(
+        ProgramOrder request,
+        IAsyncStreamReader<ProgramInput> from,
+        IServerStreamWriter<ProgramOutput> to,
+        CancellationToken cancel
+    ) =>
+        Context is { } context
+            ? _execSessions.RunAsync(context, request, from, to, cancel)
+            : throw Errors.NoLeader("This node is changing its cluster membership");
 
     /// <summary>
     /// Stops all runs after the node has left its cluster, which may start the same instances elsewhere. The driver kills a run
@@ -177,9 +214,13 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 await StopRunAsync(run, assignments.GetValueOrDefault(run.Instance)?.Stop ?? StopPolicy.Default, timeout.Token);
             }
         }
-        catch (Exception failure) when (failure is IOException or DriverException or GuardLostException or OperationCanceledException or StoreException)
+        catch (Exception failure)
+            when (failure is IOException or DriverException or GuardLostException or OperationCanceledException or StoreException)
         {
-            host.Logger.LogWarning("This node is leaving its cluster, but its instances could not be stopped: {Reason}. Stop them manually", failure.Message);
+            host.Logger.LogWarning(
+                "This node is leaving its cluster, but its instances could not be stopped: {Reason}. Stop them manually",
+                failure.Message
+            );
         }
         finally
         {
@@ -214,14 +255,22 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     }
 
     /// <summary>Report numbers restart in each session, so each session gets its own run id.</summary>
-    private AgentSelf Self(ClusterSession session) => new(
-        new NodeId(session.NodeId), Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8)), session.NodeName, host.Options.Datacenter, HostOf(host.Address), Path.GetFullPath(host.Options.Socket), new AgentPaths(Path.GetFullPath(host.Folder.Path)))
-    {
-        Bind = $"{host.OwnAddress.Local}",
-        User = Environment.UserName,
-        Locale = LoginLocale.Read(),
-        StatsdPort = host.Options.Statsd,
-    };
+    private AgentSelf Self(ClusterSession session) =>
+        new(
+            new NodeId(session.NodeId),
+            Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8)),
+            session.NodeName,
+            host.Options.Datacenter,
+            HostOf(host.Address),
+            Path.GetFullPath(host.Options.Socket),
+            new AgentPaths(Path.GetFullPath(host.Folder.Path))
+        )
+        {
+            Bind = $"{host.OwnAddress.Local}",
+            User = Environment.UserName,
+            Locale = LoginLocale.Read(),
+            StatsdPort = host.Options.Statsd,
+        };
 
     /// <summary>Returns the host of "host:port" or "[host]:port".</summary>
     private static string HostOf(string address) => address[..address.LastIndexOf(':')].Trim('[', ']');

@@ -17,7 +17,12 @@ internal static class AppliedDiffs
     /// <param name="before">The view when the request arrived.</param>
     /// <param name="index">The log index at which the command was applied.</param>
     /// <param name="now">A view that includes that index.</param>
-    public static IReadOnlyList<SpecDiff> Compute(ReadView before, LogIndex index, ReadView now, IReadOnlyList<ComponentSpec> specs)
+    public static IReadOnlyList<SpecDiff> Compute(
+        ReadView before,
+        LogIndex index,
+        ReadView now,
+        IReadOnlyList<ComponentSpec> specs
+    )
     {
         var since = EventPosition.EndOf(now.Now.Epoch, new LogIndex(index.Value - 1));
         if (before.Position.Index < index || now.HasGapAfter(since))
@@ -26,21 +31,22 @@ internal static class AppliedDiffs
         }
 
         // The events of a command are contiguous, with at most one per spec.
-        var events = now.EventsAfter(since, ComponentSubject(""), specs.Count).Events
-            .Where(item => item.Position.Index == index)
+        var events = now.EventsAfter(since, ComponentSubject(""), specs.Count)
+            .Events.Where(item => item.Position.Index == index)
             .ToDictionary(item => item.Subject, StringComparer.Ordinal);
         return [.. specs.Select(spec => FromEvent(events.GetValueOrDefault(ComponentSubject(spec.Name)), spec))];
     }
 
     private static string ComponentSubject(string name) => "component/" + name;
 
-    private static SpecDiff FromEvent(Event? change, ComponentSpec spec) => change switch
-    {
-        null => SpecDiff.FromJson(SpecJson.Write(spec), spec),
-        { Old: "" } => SpecDiff.FromJson(null, spec),
-        { Old: var old } when SpecOf(old) is { } previous => SpecDiff.FromJson(previous, spec),
-        _ => new SpecDiff(spec.Name, SpecDiff.Changed, []),
-    };
+    private static SpecDiff FromEvent(Event? change, ComponentSpec spec) =>
+        change switch
+        {
+            null => SpecDiff.FromJson(SpecJson.Write(spec), spec),
+            { Old: "" } => SpecDiff.FromJson(null, spec),
+            { Old: var old } when SpecOf(old) is { } previous => SpecDiff.FromJson(previous, spec),
+            _ => new SpecDiff(spec.Name, SpecDiff.Changed, []),
+        };
 
     /// <summary>Returns null if the event has only the size and hash of a long spec.</summary>
     private static string? SpecOf(string shown)

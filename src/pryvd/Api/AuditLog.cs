@@ -32,9 +32,20 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     protected override Task<T> RunAsync<T>(ServerCallContext context, object? request, Func<Task<T>> next)
     {
         // A node that may decrypt secrets for its instances does not necessarily reveal them to its local users.
-        if (request is IMessage message && MethodAccess.RevealsSecrets(message) && host.Session is { } session && session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { } own && !own.MayOperate())
+        if (
+            request is IMessage message
+            && MethodAccess.RevealsSecrets(message)
+            && host.Session is { } session
+            && session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { } own
+            && !own.MayOperate()
+        )
         {
-            log.Security("{Method:l} was refused to uid {Uid} on {Node:l}: no secrets are shown there", context.Method, Caller.Identify(context, own.Name).Uid, own.Name);
+            log.Security(
+                "{Method:l} was refused to uid {Uid} on {Node:l}: no secrets are shown there",
+                context.Method,
+                Caller.Identify(context, own.Name).Uid,
+                own.Name
+            );
             throw new RpcException(new Status(StatusCode.PermissionDenied, own.ReadOnlyMessage()));
         }
 
@@ -59,35 +70,72 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     }
 
     /// <summary>Logs that a secret was revealed to a caller.</summary>
-    public void Revealed(Actor actor, VarName name) => log.Security(
-        "Secret {Key:l} in scope {Scope:l} was revealed to uid {Uid}, pid {Pid} on {Node:l}",
-        name.Key, name.Scope.ToString(), actor.Uid, actor.Pid, actor.Node);
+    public void Revealed(Actor actor, VarName name) =>
+        log.Security(
+            "Secret {Key:l} in scope {Scope:l} was revealed to uid {Uid}, pid {Pid} on {Node:l}",
+            name.Key,
+            name.Scope.ToString(),
+            actor.Uid,
+            actor.Pid,
+            actor.Node
+        );
 
     /// <summary>
     /// Logs the start of a program that an operator runs in an instance. Its outcome is logged like that of any call. Its input
     /// is never logged.
     /// </summary>
-    public void ExecStarted(Actor actor, string instance, string node, string command) => log.ForContext(LogCategory.Property, LogCategory.Audit).Information(
-        "{Command:l} begins in {Instance:l} on {Place:l} for uid {Uid}, pid {Pid} on {Node:l}", Clip.To(command, MaxText), instance, node, actor.Uid, actor.Pid, actor.Node);
+    public void ExecStarted(Actor actor, string instance, string node, string command) =>
+        log.ForContext(LogCategory.Property, LogCategory.Audit)
+            .Information(
+                "{Command:l} begins in {Instance:l} on {Place:l} for uid {Uid}, pid {Pid} on {Node:l}",
+                Clip.To(command, MaxText),
+                instance,
+                node,
+                actor.Uid,
+                actor.Pid,
+                actor.Node
+            );
 
     /// <summary>Logs the start of such a program on the instance's node, for a caller whom another node authorized.</summary>
     /// <param name="caller">The caller, as formatted by <see cref="NameOf"/> on that node.</param>
-    public static void RemoteExecStarted(Serilog.ILogger log, string caller, string instance, string command) => log.ForContext(LogCategory.Property, LogCategory.Audit).Information(
-        "{Command:l} begins in {Instance:l} for {Caller:l}", Clip.To(command, MaxText), instance, Clip.To(caller, MaxText));
+    public static void RemoteExecStarted(Serilog.ILogger log, string caller, string instance, string command) =>
+        log.ForContext(LogCategory.Property, LogCategory.Audit)
+            .Information(
+                "{Command:l} begins in {Instance:l} for {Caller:l}",
+                Clip.To(command, MaxText),
+                instance,
+                Clip.To(caller, MaxText)
+            );
 
     /// <summary>Formats a caller for the audit log of another node.</summary>
-    public static string NameOf(Actor actor) => string.Create(CultureInfo.InvariantCulture, $"{(actor.Remote.Length > 0 ? actor.Remote : $"uid {actor.Uid}, pid {actor.Pid}")} on {actor.Node}");
+    public static string NameOf(Actor actor) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{(actor.Remote.Length > 0 ? actor.Remote : $"uid {actor.Uid}, pid {actor.Pid}")} on {actor.Node}"
+        );
 
     /// <summary>Logs that all data of a user was exported to a caller.</summary>
-    public void UserDataExported(Actor actor, string user) => log.Security("All data of user {User:l} is given to uid {Uid}, pid {Pid} on {Node:l}", Clip.To(user, MaxText), actor.Uid, actor.Pid, actor.Node);
+    public void UserDataExported(Actor actor, string user) =>
+        log.Security(
+            "All data of user {User:l} is given to uid {Uid}, pid {Pid} on {Node:l}",
+            Clip.To(user, MaxText),
+            actor.Uid,
+            actor.Pid,
+            actor.Node
+        );
 
     /// <summary>Logs a write over HTTP that the caller was not permitted to make.</summary>
-    public void Refused(string method, RemoteCaller? caller) => log.Security("{Method:l} was refused to {Caller:l} over HTTP", method, caller?.ToString() ?? "a caller without a token");
+    public void Refused(string method, RemoteCaller? caller) =>
+        log.Security("{Method:l} was refused to {Caller:l} over HTTP", method, caller?.ToString() ?? "a caller without a token");
 
     /// <summary>
     /// Reads are too frequent to audit. Instance logs are the exception, because they may contain personal data.
     /// </summary>
-    private static bool IsAudited(string method) => Audited.GetOrAdd(method, static name => name.StartsWith(PublicApi, StringComparison.Ordinal) && (MethodAccess.IsWrite(name) || name.StartsWith(LogsService, StringComparison.Ordinal)));
+    private static bool IsAudited(string method) =>
+        Audited.GetOrAdd(method, static name =>
+            name.StartsWith(PublicApi, StringComparison.Ordinal)
+            && (MethodAccess.IsWrite(name) || name.StartsWith(LogsService, StringComparison.Ordinal))
+        );
 
     private void Write(ServerCallContext context, Actor actor, long start, Status status)
     {
@@ -100,17 +148,31 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
 
         var subject = context.UserState.TryGetValue(SubjectKey, out var value) ? (string)value : "";
         var entry = new CallEntry(
-            context.Method, Clip.To(subject, MaxText), actor, status.StatusCode, (long)Stopwatch.GetElapsedTime(start).TotalMilliseconds, Clip.To(status.Detail ?? "", MaxText));
-        log.Write(entry.ToLogEvent(DateTimeOffset.Now, level, isRefused ? LogCategory.SecurityProperty : LogCategory.AuditProperty));
+            context.Method,
+            Clip.To(subject, MaxText),
+            actor,
+            status.StatusCode,
+            (long)Stopwatch.GetElapsedTime(start).TotalMilliseconds,
+            Clip.To(status.Detail ?? "", MaxText)
+        );
+        log.Write(
+            entry.ToLogEvent(DateTimeOffset.Now, level, isRefused ? LogCategory.SecurityProperty : LogCategory.AuditProperty)
+        );
     }
 
-    private sealed class CallEntry(string method, string subject, Actor actor, StatusCode outcome, long elapsedMs, string detail) : CompactLogEntry
+    private sealed class CallEntry(string method, string subject, Actor actor, StatusCode outcome, long elapsedMs, string detail)
+        : CompactLogEntry
     {
-        public override string Message => string.Create(
-            CultureInfo.InvariantCulture,
-            $"{method} {subject} by {Who} on {actor.Node}: {outcome} in {elapsedMs} ms {detail}");
+        public override string Message =>
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{method} {subject} by {Who} on {actor.Node}: {outcome} in {elapsedMs} ms {detail}"
+            );
 
-        private string Who => actor.Remote.Length > 0 ? actor.Remote : string.Create(CultureInfo.InvariantCulture, $"uid {actor.Uid}, pid {actor.Pid}");
+        private string Who =>
+            actor.Remote.Length > 0
+                ? actor.Remote
+                : string.Create(CultureInfo.InvariantCulture, $"uid {actor.Uid}, pid {actor.Pid}");
 
         public override void WriteProperties(TextWriter json)
         {
@@ -126,7 +188,9 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
                 JsonValueFormatter.WriteQuotedJsonString(actor.Remote, json);
             }
 
-            json.Write(string.Create(CultureInfo.InvariantCulture, $",\"Outcome\":\"{outcome}\",\"ElapsedMs\":{elapsedMs},\"Detail\":"));
+            json.Write(
+                string.Create(CultureInfo.InvariantCulture, $",\"Outcome\":\"{outcome}\",\"ElapsedMs\":{elapsedMs},\"Detail\":")
+            );
             JsonValueFormatter.WriteQuotedJsonString(detail, json);
         }
     }

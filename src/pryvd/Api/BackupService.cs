@@ -28,18 +28,35 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
 
     public void Register()
     {
-        writes.Register<CreateBackupRequest>(CreateMethod, "backup create", request => request.RequestId, (request, envelope) =>
-        {
-            var state = host.RequireSession().Store.Read().State;
-            BackupRequest.RequireRepository(state);
-            envelope.PutJob = JobRecords.ToProto(new JobChange(BackupJob.Create(state, BackupRequest.Resolve(state, host.RequireStore().Users.Get, request)), []));
-            envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
-        });
-        writes.Register<RestoreBackupRequest>(RestoreMethod, "backup restore", request => request.RequestId, (request, envelope) =>
-        {
-            envelope.PutJob = JobRecords.ToProto(new JobChange(CreateRestoreJob(host.RequireSession().Store.Read().State, request), []));
-            envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
-        });
+        writes.Register<CreateBackupRequest>(
+            CreateMethod,
+            "backup create",
+            request => request.RequestId,
+            (request, envelope) =>
+            {
+                var state = host.RequireSession().Store.Read().State;
+                BackupRequest.RequireRepository(state);
+                envelope.PutJob = JobRecords.ToProto(
+                    new JobChange(
+                        BackupJob.Create(state, BackupRequest.Resolve(state, host.RequireStore().Users.Get, request)),
+                        []
+                    )
+                );
+                envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
+            }
+        );
+        writes.Register<RestoreBackupRequest>(
+            RestoreMethod,
+            "backup restore",
+            request => request.RequestId,
+            (request, envelope) =>
+            {
+                envelope.PutJob = JobRecords.ToProto(
+                    new JobChange(CreateRestoreJob(host.RequireSession().Store.Read().State, request), [])
+                );
+                envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
+            }
+        );
     }
 
     public override async Task<WriteReply> RestoreBackup(RestoreBackupRequest request, ServerCallContext context)
@@ -48,31 +65,57 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         await Reads.ConfirmAsync(host.RequireSession(), context);
         var state = host.RequireSession().Store.Read().State;
         _ = CreateRestoreJob(state, request);
-        if (request.User.Length == 0 && BackupJob.SourceAssignment(state, RequestParser.ParseInstance(request.Instance)) is { } assignment)
+        if (
+            request.User.Length == 0
+            && BackupJob.SourceAssignment(state, RequestParser.ParseInstance(request.Instance)) is { } assignment
+        )
         {
             await RequireNodeAsync(state, assignment, request, context);
         }
 
-        return await writes.SendAsync<WriteReply>(request, request.User.Length > 0 ? $"user/{request.Component}: {Clip.To(request.User, Names.MaxName)}" : $"instance/{request.Instance}{(request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "")}{(request.MayLeave ? ", also out of its place" : "")}", context);
+        return await writes.SendAsync<WriteReply>(
+            request,
+            request.User.Length > 0
+                ? $"user/{request.Component}: {Clip.To(request.User, Names.MaxName)}"
+                : $"instance/{request.Instance}{(request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "")}{(request.MayLeave ? ", also out of its place" : "")}",
+            context
+        );
     }
 
     /// <summary>A backup is restored on the instance's node, so the instance must have one.</summary>
-    private async Task RequireNodeAsync(ClusterState state, Assignment assignment, RestoreBackupRequest request, ServerCallContext context)
+    private async Task RequireNodeAsync(
+        ClusterState state,
+        Assignment assignment,
+        RestoreBackupRequest request,
+        ServerCallContext context
+    )
     {
         if (!request.OnlyVerify)
         {
-            await _rehoming.EnsureAsync(assignment.Instance, request.To, request.Cause.Length > 0 ? request.Cause : "backup restore", request.MayLeave, context);
+            await _rehoming.EnsureAsync(
+                assignment.Instance,
+                request.To,
+                request.Cause.Length > 0 ? request.Cause : "backup restore",
+                request.MayLeave,
+                context
+            );
         }
         else if (LostHome.IsHomeNodeRemoved(state, assignment))
         {
-            throw Errors.Conflict($"{assignment.Instance} has no node to try the backup on: {LostHome.Explain(state, assignment)}.");
+            throw Errors.Conflict(
+                $"{assignment.Instance} has no node to try the backup on: {LostHome.Explain(state, assignment)}."
+            );
         }
     }
 
     public override Task<WriteReply> CreateBackup(CreateBackupRequest request, ServerCallContext context)
     {
         BackupRequest.RequireRepository(host.RequireSession().Store.Read().State);
-        return writes.SendAsync<WriteReply>(request, $"backup/{(request.Subjects.Count + request.Users.Count == 0 ? "all" : string.Join(' ', request.Subjects.Concat(request.Users)))}", context);
+        return writes.SendAsync<WriteReply>(
+            request,
+            $"backup/{(request.Subjects.Count + request.Users.Count == 0 ? "all" : string.Join(' ', request.Subjects.Concat(request.Users)))}",
+            context
+        );
     }
 
     public override Task<TakeBackupReply> TakeBackup(TakeBackupRequest request, ServerCallContext context)
@@ -100,11 +143,20 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     {
         var self = host.RequireSession().NodeName;
         return BackupLocations.NodeOf(request.Folder) is null
-            ? SharedFolder.FingerprintOf(request.Folder) == request.Mark ? new FindPlaceReply() : new FindPlaceReply { Missing = { self } }
-            : await host.Workloads.CheckBackupRepositoryAsync(cancel) is { Length: > 0 } error ? new FindPlaceReply { Problems = { [self] = error } } : new FindPlaceReply();
+            ? SharedFolder.FingerprintOf(request.Folder) == request.Mark
+                ? new FindPlaceReply()
+                : new FindPlaceReply { Missing = { self } }
+            : await host.Workloads.CheckBackupRepositoryAsync(cancel) is { Length: > 0 } error
+                ? new FindPlaceReply { Problems = { [self] = error } }
+                : new FindPlaceReply();
     }
 
-    private async Task<FindPlaceReply> FindOnAsync(ClusterSession session, Model.Node node, FindPlaceRequest request, ServerCallContext context)
+    private async Task<FindPlaceReply> FindOnAsync(
+        ClusterSession session,
+        Model.Node node,
+        FindPlaceRequest request,
+        ServerCallContext context
+    )
     {
         var opensRepository = BackupLocations.NodeOf(request.Folder) is not null;
         try
@@ -119,7 +171,14 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
                 return new FindPlaceReply { Unknown = { node.Name } };
             }
 
-            return await session.Channels.Client(node.Id.Value, node.Address).FindPlaceAsync(request, deadline: DateTime.UtcNow + (opensRepository ? RepositoryOpenTimeout : Timeout), cancellationToken: context.CancellationToken).ResponseAsync;
+            return await session
+                .Channels.Client(node.Id.Value, node.Address)
+                .FindPlaceAsync(
+                    request,
+                    deadline: DateTime.UtcNow + (opensRepository ? RepositoryOpenTimeout : Timeout),
+                    cancellationToken: context.CancellationToken
+                )
+                .ResponseAsync;
         }
         catch (RpcException)
         {
@@ -141,15 +200,22 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
             throw Errors.Invalid($"'{Clip.To(request.Copy, 80)}' is not a backup id; 'pryvd backup list' shows them.");
         }
 
-        return request.User.Length > 0 ? UserRestoreRequest.CreateJob(state, host.RequireStore().Users, request) : RestoreJob.Create(InstancesToRestore(state, request), request.Copy, request.OnlyVerify);
+        return request.User.Length > 0
+            ? UserRestoreRequest.CreateJob(state, host.RequireStore().Users, request)
+            : RestoreJob.Create(InstancesToRestore(state, request), request.Copy, request.OnlyVerify);
     }
 
     /// <returns>All replicas of the instance, the primary first.</returns>
     private static IEnumerable<InstanceId> InstancesToRestore(ClusterState state, RestoreBackupRequest request)
     {
-        if (!InstanceId.TryParse(request.Instance, out var instance) || BackupJob.SourceAssignment(state, instance) is not { } assignment)
+        if (
+            !InstanceId.TryParse(request.Instance, out var instance)
+            || BackupJob.SourceAssignment(state, instance) is not { } assignment
+        )
         {
-            throw Errors.NotFound($"There is no instance {Clip.To(request.Instance, Names.MaxName)} with a node; 'pryvd component list' shows those that exist.");
+            throw Errors.NotFound(
+                $"There is no instance {Clip.To(request.Instance, Names.MaxName)} with a node; 'pryvd component list' shows those that exist."
+            );
         }
 
         if (!assignment.Spec.KeepsData)
@@ -157,6 +223,8 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
             throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.");
         }
 
-        return request.OnlyVerify ? [assignment.Instance] : AutomaticSwitchovers.OtherReplicas(state, assignment).Prepend(assignment.Instance);
+        return request.OnlyVerify
+            ? [assignment.Instance]
+            : AutomaticSwitchovers.OtherReplicas(state, assignment).Prepend(assignment.Instance);
     }
 }

@@ -20,7 +20,8 @@ internal static class ClusterCopies
         var lists = await Task.WhenAll(state.Nodes.Active.Select(node => ListNodeAsync(session, node, request, cancel)));
 
         var nowMs = session.Time.NowMs;
-        var copies = lists.SelectMany(list => list.Copies)
+        var copies = lists
+            .SelectMany(list => list.Copies)
             .Select(copy => CopyPolicy.Describe(copy, state, nowMs))
             .OrderByDescending(copy => copy.TimeMs);
         var removed = state.Nodes.Removed.Select(node => new UnlistedNode(node.Id, node.Name, UnlistedReason.Removed));
@@ -28,7 +29,11 @@ internal static class ClusterCopies
     }
 
     private static async Task<CopyList> ListNodeAsync(
-        ClusterSession session, Node node, ListCopiesRequest request, CancellationToken cancel)
+        ClusterSession session,
+        Node node,
+        ListCopiesRequest request,
+        CancellationToken cancel
+    )
     {
         try
         {
@@ -38,7 +43,8 @@ internal static class ClusterCopies
             }
 
             var timeout = request.Measure && !node.IsUnresponsive ? CallTimeout + LocalCopies.MeasureTimeout : CallTimeout;
-            var reply = await session.Channels.Client(node.Id.Value, node.Address)
+            var reply = await session
+                .Channels.Client(node.Id.Value, node.Address)
                 .ListCopiesAsync(request, deadline: DateTime.UtcNow + timeout, cancellationToken: cancel);
             return new CopyList([.. reply.Copies.Select(info => CopyMessages.FromProto(info, node.Id))], []);
         }

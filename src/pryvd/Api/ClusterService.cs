@@ -20,28 +20,43 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     private static readonly TimeSpan ReplyMargin = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    public override Task<InitReply> Init(InitRequest request, ServerCallContext context) => host.ChangeAsync(async () =>
-    {
-        RequireNew();
-        var name = request.ClusterName.Length > 0 ? request.ClusterName : "pryvd";
-        var recovery = await MapIdentityErrorsAsync(() => InitFlow.RunAsync(host, name, request.Group, Writes(request.Vars)));
-        var session = host.RequireSession();
-        await UntilAsync(() => session.Store.Read().State.Cluster is not null, "The first command was not applied", context.CancellationToken);
-        var token = await leader.CallAsync<CreateTokenReply>(
-            "/pryv.v1.Tokens/CreateToken", new CreateTokenRequest(), Caller.Identify(context, session.NodeName), context.Deadline, context.CancellationToken);
-        return new InitReply
+    public override Task<InitReply> Init(InitRequest request, ServerCallContext context) =>
+        host.ChangeAsync(async () =>
         {
-            ClusterId = session.Identity.Cluster.ClusterId,
-            Node = session.NodeName,
-            Token = token.Token,
-            JoinLine = token.JoinLine,
-            RecoveryKeyFile = recovery,
-        };
-    });
+            RequireNew();
+            var name = request.ClusterName.Length > 0 ? request.ClusterName : "pryvd";
+            var recovery = await MapIdentityErrorsAsync(() => InitFlow.RunAsync(host, name, request.Group, Writes(request.Vars)));
+            var session = host.RequireSession();
+            await UntilAsync(
+                () => session.Store.Read().State.Cluster is not null,
+                "The first command was not applied",
+                context.CancellationToken
+            );
+            var token = await leader.CallAsync<CreateTokenReply>(
+                "/pryv.v1.Tokens/CreateToken",
+                new CreateTokenRequest(),
+                Caller.Identify(context, session.NodeName),
+                context.Deadline,
+                context.CancellationToken
+            );
+            return new InitReply
+            {
+                ClusterId = session.Identity.Cluster.ClusterId,
+                Node = session.NodeName,
+                Token = token.Token,
+                JoinLine = token.JoinLine,
+                RecoveryKeyFile = recovery,
+            };
+        });
 
     public override async Task Join(JoinRequest request, IServerStreamWriter<Progress> responseStream, ServerCallContext context)
     {
-        var peers = request.Peers.Select(p => HostAndPort.Parse(p, DaemonOptions.DefaultPeerPort) ?? throw Errors.Invalid($"'{p}' is not a valid address; a peer is HOST or HOST:PORT.")).ToList();
+        var peers = request
+            .Peers.Select(p =>
+                HostAndPort.Parse(p, DaemonOptions.DefaultPeerPort)
+                ?? throw Errors.Invalid($"'{p}' is not a valid address; a peer is HOST or HOST:PORT.")
+            )
+            .ToList();
         if (peers.Count == 0)
         {
             throw Errors.Invalid("No peer was given; name a member of the cluster as HOST or HOST:PORT.");
@@ -54,7 +69,15 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             await ReportProgress(responseStream, "admit", $"Asking {string.Join(", ", peers)} for admission", 10);
             await MapIdentityErrorsAsync(async () =>
             {
-                await JoinFlow.RunAsync(host, peers, request.Token, request.Group, Writes(request.Vars), until, context.CancellationToken);
+                await JoinFlow.RunAsync(
+                    host,
+                    peers,
+                    request.Token,
+                    request.Group,
+                    Writes(request.Vars),
+                    until,
+                    context.CancellationToken
+                );
                 return true;
             });
             return true;
@@ -62,12 +85,27 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         var session = host.RequireSession();
         await ReportProgress(responseStream, "catch-up", "Admitted; getting the state from the peers", 50);
         await UntilAsync(
-            () => session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { State: NodeState.Ready } && session.LeaderSilence is not null,
-            "The state has not arrived yet; the node keeps trying, see 'pryvd status'", context.CancellationToken, until);
-        await ReportProgress(responseStream, "done", $"Node {session.NodeName} is a member of cluster {session.Identity.Cluster.ClusterName}", 100, done: true);
+            () =>
+                session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { State: NodeState.Ready }
+                && session.LeaderSilence is not null,
+            "The state has not arrived yet; the node keeps trying, see 'pryvd status'",
+            context.CancellationToken,
+            until
+        );
+        await ReportProgress(
+            responseStream,
+            "done",
+            $"Node {session.NodeName} is a member of cluster {session.Identity.Cluster.ClusterName}",
+            100,
+            done: true
+        );
     }
 
-    public override async Task Leave(LeaveRequest request, IServerStreamWriter<Progress> responseStream, ServerCallContext context)
+    public override async Task Leave(
+        LeaveRequest request,
+        IServerStreamWriter<Progress> responseStream,
+        ServerCallContext context
+    )
     {
         if (host.Identity is null)
         {
@@ -82,13 +120,20 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         await ReportProgress(responseStream, "wipe", "Removing identity and cluster data from use", 80);
         await host.CancelRejoinAsync();
         var archivePath = await host.ChangeAsync(() => LeaveFlow.WipeAsync(host, request.Purge));
-        await ReportProgress(responseStream, "done", $"This node is in no cluster; {DescribeRemainingData(request.Purge, archivePath)}", 100, done: true);
+        await ReportProgress(
+            responseStream,
+            "done",
+            $"This node is in no cluster; {DescribeRemainingData(request.Purge, archivePath)}",
+            100,
+            done: true
+        );
     }
 
-    public override Task<StatusReply> GetStatus(StatusRequest request, ServerCallContext context) => Task.FromResult(NodeStatus.Create(host));
+    public override Task<StatusReply> GetStatus(StatusRequest request, ServerCallContext context) =>
+        Task.FromResult(NodeStatus.Create(host));
 
-    public override Task<NewRequestIdReply> NewRequestId(NewRequestIdRequest request, ServerCallContext context) => Task.FromResult(
-        new NewRequestIdReply { RequestId = RequestIds.New(host.RequireSession().Store.Applied).ToString() });
+    public override Task<NewRequestIdReply> NewRequestId(NewRequestIdRequest request, ServerCallContext context) =>
+        Task.FromResult(new NewRequestIdReply { RequestId = RequestIds.New(host.RequireSession().Store.Applied).ToString() });
 
     /// <summary>
     /// Describes what remains on this node after it has left. The data of instances belongs to the operator and is never deleted
@@ -126,7 +171,9 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     {
         if (host.Phase != NodePhase.New)
         {
-            throw Errors.Conflict($"This node already belongs to cluster {host.Identity?.Cluster.ClusterName}; leave it first with 'pryvd leave'.");
+            throw Errors.Conflict(
+                $"This node already belongs to cluster {host.Identity?.Cluster.ClusterName}; leave it first with 'pryvd leave'."
+            );
         }
     }
 
@@ -165,6 +212,20 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     private static IEnumerable<VarWrite> Writes(IDictionary<string, string> vars) =>
         vars.Select(v => new VarWrite { Key = v.Key, Json = ByteString.CopyFromUtf8(v.Value) });
 
-    private static Task ReportProgress(IServerStreamWriter<Progress> stream, string step, string message, int percent, bool done = false) =>
-        stream.WriteAsync(new Progress { Step = step, Message = message, Percent = percent, Done = done });
+    private static Task ReportProgress(
+        IServerStreamWriter<Progress> stream,
+        string step,
+        string message,
+        int percent,
+        bool done = false
+    ) =>
+        stream.WriteAsync(
+            new Progress
+            {
+                Step = step,
+                Message = message,
+                Percent = percent,
+                Done = done,
+            }
+        );
 }

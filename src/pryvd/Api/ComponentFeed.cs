@@ -42,7 +42,11 @@ internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
     private IEnumerable<ComponentNews> Changes(ClusterState state)
     {
         var components = state.Running.Components;
-        foreach (var component in names.Count == 0 ? components.Values : names.Select(components.GetValueOrDefault).OfType<Model.Components.Component>())
+        foreach (
+            var component in names.Count == 0
+                ? components.Values
+                : names.Select(components.GetValueOrDefault).OfType<Model.Components.Component>()
+        )
         {
             var shown = ComponentMessages.ToProto(state, component);
             if (!shown.Equals(_sent.GetValueOrDefault(component.Name)))
@@ -55,7 +59,11 @@ internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
         foreach (var removed in _sent.Keys.Where(name => !components.ContainsKey(name)).ToList())
         {
             _sent.Remove(removed);
-            yield return new ComponentNews { Component = new Component { Name = removed }, Removed = true };
+            yield return new ComponentNews
+            {
+                Component = new Component { Name = removed },
+                Removed = true,
+            };
         }
     }
 }

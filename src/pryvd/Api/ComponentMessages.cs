@@ -20,30 +20,39 @@ internal static class ComponentMessages
 
     private const string OutdatedDetail = "its node has not applied the latest assignment yet";
 
-    public static Pryv.V1.Component ToProto(ClusterState state, Component component) => new()
-    {
-        Name = component.Name,
-        Version = component.Version,
-        Stopped = component.Stopped,
-        Deleting = component.Deleting,
-        SpecJson = component.SpecJson,
-        Instances = { InstancesOf(state, component) },
-        ChangedIndex = component.Changed.Value,
-        Update = UpdateOf(state, component),
-    };
+    public static Pryv.V1.Component ToProto(ClusterState state, Component component) =>
+        new()
+        {
+            Name = component.Name,
+            Version = component.Version,
+            Stopped = component.Stopped,
+            Deleting = component.Deleting,
+            SpecJson = component.SpecJson,
+            Instances = { InstancesOf(state, component) },
+            ChangedIndex = component.Changed.Value,
+            Update = UpdateOf(state, component),
+        };
 
-    public static Pryv.V1.Restarts ToProto(Restarts restarts) => new() { Count = restarts.Count, LastMs = restarts.LastMs, Last = restarts.Last };
+    public static Pryv.V1.Restarts ToProto(Restarts restarts) =>
+        new()
+        {
+            Count = restarts.Count,
+            LastMs = restarts.LastMs,
+            Last = restarts.Last,
+        };
 
     private static Pryv.V1.ComponentUpdate? UpdateOf(ClusterState state, Component component)
     {
         var story = UpdateProgress.From(state, component);
-        return story == UpdateProgress.None ? null : new Pryv.V1.ComponentUpdate
-        {
-            State = story.Phase.Word(),
-            Detail = story.Detail,
-            Failed = component.Update.Failed,
-            Reason = component.Update.Reason,
-        };
+        return story == UpdateProgress.None
+            ? null
+            : new Pryv.V1.ComponentUpdate
+            {
+                State = story.Phase.Word(),
+                Detail = story.Detail,
+                Failed = component.Update.Failed,
+                Reason = component.Update.Reason,
+            };
     }
 
     public static Pryv.V1.Instance ToProto(ClusterState state, Assignment assignment)
@@ -67,17 +76,35 @@ internal static class ComponentMessages
             Address = node?.Host ?? "",
             Reason = PlacementReason.Describe(state, assignment),
             Leased = assignment.IsLeased,
-            Home = (assignment.Spec is { Home: HomePolicy.Anywhere, MayRunElsewhere: false } ? HomePolicy.Wait : assignment.Spec.Home).Word(),
+            Home = (
+                assignment.Spec is { Home: HomePolicy.Anywhere, MayRunElsewhere: false } ? HomePolicy.Wait : assignment.Spec.Home
+            ).Word(),
             Outdated = isOutdated,
             Role = assignment.Role == InstanceRole.Alone ? "" : assignment.Role.Word(),
             SavedMs = state.Backups.GetValueOrDefault(assignment.Instance.First.ToString()),
             DiskMs = assignment.HomeFrom > 0 ? node?.OldDisk?.Ms ?? 0 : 0,
             Parts = { assignment.Spec.PartProcesses.Select(program => program.Name) },
-            NextRunMs = assignment.Spec.Schedule is { } schedule ? CronSchedule.Next(schedule, state.PastMs(assignment.ScheduleCheckedMs)) ?? 0 : 0,
+            NextRunMs = assignment.Spec.Schedule is { } schedule
+                ? CronSchedule.Next(schedule, state.PastMs(assignment.ScheduleCheckedMs)) ?? 0
+                : 0,
             Note = status is not null && status.Detail == detail ? status.Reason.WordOrEmpty() : "",
-            Runs = { assignment.Runs.Reverse().Select(run => new Pryv.V1.PastRun { StartMs = run.StartMs, EndMs = run.EndMs, Failure = run.Failure }) },
+            Runs =
+            {
+                assignment
+                    .Runs.Reverse()
+                    .Select(run => new Pryv.V1.PastRun
+                    {
+                        StartMs = run.StartMs,
+                        EndMs = run.EndMs,
+                        Failure = run.Failure,
+                    }),
+            },
         };
-        if (assignment.Role == InstanceRole.Follower && assignment.Spec.Hooks.ContainsKey(HookNames.Position) && Planning.Succession.IsSyncTracked(state))
+        if (
+            assignment.Role == InstanceRole.Follower
+            && assignment.Spec.Hooks.ContainsKey(HookNames.Position)
+            && Planning.Succession.IsSyncTracked(state)
+        )
         {
             shown.InSync = assignment.InSync;
         }
@@ -89,63 +116,99 @@ internal static class ComponentMessages
 
     /// <summary>Returns null if the instance has no standby.</summary>
     /// <param name="copy">The standby node's last report, or null if it is unknown.</param>
-    public static Pryv.V1.Standby? StandbyOf(ClusterState state, Assignment assignment, StandbyCopy? copy) => assignment.Standby is not { } standbyNode ? null : new Pryv.V1.Standby
-    {
-        Node = state.Nodes.Find(standbyNode)?.Name ?? "", MomentMs = copy?.SnapshotTimeMs ?? 0, HeldMs = copy?.PausedMs ?? 0, Problem = copy?.Error ?? "", KeptVersion = copy?.PreUpdate?.Version ?? 0, KeptMomentMs = copy?.PreUpdate?.SnapshotTimeMs ?? 0,
-        Replaced = copy is { IsComplete: true } && copy.Lineage != assignment.History.Lineage,
-    };
+    public static Pryv.V1.Standby? StandbyOf(ClusterState state, Assignment assignment, StandbyCopy? copy) =>
+        assignment.Standby is not { } standbyNode
+            ? null
+            : new Pryv.V1.Standby
+            {
+                Node = state.Nodes.Find(standbyNode)?.Name ?? "",
+                MomentMs = copy?.SnapshotTimeMs ?? 0,
+                HeldMs = copy?.PausedMs ?? 0,
+                Problem = copy?.Error ?? "",
+                KeptVersion = copy?.PreUpdate?.Version ?? 0,
+                KeptMomentMs = copy?.PreUpdate?.SnapshotTimeMs ?? 0,
+                Replaced = copy is { IsComplete: true } && copy.Lineage != assignment.History.Lineage,
+            };
 
     /// <summary>Returns the states of all instances of a component, matching <see cref="ToProto(ClusterState, Component)"/>.</summary>
     public static IEnumerable<string> StatesOf(ClusterState state, Component component) =>
-        state.Running.Assignments.ForComponent(component.Name).Select(item => StateOf(state, item).State).Concat(UnplacedOf(state, component).Select(_ => InstanceState.Pending.Word()));
+        state
+            .Running.Assignments.ForComponent(component.Name)
+            .Select(item => StateOf(state, item).State)
+            .Concat(UnplacedOf(state, component).Select(_ => InstanceState.Pending.Word()));
 
     /// <summary>Returns the wanted instances that have no node yet.</summary>
     public static IEnumerable<InstanceId> UnplacedOf(ClusterState state, Component component) =>
-        component.Deleting || component.Stopped ? [] : Wanted(state, component).Except(state.Running.Assignments.ForComponent(component.Name).Select(item => item.Instance));
+        component.Deleting || component.Stopped
+            ? []
+            : Wanted(state, component)
+                .Except(state.Running.Assignments.ForComponent(component.Name).Select(item => item.Instance));
 
     /// <summary>Builds the message for a wanted instance that has no node yet.</summary>
-    public static Pryv.V1.Instance Unplaced(InstanceId instance) => new()
-    {
-        Id = instance.ToString(),
-        State = InstanceState.Pending.Word(),
-        Missing = InstanceDrift.NoNode,
-    };
+    public static Pryv.V1.Instance Unplaced(InstanceId instance) =>
+        new()
+        {
+            Id = instance.ToString(),
+            State = InstanceState.Pending.Word(),
+            Missing = InstanceDrift.NoNode,
+        };
 
-    public static Pryv.V1.ComponentDiff ToProto(SpecDiff diff) => new()
-    {
-        Name = diff.Name,
-        Change = diff.Change,
-        Fields = { diff.Fields.Select(ToProto) },
-        Words = { diff.DisplayFields.Select(ToProto) },
-    };
+    public static Pryv.V1.ComponentDiff ToProto(SpecDiff diff) =>
+        new()
+        {
+            Name = diff.Name,
+            Change = diff.Change,
+            Fields = { diff.Fields.Select(ToProto) },
+            Words = { diff.DisplayFields.Select(ToProto) },
+        };
 
-    private static Pryv.V1.FieldDiff ToProto(FieldChange field) => new() { Path = field.Path, Old = field.Old, New = field.New };
+    private static Pryv.V1.FieldDiff ToProto(FieldChange field) =>
+        new()
+        {
+            Path = field.Path,
+            Old = field.Old,
+            New = field.New,
+        };
 
-    public static Pryv.V1.Route ToProto(Route route) => new()
-    {
-        Host = route.Host,
-        Targets = { route.Targets.Select(ToProto) },
-        Paths = { route.Paths.Select(path => new Pryv.V1.RoutePath { Path = path.Path, Targets = { path.Targets.Select(ToProto) } }) },
-    };
+    public static Pryv.V1.Route ToProto(Route route) =>
+        new()
+        {
+            Host = route.Host,
+            Targets = { route.Targets.Select(ToProto) },
+            Paths =
+            {
+                route.Paths.Select(path => new Pryv.V1.RoutePath
+                {
+                    Path = path.Path,
+                    Targets = { path.Targets.Select(ToProto) },
+                }),
+            },
+        };
 
-    private static Pryv.V1.RouteTarget ToProto(RouteTarget target) => new()
-    {
-        Instance = target.Instance.ToString(),
-        Node = target.Node,
-        Address = target.Address,
-        Port = target.Port,
-        Generation = target.Generation,
-    };
+    private static Pryv.V1.RouteTarget ToProto(RouteTarget target) =>
+        new()
+        {
+            Instance = target.Instance.ToString(),
+            Node = target.Node,
+            Address = target.Address,
+            Port = target.Port,
+            Generation = target.Generation,
+        };
 
     private static bool IsOutdated(Assignment assignment, InstanceStatus? status) =>
-        assignment.Wanted && status is not null && (status.SpecVersion != assignment.RunVersion || status.Restart != assignment.Restart);
+        assignment.Wanted
+        && status is not null
+        && (status.SpecVersion != assignment.RunVersion || status.Restart != assignment.Restart);
 
     private static (string State, string Detail) StateOf(ClusterState state, Assignment assignment)
     {
         var status = state.Running.StatusOf(assignment);
         if (IsBetweenRuns(state, assignment))
         {
-            return (Scheduled, assignment.Runs is [.., { Failure.Length: > 0 } last] ? $"its last run failed: {last.Failure}" : "");
+            return (
+                Scheduled,
+                assignment.Runs is [.., { Failure.Length: > 0 } last] ? $"its last run failed: {last.Failure}" : ""
+            );
         }
 
         if (RunOnce.IsDone(assignment, status))
@@ -162,7 +225,8 @@ internal static class ComponentMessages
     }
 
     private static bool IsBetweenRuns(ClusterState state, Assignment assignment) =>
-        assignment is { Wanted: false, Spec.Schedule: not null } && state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false }
+        assignment is { Wanted: false, Spec.Schedule: not null }
+        && state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false }
         && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false };
 
     private static (string State, string Detail) ReportedState(Node? node, InstanceStatus? status)
@@ -180,14 +244,22 @@ internal static class ComponentMessages
     /// For a component that runs on each node the result is approximate, because it may depend on tags that nodes report, which
     /// only the leader knows.
     /// </summary>
-    private static IEnumerable<InstanceId> Wanted(ClusterState state, Component component) => !component.Spec.OnEachNode ? component.Spec.Instances()
-        : state.Running.Assignments.ForComponent(component.Name).Select(assignment => assignment.Instance).Concat(Planning.PerNodePlanner.Missing(state, component.Spec, view: null).Select(missing => missing.Instance));
+    private static IEnumerable<InstanceId> Wanted(ClusterState state, Component component) =>
+        !component.Spec.OnEachNode
+            ? component.Spec.Instances()
+            : state
+                .Running.Assignments.ForComponent(component.Name)
+                .Select(assignment => assignment.Instance)
+                .Concat(Planning.PerNodePlanner.Missing(state, component.Spec, view: null).Select(missing => missing.Instance));
 
     /// <summary>Returns the wanted instances, placed or not, and the unwanted ones that still exist.</summary>
     private static IEnumerable<Pryv.V1.Instance> InstancesOf(ClusterState state, Component component)
     {
         var placed = state.Running.Assignments.ForComponent(component.Name).ToDictionary(item => item.Instance);
         var wanted = component.Deleting || component.Stopped ? [] : Wanted(state, component);
-        return placed.Keys.Union(wanted).Order().Select(instance => placed.TryGetValue(instance, out var item) ? ToProto(state, item) : Unplaced(instance));
+        return placed
+            .Keys.Union(wanted)
+            .Order()
+            .Select(instance => placed.TryGetValue(instance, out var item) ? ToProto(state, item) : Unplaced(instance));
     }
 }

@@ -24,16 +24,34 @@ internal sealed class ComponentParts(NodeHost host)
     /// <summary>Adds the status of each part to the message. A part whose node does not report it is shown as unknown.</summary>
     public async Task AddAsync(ClusterState state, Pryv.V1.Component component, bool isStale, CancellationToken cancel)
     {
-        var assignments = state.Running.Assignments.ForComponent(component.Name).Where(assignment => assignment.Spec.Parts.Count > 0).ToDictionary(assignment => assignment.Instance.ToString());
-        var nodes = isStale ? [] : assignments.Values.Select(assignment => assignment.Node).Distinct().Select(node => state.Nodes.Find(node)).OfType<Node>().Where(node => node is { IsUnresponsive: false, IsRemoved: false });
-        var reported = (await Task.WhenAll(nodes.Select(node => QueryNodeAsync(node, component.Name, cancel)))).SelectMany(reply => reply.Parts).DistinctBy(part => part.Id).ToDictionary(part => part.Id);
+        var assignments = state
+            .Running.Assignments.ForComponent(component.Name)
+            .Where(assignment => assignment.Spec.Parts.Count > 0)
+            .ToDictionary(assignment => assignment.Instance.ToString());
+        var nodes = isStale
+            ? []
+            : assignments
+                .Values.Select(assignment => assignment.Node)
+                .Distinct()
+                .Select(node => state.Nodes.Find(node))
+                .OfType<Node>()
+                .Where(node => node is { IsUnresponsive: false, IsRemoved: false });
+        var reported = (await Task.WhenAll(nodes.Select(node => QueryNodeAsync(node, component.Name, cancel))))
+            .SelectMany(reply => reply.Parts)
+            .DistinctBy(part => part.Id)
+            .ToDictionary(part => part.Id);
         foreach (var instance in component.Instances.Where(instance => assignments.ContainsKey(instance.Id)))
         {
             var assignment = assignments[instance.Id];
             foreach (var (name, _) in assignment.Spec.PartProcesses)
             {
-                var shown = reported.GetValueOrDefault($"{instance.Id}/{name}") ?? new Part { Id = $"{instance.Id}/{name}", State = ComponentMessages.Unknown };
-                shown.Ports.Add(assignment.Spec.Ports.Where(port => port.Part == name && assignment.Ports.ContainsKey(port.Name)).ToDictionary(port => port.Name, port => assignment.Ports[port.Name]));
+                var shown = reported.GetValueOrDefault($"{instance.Id}/{name}")
+                    ?? new Part { Id = $"{instance.Id}/{name}", State = ComponentMessages.Unknown };
+                shown.Ports.Add(
+                    assignment
+                        .Spec.Ports.Where(port => port.Part == name && assignment.Ports.ContainsKey(port.Name))
+                        .ToDictionary(port => port.Name, port => assignment.Ports[port.Name])
+                );
                 instance.PartStates.Add(shown);
             }
         }
@@ -51,8 +69,12 @@ internal sealed class ComponentParts(NodeHost host)
         request.Part = part.ToString();
         AuditLog.SetSubject(context, $"instance/{part}");
         return InstanceNode.ForwardAsync(
-            host, part.Parent, "it alone can restart a part of it", () => host.Workloads.RestartPartAsync(request, context.CancellationToken),
-            node => node.RestartPartAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken));
+            host,
+            part.Parent,
+            "it alone can restart a part of it",
+            () => host.Workloads.RestartPartAsync(request, context.CancellationToken),
+            node => node.RestartPartAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)
+        );
     }
 
     private async Task<ReadPartsReply> QueryNodeAsync(Node node, string component, CancellationToken cancel)
@@ -63,7 +85,10 @@ internal sealed class ComponentParts(NodeHost host)
         {
             return node.Id.Value == session.NodeId
                 ? await host.Workloads.ReadPartsAsync(request, cancel)
-                : await session.Channels.Client(node.Id.Value, node.Address).ReadPartsAsync(request, deadline: DateTime.UtcNow + Timeout, cancellationToken: cancel).ResponseAsync;
+                : await session
+                    .Channels.Client(node.Id.Value, node.Address)
+                    .ReadPartsAsync(request, deadline: DateTime.UtcNow + Timeout, cancellationToken: cancel)
+                    .ResponseAsync;
         }
         catch (Exception failure) when (failure is RpcException or TimeoutException && !cancel.IsCancellationRequested)
         {

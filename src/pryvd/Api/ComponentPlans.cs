@@ -19,47 +19,93 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
 
     public void Register(LeaderCalls leader)
     {
-        leader.Register<PlanComponentsRequest, PlanComponentsReply>(
-            "/pryv.v1.Components/PlanComponents", (request, _, _) => Task.FromResult(Plan(request, leaderLoop.InputNow)));
-        leader.Register<PlanUserMovesRequest, PlanUserMovesReply>(
-            "/pryv.v1.Users/PlanUserMoves", (_, _, _) => Task.FromResult(UserMoves(leaderLoop.InputNow)));
-        leader.Register<PlanInstanceMovesRequest, PlanInstanceMovesReply>(
-            "/pryv.v1.Components/PlanInstanceMoves", (_, _, _) => Task.FromResult(InstanceMoves(leaderLoop.InputNow)));
-        leader.Register<ExplainInstanceRequest, ExplainInstanceReply>(
-            "/pryv.v1.Components/ExplainInstance", (request, _, _) => Task.FromResult(Explain(request, leaderLoop.InputNow)));
-        leader.Register<GetComponentRequest, GetComponentReply>(
-            "/pryv.v1.Components/GetReplicas", (request, _, _) => Task.FromResult(Replicas(request, leaderLoop.InputNow)));
-        leader.Register<GetRestartsRequest, GetRestartsReply>(
-            "/pryv.v1.Components/GetRestarts", (_, _, _) => Task.FromResult(new GetRestartsReply { Instances = { RestartsIn(leaderLoop.InputNow) }, Standbys = { StandbysIn(leaderLoop.InputNow) } }));
+        leader.Register<PlanComponentsRequest, PlanComponentsReply>("/pryv.v1.Components/PlanComponents", (request, _, _) =>
+            Task.FromResult(Plan(request, leaderLoop.InputNow))
+        );
+        leader.Register<PlanUserMovesRequest, PlanUserMovesReply>("/pryv.v1.Users/PlanUserMoves", (_, _, _) =>
+            Task.FromResult(UserMoves(leaderLoop.InputNow))
+        );
+        leader.Register<PlanInstanceMovesRequest, PlanInstanceMovesReply>("/pryv.v1.Components/PlanInstanceMoves", (_, _, _) =>
+            Task.FromResult(InstanceMoves(leaderLoop.InputNow))
+        );
+        leader.Register<ExplainInstanceRequest, ExplainInstanceReply>("/pryv.v1.Components/ExplainInstance", (request, _, _) =>
+            Task.FromResult(Explain(request, leaderLoop.InputNow))
+        );
+        leader.Register<GetComponentRequest, GetComponentReply>("/pryv.v1.Components/GetReplicas", (request, _, _) =>
+            Task.FromResult(Replicas(request, leaderLoop.InputNow))
+        );
+        leader.Register<GetRestartsRequest, GetRestartsReply>("/pryv.v1.Components/GetRestarts", (_, _, _) =>
+            Task.FromResult(
+                new GetRestartsReply
+                {
+                    Instances = { RestartsIn(leaderLoop.InputNow) },
+                    Standbys = { StandbysIn(leaderLoop.InputNow) },
+                }
+            )
+        );
     }
 
-    private static Dictionary<string, Restarts> RestartsIn(PlanInput input) => input.Running.Assignments.All
-        .Select(assignment => (assignment.Instance, Restarts: input.RestartsOf(assignment))).Where(item => item.Restarts is not null)
-        .ToDictionary(item => $"{item.Instance}", item => ComponentMessages.ToProto(item.Restarts!), StringComparer.Ordinal);
+    private static Dictionary<string, Restarts> RestartsIn(PlanInput input) =>
+        input
+            .Running.Assignments.All.Select(assignment => (assignment.Instance, Restarts: input.RestartsOf(assignment)))
+            .Where(item => item.Restarts is not null)
+            .ToDictionary(item => $"{item.Instance}", item => ComponentMessages.ToProto(item.Restarts!), StringComparer.Ordinal);
 
-    private static Dictionary<string, Standby> StandbysIn(PlanInput input) => input.Running.Assignments.All
-        .Select(assignment => (assignment.Instance, Standby: ComponentMessages.StandbyOf(input.State, assignment, input.StandbyOf(assignment)))).Where(item => item.Standby is not null)
-        .ToDictionary(item => $"{item.Instance}", item => item.Standby!, StringComparer.Ordinal);
+    private static Dictionary<string, Standby> StandbysIn(PlanInput input) =>
+        input
+            .Running.Assignments.All.Select(assignment =>
+                (assignment.Instance, Standby: ComponentMessages.StandbyOf(input.State, assignment, input.StandbyOf(assignment)))
+            )
+            .Where(item => item.Standby is not null)
+            .ToDictionary(item => $"{item.Instance}", item => item.Standby!, StringComparer.Ordinal);
 
     /// <summary>Returns the moves of users that would relieve overloaded nodes.</summary>
-    private static PlanUserMovesReply UserMoves(PlanInput input) => new()
-    {
-        Moves = { UserRebalancePlanner.Plan(input.State, node => input.View.Find(node)?.Score, UserMoveJob.Hooks).Select(move => new PlannedUserMove { From = $"{move.From}", To = $"{move.To}", Reason = move.Reason }) },
-        MovesPerHour = input.State.Settings.UserMovesPerHour,
-    };
+    private static PlanUserMovesReply UserMoves(PlanInput input) =>
+        new()
+        {
+            Moves =
+            {
+                UserRebalancePlanner
+                    .Plan(input.State, node => input.View.Find(node)?.Score, UserMoveJob.Hooks)
+                    .Select(move => new PlannedUserMove
+                    {
+                        From = $"{move.From}",
+                        To = $"{move.To}",
+                        Reason = move.Reason,
+                    }),
+            },
+            MovesPerHour = input.State.Settings.UserMovesPerHour,
+        };
 
-    private static PlanInstanceMovesReply InstanceMoves(PlanInput input) => new()
-    {
-        Moves = { InstanceRebalancer.OverloadedNodes(input).Take(MaxNodesShown).Select(node => InstanceRebalancer.ChooseMove(input, node)).Select(move => new PlannedInstanceMove { Instance = $"{move.Instance}", From = move.From.Name, To = move.To?.Name ?? "", Reason = move.Reason }) },
-        MovesPerHour = input.State.Settings.InstanceMovesPerHour,
-    };
+    private static PlanInstanceMovesReply InstanceMoves(PlanInput input) =>
+        new()
+        {
+            Moves =
+            {
+                InstanceRebalancer
+                    .OverloadedNodes(input)
+                    .Take(MaxNodesShown)
+                    .Select(node => InstanceRebalancer.ChooseMove(input, node))
+                    .Select(move => new PlannedInstanceMove
+                    {
+                        Instance = $"{move.Instance}",
+                        From = move.From.Name,
+                        To = move.To?.Name ?? "",
+                        Reason = move.Reason,
+                    }),
+            },
+            MovesPerHour = input.State.Settings.InstanceMovesPerHour,
+        };
 
     private static PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input)
     {
         var specs = ComponentRequests.Specs(input.State, request.Files, request.Former);
         var desired = input with { State = specs.Aggregate(input.State, With) };
         var plan = Planner.Plan(desired);
-        var reply = new PlanComponentsReply { Components = { ComponentRequests.Diffs(input.State, specs).Select(ComponentMessages.ToProto) } };
+        var reply = new PlanComponentsReply
+        {
+            Components = { ComponentRequests.Diffs(input.State, specs).Select(ComponentMessages.ToProto) },
+        };
         reply.Notes.AddRange(specs.Select(spec => FailedBefore(input.Running, spec)).OfType<string>());
         reply.ReturnsData = DataRollbackPlans.ReturnsData(input.State, request.Former);
         if (reply.ReturnsData)
@@ -73,17 +119,32 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
 
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));
         reply.Notes.AddRange(StandbyNotices.ForNewComponents(input.State, specs));
-        reply.Notes.AddRange(specs.Where(spec => NeedsNoLease(input.Running, spec)).Select(spec =>
-            $"{spec.Name} runs on leases, so that an instance never runs twice: while the cluster has no quorum, it stops. If it keeps no data and two at once do no harm, write 'exclusive: false'."));
+        reply.Notes.AddRange(
+            specs
+                .Where(spec => NeedsNoLease(input.Running, spec))
+                .Select(spec =>
+                    $"{spec.Name} runs on leases, so that an instance never runs twice: while the cluster has no quorum, it stops. If it keeps no data and two at once do no harm, write 'exclusive: false'."
+                )
+        );
         reply.Versions.AddRange(specs.Select(spec => input.Running.Components.GetValueOrDefault(spec.Name)?.Version ?? 0));
-        reply.Decisions.AddRange(plan.Decisions.Select(decision => new PlannedDecision
-        {
-            Action = DecisionMessages.Word(decision.Action),
-            Instance = decision.Instance.ToString(),
-            Node = desired.NameOf(decision.Node),
-            Reason = decision.Reason,
-        }));
-        reply.Waits.AddRange(plan.Waits.Concat(UnsetVariables.FindWaits(desired, plan, specs)).Select(wait => new Pryv.V1.PlanWait { Instance = wait.Instance.ToString(), Reason = wait.Reason, UnsetVariables = { wait.UnsetVariables ?? [] } }));
+        reply.Decisions.AddRange(
+            plan.Decisions.Select(decision => new PlannedDecision
+            {
+                Action = DecisionMessages.Word(decision.Action),
+                Instance = decision.Instance.ToString(),
+                Node = desired.NameOf(decision.Node),
+                Reason = decision.Reason,
+            })
+        );
+        reply.Waits.AddRange(
+            plan.Waits.Concat(UnsetVariables.FindWaits(desired, plan, specs))
+                .Select(wait => new Pryv.V1.PlanWait
+                {
+                    Instance = wait.Instance.ToString(),
+                    Reason = wait.Reason,
+                    UnsetVariables = { wait.UnsetVariables ?? [] },
+                })
+        );
         return reply;
     }
 
@@ -91,28 +152,43 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     /// The hint is shown only when a component first becomes leased. Operators who deploy a proxy rarely think of this.
     /// </summary>
     private static bool NeedsNoLease(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec) =>
-        spec is { IsLeased: true, IsReplicated: false, Routes.Count: > 0 } or { IsLeased: true, Traffic.Length: > 0 } && running.Components.GetValueOrDefault(spec.Name) is not { Spec.IsLeased: true };
+        spec is { IsLeased: true, IsReplicated: false, Routes.Count: > 0 } or { IsLeased: true, Traffic.Length: > 0 }
+        && running.Components.GetValueOrDefault(spec.Name) is not { Spec.IsLeased: true };
 
     /// <summary>Warns that the same spec failed before. The apply is not blocked.</summary>
     private static string? FailedBefore(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec)
     {
-        var failed = running.Versions.ForComponent(spec.Name).LastOrDefault(item =>
-            item.Fate == Model.Components.VersionOutcome.Failed && Model.Components.RuntimeSpec.Fingerprint(item.Spec, withFiles: true) == Model.Components.RuntimeSpec.Fingerprint(spec, withFiles: true));
-        return failed is null ? null : $"Version {failed.Version} of {spec.Name} had the same settings and failed: {failed.Reason}";
+        var failed = running
+            .Versions.ForComponent(spec.Name)
+            .LastOrDefault(item =>
+                item.Fate == Model.Components.VersionOutcome.Failed
+                && Model.Components.RuntimeSpec.Fingerprint(item.Spec, withFiles: true)
+                    == Model.Components.RuntimeSpec.Fingerprint(spec, withFiles: true)
+            );
+        return failed is null
+            ? null
+            : $"Version {failed.Version} of {spec.Name} had the same settings and failed: {failed.Reason}";
     }
 
     private ExplainInstanceReply Explain(ExplainInstanceRequest request, PlanInput input)
     {
         var instance = RequestParser.ParseInstance(request.Instance);
         var explanation = PlanExplainer.Explain(input, instance)
-            ?? throw Errors.NotFound($"There is no instance {instance}, and none is wanted; 'pryvd component list' shows those that are.");
+            ?? throw Errors.NotFound(
+                $"There is no instance {instance}, and none is wanted; 'pryvd component list' shows those that are."
+            );
         var reply = new ExplainInstanceReply
         {
-            Instance = explanation.Assignment is { } assignment ? WithReports(ComponentMessages.ToProto(input.State, assignment), input) : ComponentMessages.Unplaced(instance),
+            Instance = explanation.Assignment is { } assignment
+                ? WithReports(ComponentMessages.ToProto(input.State, assignment), input)
+                : ComponentMessages.Unplaced(instance),
             Next = { explanation.Next },
             NeedsPerson = explanation.NeedsOperator,
         };
-        if (input.Running.Assignments.PrimaryOf(instance) is { } primary && TakeoverNotices.Describe(input.State, primary, input.TimeMs) is { } awaited)
+        if (
+            input.Running.Assignments.PrimaryOf(instance) is { } primary
+            && TakeoverNotices.Describe(input.State, primary, input.TimeMs) is { } awaited
+        )
         {
             reply.Next.Add(awaited);
         }
@@ -122,20 +198,23 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
             reply.Next.Add($"detection of unresponsive nodes is paused: {paused}");
         }
 
-        reply.Nodes.AddRange(explanation.Nodes.Select(node => new Pryv.V1.NodeVerdict
-        {
-            Node = node.Node.Name,
-            Taken = node.Taken,
-            Possible = node.Possible,
-            Score = node.Score,
-            Reasons = { node.Reasons },
-        }));
+        reply.Nodes.AddRange(
+            explanation.Nodes.Select(node => new Pryv.V1.NodeVerdict
+            {
+                Node = node.Node.Name,
+                Taken = node.Taken,
+                Possible = node.Possible,
+                Score = node.Score,
+                Reasons = { node.Reasons },
+            })
+        );
         return reply;
     }
 
     private static GetComponentReply Replicas(GetComponentRequest request, PlanInput input)
     {
-        var component = input.Running.Components.GetValueOrDefault(request.Name) ?? throw Errors.NotFound($"There is no component '{request.Name}'; 'pryvd component list' shows those that exist.");
+        var component = input.Running.Components.GetValueOrDefault(request.Name)
+            ?? throw Errors.NotFound($"There is no component '{request.Name}'; 'pryvd component list' shows those that exist.");
         var shown = ComponentMessages.ToProto(input.State, component);
         shown.Instances.ToList().ForEach(instance => WithReports(instance, input));
         return new GetComponentReply { Component = shown };
@@ -144,7 +223,10 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     /// <summary>Adds the information that the instance's node reports only to the leader.</summary>
     private static Instance WithReports(Instance shown, PlanInput input)
     {
-        if (!Model.Components.InstanceId.TryParse(shown.Id, out var id) || input.Running.Assignments.Find(id) is not { } assignment)
+        if (
+            !Model.Components.InstanceId.TryParse(shown.Id, out var id)
+            || input.Running.Assignments.Find(id) is not { } assignment
+        )
         {
             return shown;
         }
@@ -154,7 +236,11 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
         if (input.PositionOf(assignment)?.Value is { } position)
         {
             shown.Position = position;
-            if (assignment.Role == Model.Components.InstanceRole.Follower && input.Running.Assignments.PrimaryOf(id) is { } primary && input.PositionOf(primary)?.Value is { } first)
+            if (
+                assignment.Role == Model.Components.InstanceRole.Follower
+                && input.Running.Assignments.PrimaryOf(id) is { } primary
+                && input.PositionOf(primary)?.Value is { } first
+            )
             {
                 shown.Behind = Math.Max(0, first - position);
             }
@@ -179,7 +265,13 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
             Spec = spec,
             SpecJson = json,
             Version = version,
-            RunVersion = Model.Components.RuntimeSpec.VersionOf(spec, version, old, state.Running.Assignments, CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null),
+            RunVersion = Model.Components.RuntimeSpec.VersionOf(
+                spec,
+                version,
+                old,
+                state.Running.Assignments,
+                CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
+            ),
             Stopped = old?.Stopped ?? false,
             Deleting = false,
             Changed = old?.Changed ?? Pryv.Consensus.LogIndex.Zero,

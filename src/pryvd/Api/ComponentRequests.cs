@@ -16,15 +16,26 @@ internal static class ComponentRequests
     /// message.</exception>
     private static IReadOnlyList<ComponentSpec> Specs(ClusterState state, IEnumerable<ComponentFile> files)
     {
-        var known = state.Running.Components.Values.SelectMany(component => component.Spec.ProcessSpecs).Where(program => program.Artifact is not null).DistinctBy(program => program.Artifact!.Sha256)
-            .ToDictionary(program => program.Artifact!.Sha256, program => new ArtifactInfo(program.Artifact!.Sha256, program.Artifact.Size, program.Image?.Id ?? ""), StringComparer.Ordinal);
+        var known = state
+            .Running.Components.Values.SelectMany(component => component.Spec.ProcessSpecs)
+            .Where(program => program.Artifact is not null)
+            .DistinctBy(program => program.Artifact!.Sha256)
+            .ToDictionary(
+                program => program.Artifact!.Sha256,
+                program => new ArtifactInfo(program.Artifact!.Sha256, program.Artifact.Size, program.Image?.Id ?? ""),
+                StringComparer.Ordinal
+            );
         var (specs, faults) = SpecFiles.Read([.. files.Select(file => ToSpecFile(file) with { ClusterArtifacts = known })]);
         return faults.Count == 0 ? specs : throw Errors.Invalid(string.Join('\n', faults));
     }
 
     /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
     /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>
-    public static IReadOnlyList<ComponentSpec> Specs(ClusterState state, IEnumerable<ComponentFile> files, FormerVersion? previous)
+    public static IReadOnlyList<ComponentSpec> Specs(
+        ClusterState state,
+        IEnumerable<ComponentFile> files,
+        FormerVersion? previous
+    )
     {
         if (previous is null)
         {
@@ -34,7 +45,9 @@ internal static class ComponentRequests
         var name = Name(previous.Component);
         return state.Running.Versions.Find(name, previous.Version) is { } retained
             ? [retained.Spec]
-            : throw Errors.NotFound($"Version {previous.Version} of {name} is not kept; 'pryvd component history {name}' shows those that are.");
+            : throw Errors.NotFound(
+                $"Version {previous.Version} of {name} is not kept; 'pryvd component history {name}' shows those that are."
+            );
     }
 
     /// <summary>Returns the diff of each spec against the cluster's current one, in the same order.</summary>
@@ -43,7 +56,18 @@ internal static class ComponentRequests
 
     public static PutComponent Put(ClusterState state, ApplyComponentsRequest request, IReadOnlyList<ComponentSpec> specs)
     {
-        var command = new PutComponent { Writes = { specs.Select(spec => new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec), Returns = request.Former is not null }) } };
+        var command = new PutComponent
+        {
+            Writes =
+            {
+                specs.Select(spec => new ComponentWrite
+                {
+                    Name = spec.Name,
+                    SpecJson = SpecJson.Write(spec),
+                    Returns = request.Former is not null,
+                }),
+            },
+        };
         if (request.Former is { WithData: true } previous)
         {
             command.Writes[0].DataOfVersion = previous.Version;
@@ -53,7 +77,9 @@ internal static class ComponentRequests
         {
             if (specs.Count != 1)
             {
-                throw Errors.Invalid($"if_version is for one component, but the files hold {specs.Count}; apply them one at a time.");
+                throw Errors.Invalid(
+                    $"if_version is for one component, but the files hold {specs.Count}; apply them one at a time."
+                );
             }
 
             command.Writes[0].IfVersion = request.IfVersion;
@@ -103,11 +129,15 @@ internal static class ComponentRequests
                 command.Restart.Add(instance.Number);
                 break;
             case ("stop" or "start", true):
-                throw Errors.Invalid($"A component is stopped or started as a whole; to stop {request.Target} alone, lower the count or drain its node.");
+                throw Errors.Invalid(
+                    $"A component is stopped or started as a whole; to stop {request.Target} alone, lower the count or drain its node."
+                );
             case ("pause" or "resume" or "promote", true):
                 throw Errors.Invalid($"An update applies to all instances of a component; name {instance.Component}.");
             default:
-                throw Errors.Invalid($"'{Clip.To(request.Change, 32)}' is not a valid change; use stop, start, restart, restart_in_turn, pause, resume or promote.");
+                throw Errors.Invalid(
+                    $"'{Clip.To(request.Change, 32)}' is not a valid change; use stop, start, restart, restart_in_turn, pause, resume or promote."
+                );
         }
 
         return command;
@@ -119,24 +149,51 @@ internal static class ComponentRequests
     {
         if (part.Length > 0 && component.Spec.Parts.All(other => other.Name != part))
         {
-            throw Errors.NotFound($"{component.Name} has no part '{Clip.To(part, Names.MaxName)}'{(component.Spec.Parts.Count > 0 ? $"; there are {string.Join(", ", component.Spec.Parts.Select(other => other.Name))}" : "")}.");
+            throw Errors.NotFound(
+                $"{component.Name} has no part '{Clip.To(part, Names.MaxName)}'{(component.Spec.Parts.Count > 0 ? $"; there are {string.Join(", ", component.Spec.Parts.Select(other => other.Name))}" : "")}."
+            );
         }
 
-        IReadOnlyList<ComponentSpec> parts = [.. component.Spec.Parts.Select(other => other.Name == part ? other with { Count = count } : other)];
+        IReadOnlyList<ComponentSpec> parts =
+        [
+            .. component.Spec.Parts.Select(other => other.Name == part ? other with { Count = count } : other),
+        ];
         var own = Resources.Sum(component.Spec.Parts) == component.Spec.Resources;
-        var spec = part.Length == 0 ? component.Spec with { Count = count } : component.Spec with { Parts = parts, Resources = own ? Resources.Sum(parts) : component.Spec.Resources };
-        return SpecRules.Validate(spec) is [var error, ..] ? throw Errors.Invalid($"{component.Name}{(part.Length > 0 ? $"/{part}" : "")} cannot have {count} {(part.Length > 0 ? "programs" : "instances")}: {error.Message}.") : spec;
+        var spec =
+            part.Length == 0
+                ? component.Spec with
+                {
+                    Count = count,
+                }
+                : component.Spec with
+                {
+                    Parts = parts,
+                    Resources = own ? Resources.Sum(parts) : component.Spec.Resources,
+                };
+        return SpecRules.Validate(spec) is [var error, ..]
+            ? throw Errors.Invalid(
+                $"{component.Name}{(part.Length > 0 ? $"/{part}" : "")} cannot have {count} {(part.Length > 0 ? "programs" : "instances")}: {error.Message}."
+            )
+            : spec;
     }
 
     /// <summary>Parses the target of a scale request: a component, or a part such as wiki/worker.</summary>
-    public static (string Component, string Part) Scaled(string name) => name.Split('/') is [var component, var part] && !InstanceId.TryParse(name, out _) ? (Name(component), part) : (Name(name), "");
+    public static (string Component, string Part) Scaled(string name) =>
+        name.Split('/') is [var component, var part] && !InstanceId.TryParse(name, out _)
+            ? (Name(component), part)
+            : (Name(name), "");
 
     public static DeleteComponent Delete(DeleteComponentRequest request)
     {
         var command = new DeleteComponent { Name = Name(request.Name), Data = request.Data };
-        if (request.Data.Length > 0 && (!ComponentEnumNames.TryParse<DataRetention>(request.Data, out var data) || data == DataRetention.Stays))
+        if (
+            request.Data.Length > 0
+            && (!ComponentEnumNames.TryParse<DataRetention>(request.Data, out var data) || data == DataRetention.Stays)
+        )
         {
-            throw Errors.Invalid($"'{Clip.To(request.Data, 32)}' is not a valid value for data; use expires or purged, or leave it empty to keep the data.");
+            throw Errors.Invalid(
+                $"'{Clip.To(request.Data, 32)}' is not a valid value for data; use expires or purged, or leave it empty to keep the data."
+            );
         }
 
         if (request.HasIfVersion)
@@ -159,14 +216,22 @@ internal static class ComponentRequests
             throw Errors.Invalid($"{instance} is an instance; name its component, {instance.Component}.");
         }
 
-        throw Errors.Invalid($"'{Clip.To(name, 64)}' is not a valid component name; a name has letters, digits and ._-, and starts with a letter or digit.");
+        throw Errors.Invalid(
+            $"'{Clip.To(name, 64)}' is not a valid component name; a name has letters, digits and ._-, and starts with a letter or digit."
+        );
     }
 
-    private static SpecFile ToSpecFile(ComponentFile file) => new(
-        Clip.To(file.Name, 256),
-        file.Yaml,
-        file.Artifacts.ToDictionary(item => item.Key, item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal), StringComparer.Ordinal))
-    {
-        Templates = file.Templates,
-    };
+    private static SpecFile ToSpecFile(ComponentFile file) =>
+        new(
+            Clip.To(file.Name, 256),
+            file.Yaml,
+            file.Artifacts.ToDictionary(
+                item => item.Key,
+                item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal),
+                StringComparer.Ordinal
+            )
+        )
+        {
+            Templates = file.Templates,
+        };
 }

@@ -2,19 +2,27 @@ using Grpc.Core;
 using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryv.V1;
+using Pryvd.Agent.Artifacts;
 using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
 using Pryvd.Rpc;
 using Pryvd.Specs;
-using Pryvd.Agent.Artifacts;
 
 namespace Pryvd.Api;
 
 /// <summary>
 /// Applies, changes, deletes, lists and watches components. Requests for plans and explanations are forwarded to the leader.
 /// </summary>
-internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches, RollbackArtifacts artifacts, AuditLog audit) : Pryv.V1.Components.ComponentsBase
+internal sealed class ComponentService(
+    NodeHost host,
+    LeaderCalls leader,
+    Reads reads,
+    Writes writes,
+    Watches watches,
+    RollbackArtifacts artifacts,
+    AuditLog audit
+) : Pryv.V1.Components.ComponentsBase
 {
     private const string ApplyMethod = "/pryv.v1.Components/ApplyComponents";
     private const string ChangeMethod = "/pryv.v1.Components/ChangeComponent";
@@ -35,9 +43,17 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         leader.Register<ApplyComponentsRequest, ApplyComponentsReply>(ApplyMethod, ApplyAsync);
         leader.Register<ScaleComponentRequest, ApplyComponentsReply>(ScaleMethod, ScaleAsync);
         writes.Register<ChangeComponentRequest>(
-            ChangeMethod, "component change", request => request.RequestId, (request, envelope) => envelope.ChangeComponent = ComponentRequests.Change(request));
+            ChangeMethod,
+            "component change",
+            request => request.RequestId,
+            (request, envelope) => envelope.ChangeComponent = ComponentRequests.Change(request)
+        );
         writes.Register<DeleteComponentRequest>(
-            DeleteMethod, "component delete", request => request.RequestId, (request, envelope) => envelope.DeleteComponent = Delete(request));
+            DeleteMethod,
+            "component delete",
+            request => request.RequestId,
+            (request, envelope) => envelope.DeleteComponent = Delete(request)
+        );
     }
 
     public override Task<PlanComponentsReply> PlanComponents(PlanComponentsRequest request, ServerCallContext context)
@@ -54,19 +70,34 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
             await artifacts.RequireAsync(specs[0], previous.Version, context.CancellationToken);
         }
 
-        return await writes.SendAsync<ApplyComponentsReply>(request, string.Join(", ", specs.Select(spec => "component/" + spec.Name)), context);
+        return await writes.SendAsync<ApplyComponentsReply>(
+            request,
+            string.Join(", ", specs.Select(spec => "component/" + spec.Name)),
+            context
+        );
     }
 
     public override async Task<ListComponentsReply> ListComponents(ListComponentsRequest request, ServerCallContext context)
     {
         var limit = ReplySize.Limit(request.PageSize, DefaultPageSize, MaxPageSize, "page_size");
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
-        var rest = view.State.Running.Components.Values.SkipWhile(item => string.CompareOrdinal(item.Name, request.PageToken) <= 0 && request.PageToken.Length > 0);
+        var rest = view.State.Running.Components.Values.SkipWhile(item =>
+            string.CompareOrdinal(item.Name, request.PageToken) <= 0 && request.PageToken.Length > 0
+        );
         var page = rest.Take(limit + 1).ToList();
         var restarts = await _restarts.ReadAsync(info, context);
-        var shown = ReplySize.TakeFitting(page.Take(limit).Select(item => RestartCounts.Add(ComponentMessages.ToProto(view.State, item), restarts)), item => item.CalculateSize());
+        var shown = ReplySize.TakeFitting(
+            page.Take(limit).Select(item => RestartCounts.Add(ComponentMessages.ToProto(view.State, item), restarts)),
+            item => item.CalculateSize()
+        );
         var isLast = shown.Count == page.Count;
-        return new ListComponentsReply { Components = { shown }, Info = info, NextPageToken = isLast ? "" : shown[^1].Name, Deleted = { isLast ? VersionMessages.Deleted(view.State) : [] } };
+        return new ListComponentsReply
+        {
+            Components = { shown },
+            Info = info,
+            NextPageToken = isLast ? "" : shown[^1].Name,
+            Deleted = { isLast ? VersionMessages.Deleted(view.State) : [] },
+        };
     }
 
     public override async Task<GetComponentReply> GetComponent(GetComponentRequest request, ServerCallContext context)
@@ -79,13 +110,18 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         await (request.Parts ? _parts.AddAsync(view.State, shown, info.Stale, context.CancellationToken) : Task.CompletedTask);
         return new GetComponentReply
         {
-            Component = shown, Info = info, File = request.WithFile ? SpecYaml.Format(component.Spec) : "", AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
+            Component = shown,
+            Info = info,
+            File = request.WithFile ? SpecYaml.Format(component.Spec) : "",
+            AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
         };
     }
 
-    public override Task<ReadPartsReply> ReadParts(ReadPartsRequest request, ServerCallContext context) => host.Workloads.ReadPartsAsync(request, context.CancellationToken);
+    public override Task<ReadPartsReply> ReadParts(ReadPartsRequest request, ServerCallContext context) =>
+        host.Workloads.ReadPartsAsync(request, context.CancellationToken);
 
-    public override Task<RestartPartReply> RestartPart(RestartPartRequest request, ServerCallContext context) => _parts.RestartAsync(request, context);
+    public override Task<RestartPartReply> RestartPart(RestartPartRequest request, ServerCallContext context) =>
+        _parts.RestartAsync(request, context);
 
     public override Task<GetRestartsReply> GetRestarts(GetRestartsRequest request, ServerCallContext context) =>
         leader.CallAsync<GetRestartsReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
@@ -99,7 +135,10 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     public override Task<PlanInstanceMovesReply> PlanInstanceMoves(PlanInstanceMovesRequest request, ServerCallContext context) =>
         leader.CallAsync<PlanInstanceMovesReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
 
-    public override async Task<GetComponentHistoryReply> GetComponentHistory(GetComponentHistoryRequest request, ServerCallContext context)
+    public override async Task<GetComponentHistoryReply> GetComponentHistory(
+        GetComponentHistoryRequest request,
+        ServerCallContext context
+    )
     {
         var name = ComponentRequests.Name(request.Name);
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
@@ -151,33 +190,66 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     {
         var (view, info) = await reads.GetViewAsync(mode, context);
         var component = view.State.Running.Components.GetValueOrDefault(instance.Component) ?? throw NotFound(instance.Component);
-        var shown = ComponentMessages.ToProto(view.State, component).Instances.FirstOrDefault(item => item.Id == instance.ToString())
-            ?? throw Errors.NotFound($"Instance {instance} does not exist and is not configured; 'pryvd component list' shows the existing instances.");
-        return new ExplainInstanceReply { Instance = shown, Next = { "only the leader knows the next steps; run the command again without --stale" }, Info = info };
+        var shown = ComponentMessages
+            .ToProto(view.State, component)
+            .Instances.FirstOrDefault(item => item.Id == instance.ToString())
+            ?? throw Errors.NotFound(
+                $"Instance {instance} does not exist and is not configured; 'pryvd component list' shows the existing instances."
+            );
+        return new ExplainInstanceReply
+        {
+            Instance = shown,
+            Next = { "only the leader knows the next steps; run the command again without --stale" },
+            Info = info,
+        };
     }
 
-    public override Task<DecideDataReply> DecideData(DecideDataRequest request, ServerCallContext context) => _decisions.SendAsync(request, context);
+    public override Task<DecideDataReply> DecideData(DecideDataRequest request, ServerCallContext context) =>
+        _decisions.SendAsync(request, context);
 
     public override async Task<RenderInstanceReply> RenderInstance(RenderInstanceRequest request, ServerCallContext context)
     {
         var instance = ComponentParts.Resolve(host, request.Instance);
         request.Instance = instance.ToString();
         var reply = await InstanceNode.ForwardAsync(
-            host, instance.Parent, "only that node knows its files", () => host.Workloads.RenderAsync(request, context.CancellationToken),
-            node => node.RenderInstanceAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken));
+            host,
+            instance.Parent,
+            "only that node knows its files",
+            () => host.Workloads.RenderAsync(request, context.CancellationToken),
+            node => node.RenderInstanceAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)
+        );
         foreach (var name in reply.Revealed)
         {
-            audit.Revealed(Caller.Identify(context, host.RequireSession().NodeName), Model.VarName.TryParse(name, out var known) ? known : default);
+            audit.Revealed(
+                Caller.Identify(context, host.RequireSession().NodeName),
+                Model.VarName.TryParse(name, out var known) ? known : default
+            );
         }
 
         return reply;
     }
 
-    public override Task WatchInstances(WatchInstancesRequest request, IServerStreamWriter<InstanceChange> responseStream, ServerCallContext context) =>
-        watches.RunAsync(context, responseStream, since: "", _ => new InstanceFeed(request.Component.Length == 0 ? "" : ComponentRequests.Name(request.Component)));
+    public override Task WatchInstances(
+        WatchInstancesRequest request,
+        IServerStreamWriter<InstanceChange> responseStream,
+        ServerCallContext context
+    ) =>
+        watches.RunAsync(context, responseStream, since: "", _ => new InstanceFeed(
+            request.Component.Length == 0 ? "" : ComponentRequests.Name(request.Component)
+        ));
 
-    public override Task WatchComponents(WatchComponentsRequest request, IServerStreamWriter<ComponentNews> responseStream, ServerCallContext context) =>
-        watches.RunAsync(context, session => new ComponentFeed([.. request.Names.Select(ComponentRequests.Name).Distinct()]).RunAsync(session, watches.Writer(responseStream, context), context));
+    public override Task WatchComponents(
+        WatchComponentsRequest request,
+        IServerStreamWriter<ComponentNews> responseStream,
+        ServerCallContext context
+    ) =>
+        watches.RunAsync(context, session =>
+            new ComponentFeed([.. request.Names.Select(ComponentRequests.Name).Distinct()]).RunAsync(
+                session,
+                watches.Writer(responseStream, context),
+                context
+            )
+        );
 
     /// <summary>
     /// Returns the specs that a request asks for. Previous versions and already uploaded content are looked up in this node's
@@ -201,16 +273,36 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         var component = host.RequireStore().Read().State.Running.Components.GetValueOrDefault(name) ?? throw NotFound(name);
         var spec = ComponentRequests.Scaled(component, part, request.Count);
         var envelope = RequestIds.Envelope(request.RequestId, actor, "component scale");
-        envelope.PutComponent = new PutComponent { Writes = { new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec), IfVersion = component.Version } } };
+        envelope.PutComponent = new PutComponent
+        {
+            Writes =
+            {
+                new ComponentWrite
+                {
+                    Name = spec.Name,
+                    SpecJson = SpecJson.Write(spec),
+                    IfVersion = component.Version,
+                },
+            },
+        };
         return PutAsync(envelope, [spec], cancel);
     }
 
-    private async Task<ApplyComponentsReply> PutAsync(CommandEnvelope envelope, IReadOnlyList<ComponentSpec> specs, CancellationToken cancel)
+    private async Task<ApplyComponentsReply> PutAsync(
+        CommandEnvelope envelope,
+        IReadOnlyList<ComponentSpec> specs,
+        CancellationToken cancel
+    )
     {
         var before = host.RequireStore().Read();
         var reply = await writes.CommitAsync(envelope, cancel);
         var diffs = AppliedDiffs.Compute(before, new LogIndex(reply.Index), host.RequireStore().Read(), specs);
-        return new ApplyComponentsReply { Index = reply.Index, Components = { diffs.Select(ComponentMessages.ToProto) }, Versions = { reply.Versions } };
+        return new ApplyComponentsReply
+        {
+            Index = reply.Index,
+            Components = { diffs.Select(ComponentMessages.ToProto) },
+            Versions = { reply.Versions },
+        };
     }
 
     /// <summary>
@@ -219,7 +311,10 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     private DeleteComponent Delete(DeleteComponentRequest request)
     {
         var command = ComponentRequests.Delete(request);
-        if (command.Data == DataRetention.Expires.Word() && CommandVersions.FindNodeBehind(host.RequireStore().Read().State, CommandVersions.Fourth) is not null)
+        if (
+            command.Data == DataRetention.Expires.Word()
+            && CommandVersions.FindNodeBehind(host.RequireStore().Read().State, CommandVersions.Fourth) is not null
+        )
         {
             command.Data = "";
         }

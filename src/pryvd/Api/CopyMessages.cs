@@ -43,25 +43,26 @@ internal static class CopyMessages
     }
 
     /// <param name="node">The node that sent the message.</param>
-    public static DataCopy FromProto(CopyInfo info, NodeId node) => new()
-    {
-        Id = info.Id,
-        Node = node,
-        Instance = InstanceId.TryParse(info.Instance, out var instance) ? instance : null,
-        Folder = info.Folder,
-        Tree = info.Tree,
-        Role = CopyCodes.Parse(info.Role, CopyRole.Orphaned),
-        Reason = CopyCodes.Parse(info.Reason, CopyReason.None),
-        Lineage = info.Lineage,
-        TimeMs = info.TimeMs,
-        Bytes = info.HasBytes ? info.Bytes : null,
-        ExpiresMs = info.HasExpiresMs ? info.ExpiresMs : null,
-        IsComplete = info.Complete,
-        HasMarker = info.HasMarker,
-        AwaitsHealth = info.AwaitsHealth,
-        MountPoint = info.MountPoint,
-        Job = info.Job,
-        HomeJob = info.HomeJob,
-        Generation = info.Generation,
-    };
+    public static DataCopy FromProto(CopyInfo info, NodeId node) =>
+        new()
+        {
+            Id = info.Id,
+            Node = node,
+            Instance = InstanceId.TryParse(info.Instance, out var instance) ? instance : null,
+            Folder = info.Folder,
+            Tree = info.Tree,
+            Role = CopyCodes.Parse(info.Role, CopyRole.Orphaned),
+            Reason = CopyCodes.Parse(info.Reason, CopyReason.None),
+            Lineage = info.Lineage,
+            TimeMs = info.TimeMs,
+            Bytes = info.HasBytes ? info.Bytes : null,
+            ExpiresMs = info.HasExpiresMs ? info.ExpiresMs : null,
+            IsComplete = info.Complete,
+            HasMarker = info.HasMarker,
+            AwaitsHealth = info.AwaitsHealth,
+            MountPoint = info.MountPoint,
+            Job = info.Job,
+            HomeJob = info.HomeJob,
+            Generation = info.Generation,
+        };
 }

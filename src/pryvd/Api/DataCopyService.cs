@@ -22,15 +22,24 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
     private readonly InstanceReassigner _rehoming = new(host, leader);
 
     public void Register() =>
-        writes.Register<RestoreCopyRequest>(RestoreMethod, RestoreCause, request => request.RequestId, (request, envelope) =>
-        {
-            var state = host.RequireSession().Store.Read().State;
-            var target = RestoreTarget(state, RequestParser.ParseInstance(request.Instance));
-            var source = new CopySource(new NodeId(request.NodeId), request.Id);
-            var job = RestoreJob.Create(AutomaticSwitchovers.OtherReplicas(state, target).Prepend(target.Instance), source.ToString(), isTest: false);
-            envelope.PutJob = JobRecords.ToProto(new JobChange(job, []));
-            envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
-        });
+        writes.Register<RestoreCopyRequest>(
+            RestoreMethod,
+            RestoreCause,
+            request => request.RequestId,
+            (request, envelope) =>
+            {
+                var state = host.RequireSession().Store.Read().State;
+                var target = RestoreTarget(state, RequestParser.ParseInstance(request.Instance));
+                var source = new CopySource(new NodeId(request.NodeId), request.Id);
+                var job = RestoreJob.Create(
+                    AutomaticSwitchovers.OtherReplicas(state, target).Prepend(target.Instance),
+                    source.ToString(),
+                    isTest: false
+                );
+                envelope.PutJob = JobRecords.ToProto(new JobChange(job, []));
+                envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
+            }
+        );
 
     /// <summary>Needs no leader, because the list matters most when the cluster is damaged.</summary>
     public override async Task<ListCopiesReply> ListCopies(ListCopiesRequest request, ServerCallContext context)
@@ -49,7 +58,9 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             reply.Copies.Add(info);
         }
 
-        reply.Unlisted.Add(list.Unlisted.Select(node => new UnlistedNodeInfo { Node = node.Name, Reason = CopyCodes.Format(node.Reason) }));
+        reply.Unlisted.Add(
+            list.Unlisted.Select(node => new UnlistedNodeInfo { Node = node.Name, Reason = CopyCodes.Format(node.Reason) })
+        );
         return reply;
     }
 
@@ -71,7 +82,8 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
         }
 
         var node = state.Nodes.Find(copy.Node) ?? throw LocalCopies.NotFound(request.Id);
-        return await session.Channels.Client(node.Id.Value, node.Address)
+        return await session
+            .Channels.Client(node.Id.Value, node.Address)
             .DeleteCopyAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken);
     }
 
@@ -129,30 +141,36 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
         return Single(await ClusterCopies.ListAsync(session, "", measure: false, context.CancellationToken), id);
     }
 
-    private static DataCopy Single(CopyList list, string id) => list.Copies.Where(copy => copy.Id == id).ToList() switch
-    {
-        [] => throw LocalCopies.NotFound(id),
-        [var copy] => copy,
-        _ => throw Errors.Conflict($"Several copies have the id {id}, so nothing was changed."),
-    };
+    private static DataCopy Single(CopyList list, string id) =>
+        list.Copies.Where(copy => copy.Id == id).ToList() switch
+        {
+            [] => throw LocalCopies.NotFound(id),
+            [var copy] => copy,
+            _ => throw Errors.Conflict($"Several copies have the id {id}, so nothing was changed."),
+        };
 
     /// <summary>The assignment that takes the writes of the instance.</summary>
     private static Assignment RestoreTarget(ClusterState state, InstanceId instance)
     {
         var target = BackupJob.SourceAssignment(state, instance)
             ?? throw Errors.NotFound($"There is no instance {instance}. Apply or scale its component first.");
-        return target.Spec.KeepsData ? target : throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.");
+        return target.Spec.KeepsData
+            ? target
+            : throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.");
     }
 
     private static bool CanFailOver(ClusterState state, DataCopy copy)
     {
-        if (copy is not { Role: CopyRole.Standby, Instance: { } instance }
-            || state.Running.Assignments.Find(instance) is not { } assignment)
+        if (
+            copy is not { Role: CopyRole.Standby, Instance: { } instance }
+            || state.Running.Assignments.Find(instance) is not { } assignment
+        )
         {
             return false;
         }
 
-        var isLost = state.Nodes.Find(assignment.Node) is not { IsRemoved: false, State: not NodeState.Dead }
+        var isLost =
+            state.Nodes.Find(assignment.Node) is not { IsRemoved: false, State: not NodeState.Dead }
             || LostHome.IsLost(state, assignment);
         return isLost && assignment.Standby == copy.Node;
     }

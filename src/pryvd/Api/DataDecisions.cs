@@ -25,14 +25,25 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
         var instance = Validate(request);
         AuditLog.SetSubject(context, $"component/{instance}");
         RequireFolderOfNode(instance, request);
-        var isNew = await rehoming.EnsureAsync(instance, request.Node, request.Adopt.Length > 0 ? "component adopt" : "component forget-data", mayLeave: false, context);
-        for (var deadline = Deadline.In(AssignmentTimeout); ;)
+        var isNew = await rehoming.EnsureAsync(
+            instance,
+            request.Node,
+            request.Adopt.Length > 0 ? "component adopt" : "component forget-data",
+            mayLeave: false,
+            context
+        );
+        for (var deadline = Deadline.In(AssignmentTimeout); ; )
         {
             try
             {
                 return await InstanceNode.ForwardAsync(
-                    host, instance, "only that node can change its data", () => host.Workloads.DecideDataAsync(request, context.CancellationToken),
-                    node => node.DecideDataAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken));
+                    host,
+                    instance,
+                    "only that node can change its data",
+                    () => host.Workloads.DecideDataAsync(request, context.CancellationToken),
+                    node =>
+                        node.DecideDataAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)
+                );
             }
             catch (RpcException failure) when (isNew && failure.StatusCode == StatusCode.NotFound && !deadline.IsExpired)
             {
@@ -41,21 +52,31 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
         }
     }
 
-    private static InstanceId Validate(DecideDataRequest request) => request.DecisionCase switch
-    {
-        DecideDataRequest.DecisionOneofCase.Adopt when !request.Adopt.StartsWith('/') && !request.Adopt.StartsWith(LostHome.Homes, StringComparison.Ordinal) =>
-            throw Errors.Invalid($"The folder must be on the node that has the home. Give an absolute path, or a path in that node's data folder, as in {LostHome.Homes}core/0.moved-17."),
-        DecideDataRequest.DecisionOneofCase.Adopt => RequestParser.ParseInstance(request.Instance),
-        DecideDataRequest.DecisionOneofCase.Forget when request.Forget => RequestParser.ParseInstance(request.Instance),
-        _ => throw Errors.Invalid("Specify the data that the instance should use: a folder to adopt, or no data."),
-    };
+    private static InstanceId Validate(DecideDataRequest request) =>
+        request.DecisionCase switch
+        {
+            DecideDataRequest.DecisionOneofCase.Adopt
+                when !request.Adopt.StartsWith('/') && !request.Adopt.StartsWith(LostHome.Homes, StringComparison.Ordinal) =>
+                throw Errors.Invalid(
+                    $"The folder must be on the node that has the home. Give an absolute path, or a path in that node's data folder, as in {LostHome.Homes}core/0.moved-17."
+                ),
+            DecideDataRequest.DecisionOneofCase.Adopt => RequestParser.ParseInstance(request.Instance),
+            DecideDataRequest.DecisionOneofCase.Forget when request.Forget => RequestParser.ParseInstance(request.Instance),
+            _ => throw Errors.Invalid("Specify the data that the instance should use: a folder to adopt, or no data."),
+        };
 
     private void RequireFolderOfNode(InstanceId instance, DecideDataRequest request)
     {
         var state = host.RequireSession().Store.Read().State;
-        if (request is { Adopt.Length: > 0, Node: "" } && state.Running.Assignments.Find(instance) is { } assignment && LostHome.IsHomeNodeRemoved(state, assignment))
+        if (
+            request is { Adopt.Length: > 0, Node: "" }
+            && state.Running.Assignments.Find(instance) is { } assignment
+            && LostHome.IsHomeNodeRemoved(state, assignment)
+        )
         {
-            throw Errors.Invalid($"{instance} was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was removed from the cluster. Specify the node that has the folder: --from NODE:{request.Adopt}");
+            throw Errors.Invalid(
+                $"{instance} was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was removed from the cluster. Specify the node that has the folder: --from NODE:{request.Adopt}"
+            );
         }
     }
 }

@@ -10,7 +10,8 @@ internal static class DataProtectionAlerts
     /// <summary>How long a failover that lost writes stays in the status.</summary>
     private static readonly TimeSpan DataLossRetention = TimeSpan.FromDays(1);
 
-    public static IEnumerable<Notice> From(ClusterState state, long nowMs) => LostWrites(state, nowMs).Concat(UnreachableRepository(state));
+    public static IEnumerable<Notice> From(ClusterState state, long nowMs) =>
+        LostWrites(state, nowMs).Concat(UnreachableRepository(state));
 
     private static IEnumerable<Notice> LostWrites(ClusterState state, long nowMs) =>
         from job in state.Jobs.Values
@@ -19,14 +20,19 @@ internal static class DataProtectionAlerts
         where loss is not null
         let instance = loss.Value.Instance
         where state.Running.Components.ContainsKey(instance.Component)
-        select new Notice(AlertCode.WritesLost, $"instance/{instance}", $"{loss.Value.Text}. 'pryvd data list {instance.Component}' shows the copies that may still have them.");
+        select new Notice(
+            AlertCode.WritesLost,
+            $"instance/{instance}",
+            $"{loss.Value.Text}. 'pryvd data list {instance.Component}' shows the copies that may still have them."
+        );
 
     private static IEnumerable<Notice> UnreachableRepository(ClusterState state)
     {
         var repository = BackupSettings.From(state.Vars).To;
         if (BackupSettings.NodeOf(repository) is { } name && state.Nodes.FindActive(name) is null or { State: NodeState.Dead })
         {
-            var text = $"Backups cannot be made or restored: they are stored on {name}, which is dead or was removed. "
+            var text =
+                $"Backups cannot be made or restored: they are stored on {name}, which is dead or was removed. "
                 + "Start that node, or choose another repository with 'pryvd backup setup'.";
             yield return new Notice(AlertCode.BackupNodeDown, "cluster/repository", text);
         }

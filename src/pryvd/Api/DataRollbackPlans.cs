@@ -21,8 +21,11 @@ internal static class DataRollbackPlans
     /// <summary>The cost of an update; null if it changes no program that has data.</summary>
     public static string? UpdateNote(ClusterState state, ComponentSpec spec)
     {
-        if (!spec.EffectiveUpdatePolicy.RollsBackData || state.Running.Components.GetValueOrDefault(spec.Name) is not { } old
-            || RuntimeSpec.Fingerprint(old.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true))
+        if (
+            !spec.EffectiveUpdatePolicy.RollsBackData
+            || state.Running.Components.GetValueOrDefault(spec.Name) is not { } old
+            || RuntimeSpec.Fingerprint(old.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true)
+        )
         {
             return null;
         }
@@ -43,33 +46,43 @@ internal static class DataRollbackPlans
     public static IEnumerable<string> RollbackNotes(PlanInput input, FormerVersion former)
     {
         var target = input.Running.Versions.Find(former.Component, former.Version)!;
-        var affected = input.Running.Assignments.ForComponent(target.Component)
+        var affected = input
+            .Running.Assignments.ForComponent(target.Component)
             .Where(item => item.HomeMade && target.Spec.Has(item.Instance))
             .Where(item => DataRollbacks.IsNewerThan(input.State, target, DataRollbacks.DataVersionOf(item), item.Rollback.Copy))
             .ToList();
-        var hasLeftHomes = input.Running.OrphanedHomes.Values.Any(home => home.Instance.Component == target.Component
-            && DataRollbacks.IsNewerThan(input.State, target, home.Rollback.DataVersion, home.Rollback.Copy));
+        var hasLeftHomes = input.Running.OrphanedHomes.Values.Any(home =>
+            home.Instance.Component == target.Component
+            && DataRollbacks.IsNewerThan(input.State, target, home.Rollback.DataVersion, home.Rollback.Copy)
+        );
         if (affected.Count == 0 && !hasLeftHomes)
         {
-            throw Errors.Conflict($"No instance of {target.Component} has data newer than version {target.Version}. Roll back without --data.");
+            throw Errors.Conflict(
+                $"No instance of {target.Component} has data newer than version {target.Version}. Roll back without --data."
+            );
         }
 
         var notes = affected.Select(assignment => RollbackNote(input, target, assignment)).ToList();
-        return notes.Count <= MaxNamedInstances ? notes
+        return notes.Count <= MaxNamedInstances
+            ? notes
             : [.. notes.Take(MaxNamedInstances), $"{notes.Count - MaxNamedInstances} more instances get their data back."];
     }
 
     private static string RollbackNote(PlanInput input, ComponentVersion target, Assignment assignment)
     {
         var marked = assignment with { Rollback = assignment.Rollback with { ReturnTo = target.Version } };
-        var isUnusable = assignment.Rollback.Copy is { } recorded
-            && (DataRollbacks.IsTooNew(input.State, target, recorded)
-                || !CopyPolicy.NeedsPreUpdateCopy(input.State, assignment.Instance, recorded.Node, input.TimeMs));
+        var isUnusable =
+            assignment.Rollback.Copy is { } recorded
+            && (
+                DataRollbacks.IsTooNew(input.State, target, recorded)
+                || !CopyPolicy.NeedsPreUpdateCopy(input.State, assignment.Instance, recorded.Node, input.TimeMs)
+            );
         if (isUnusable || DataRollbackScheduler.CopyOf(input.State, marked, input.StandbyOf(assignment)) is not { } copy)
         {
             throw Errors.Conflict(
                 $"No copy of the data that {assignment.Instance} had in version {target.Version} is kept. Nothing was changed. "
-                + "A copy is kept for a day, and only for the last update; 'pryvd backup restore' restores a backup.");
+                    + "A copy is kept for a day, and only for the last update; 'pryvd backup restore' restores a backup."
+            );
         }
 
         return $"{assignment.Instance} gets its data of {ClusterTimeText.Format(copy.MomentMs)} back. "

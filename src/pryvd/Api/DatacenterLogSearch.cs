@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Pryv.V1;
-using Pryvd.LogCollection;
 using Pryvd.Hosting;
+using Pryvd.LogCollection;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Node = Pryvd.Model.Node;
@@ -15,7 +15,13 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
 {
     private const int LinesPerMessage = 100;
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(30);
-    private static readonly string[] Categories = [LogCategory.Debug, LogCategory.Operation, LogCategory.Audit, LogCategory.Security];
+    private static readonly string[] Categories =
+    [
+        LogCategory.Debug,
+        LogCategory.Operation,
+        LogCategory.Audit,
+        LogCategory.Security,
+    ];
 
     public async Task RunAsync(FindLogsRequest request, TimeoutStreamWriter<FoundLogs> writer, CancellationToken cancel)
     {
@@ -23,7 +29,12 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
         var collectors = Collectors.WithLines(session.Store.Read().State, datacenter);
         if (collectors.Count == 0)
         {
-            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"No node of datacenter {datacenter} collects logs, so there is nothing to search. 'pryvd node tag {session.NodeName} duty.logs=yes' makes this one collect them from now on; 'pryvd logs INSTANCE' shows what an instance wrote."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.FailedPrecondition,
+                    $"No node of datacenter {datacenter} collects logs, so there is nothing to search. 'pryvd node tag {session.NodeName} duty.logs=yes' makes this one collect them from now on; 'pryvd logs INSTANCE' shows what an instance wrote."
+                )
+            );
         }
 
         var replies = await Task.WhenAll(collectors.Select(collector => QueryAsync(collector, query, cancel)));
@@ -38,7 +49,14 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
             await writer.WriteAsync(new FoundLogs { Lines = { lines } }, "");
         }
 
-        await writer.WriteAsync(new FoundLogs { IsCut = newest.IsTruncated || replies.Any(reply => reply.IsCut), Notices = { replies.SelectMany(reply => reply.Notices) } }, "");
+        await writer.WriteAsync(
+            new FoundLogs
+            {
+                IsCut = newest.IsTruncated || replies.Any(reply => reply.IsCut),
+                Notices = { replies.SelectMany(reply => reply.Notices) },
+            },
+            ""
+        );
     }
 
     private FindLogsRequest Validate(FindLogsRequest request)
@@ -64,7 +82,9 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
         var found = new FoundLogs();
         try
         {
-            using var call = session.Channels.Client(collector.Id.Value, collector.Address).FindLogs(request, deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: cancel);
+            using var call = session
+                .Channels.Client(collector.Id.Value, collector.Address)
+                .FindLogs(request, deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: cancel);
             while (await call.ResponseStream.MoveNext(cancel))
             {
                 found.MergeFrom(call.ResponseStream.Current);
@@ -72,7 +92,9 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
         }
         catch (RpcException failure) when (!cancel.IsCancellationRequested)
         {
-            found.Notices.Add($"Lines may be missing: {collector.Name}, which has collected some, did not answer ({ConnectionFailure.Reason(failure)}).");
+            found.Notices.Add(
+                $"Lines may be missing: {collector.Name}, which has collected some, did not answer ({ConnectionFailure.Reason(failure)})."
+            );
         }
 
         return found;

@@ -1,7 +1,7 @@
 using Pryvd.Model;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
-using Pryvd.Model.Alerts;
 using Pryvd.Sessions;
 
 namespace Pryvd.Api;
@@ -18,14 +18,16 @@ internal static class DiskTrustAlerts
 
         // An instance with a lease cannot start without a leader anyway.
         var waiting = trust.Waiting(state, self);
-        return state.Running.Assignments.On(self)
+        return state
+            .Running.Assignments.On(self)
             .Where(held => held is { Wanted: true, IsLeased: false } && waiting.Contains(held.Instance))
             .Where(held => CopyPolicy.MayHaveNewerCopy(state, held))
             .Select(held => new Notice(
                 AlertCode.DiskUnverified,
                 $"instance/{held.Instance}",
                 $"{held.Instance} is not started on this node until a leader confirms that this disk is not an older copy, because "
-                + "a standby or a backup could be newer. If it does not run and this machine was not restored from an image, "
-                + $"'pryvd component adopt {held.Instance} --from {LostHome.Homes}{held.Instance}' here starts it."));
+                    + "a standby or a backup could be newer. If it does not run and this machine was not restored from an image, "
+                    + $"'pryvd component adopt {held.Instance} --from {LostHome.Homes}{held.Instance}' here starts it."
+            ));
     }
 }

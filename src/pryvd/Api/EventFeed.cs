@@ -18,7 +18,11 @@ internal static class EventFeed
 
     /// <summary>Yields non-empty pages of events, each with a view of the state that includes all their effects.</summary>
     public static async IAsyncEnumerable<(ReadView View, IReadOnlyList<Event> Events)> FollowAsync(
-        ClusterSession session, EventPosition position, string subjectPrefix, [EnumeratorCancellation] CancellationToken cancel)
+        ClusterSession session,
+        EventPosition position,
+        string subjectPrefix,
+        [EnumeratorCancellation] CancellationToken cancel
+    )
     {
         await foreach (var newer in StatesAsync(session, cancel))
         {
@@ -38,7 +42,10 @@ internal static class EventFeed
     /// <summary>
     /// Yields the current state, then the new state after each applied command. A slow consumer skips to the newest state.
     /// </summary>
-    public static async IAsyncEnumerable<ReadView> StatesAsync(ClusterSession session, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<ReadView> StatesAsync(
+        ClusterSession session,
+        [EnumeratorCancellation] CancellationToken cancel
+    )
     {
         using var done = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         try
@@ -56,9 +63,12 @@ internal static class EventFeed
         }
     }
 
-    public static EventPosition Parse(string text) => EventPosition.TryParse(text, out var position)
-        ? position
-        : throw Errors.Invalid($"'{Clip.To(text, 80)}' is not a valid position; expected EPOCH:INDEX:NUMBER, as shown with each event.");
+    public static EventPosition Parse(string text) =>
+        EventPosition.TryParse(text, out var position)
+            ? position
+            : throw Errors.Invalid(
+                $"'{Clip.To(text, 80)}' is not a valid position; expected EPOCH:INDEX:NUMBER, as shown with each event."
+            );
 
     /// <summary>
     /// Throws if events after the position are no longer retained, because the reader would miss them without noticing.
@@ -68,9 +78,12 @@ internal static class EventFeed
         if (view.HasLostAfter(position))
         {
             var oldest = view.OldestEvent();
-            throw new RpcException(new Status(
-                StatusCode.OutOfRange,
-                $"Events after position {position} are no longer kept; the oldest one kept is {oldest?.ToString() ?? "yet to come"}. Read the current state and follow from there."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.OutOfRange,
+                    $"Events after position {position} are no longer kept; the oldest one kept is {oldest?.ToString() ?? "yet to come"}. Read the current state and follow from there."
+                )
+            );
         }
     }
 
@@ -81,8 +94,12 @@ internal static class EventFeed
         var first = await Task.WhenAny(more, session.Ended);
         if (first != more)
         {
-            throw new RpcException(new Status(
-                StatusCode.Unavailable, "The watch ended because this node is no longer active in its cluster; resume from the last position on another node."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.Unavailable,
+                    "The watch ended because this node is no longer active in its cluster; resume from the last position on another node."
+                )
+            );
         }
 
         await more;

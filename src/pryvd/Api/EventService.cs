@@ -32,21 +32,25 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
         return reply;
     }
 
-    public override Task WatchEvents(WatchEventsRequest request, IServerStreamWriter<Pryv.V1.Event> responseStream, ServerCallContext context) =>
-        watches.RunAsync(context, responseStream, request.Since, _ => new AllEventsFeed(request.Subject));
+    public override Task WatchEvents(
+        WatchEventsRequest request,
+        IServerStreamWriter<Pryv.V1.Event> responseStream,
+        ServerCallContext context
+    ) => watches.RunAsync(context, responseStream, request.Since, _ => new AllEventsFeed(request.Subject));
 
-    private static Pryv.V1.Event ToProto(Model.Event item) => new()
-    {
-        Position = item.Position.ToString(),
-        Index = item.Position.Index.Value,
-        TimeMs = item.TimeMs,
-        Actor = item.Actor.ToString(),
-        Kind = item.Kind,
-        Subject = item.Subject,
-        Old = VarMessages.MaskPassword(KeyOf(item), item.Old),
-        New = VarMessages.MaskPassword(KeyOf(item), item.New),
-        Cause = item.Cause,
-    };
+    private static Pryv.V1.Event ToProto(Model.Event item) =>
+        new()
+        {
+            Position = item.Position.ToString(),
+            Index = item.Position.Index.Value,
+            TimeMs = item.TimeMs,
+            Actor = item.Actor.ToString(),
+            Kind = item.Kind,
+            Subject = item.Subject,
+            Old = VarMessages.MaskPassword(KeyOf(item), item.Old),
+            New = VarMessages.MaskPassword(KeyOf(item), item.New),
+            Cause = item.Cause,
+        };
 
     /// <summary>Returns the last segment of the event's subject. For a variable, this is its key.</summary>
     private static string KeyOf(Model.Event item) => item.Subject[(item.Subject.LastIndexOf('/') + 1)..];
@@ -55,6 +59,7 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
     {
         protected override string PositionOf(Pryv.V1.Event message) => message.Position;
 
-        protected override IEnumerable<Pryv.V1.Event> Changes(ReadView view, IReadOnlyList<Model.Event> events) => events.Select(ToProto);
+        protected override IEnumerable<Pryv.V1.Event> Changes(ReadView view, IReadOnlyList<Model.Event> events) =>
+            events.Select(ToProto);
     }
 }

@@ -19,9 +19,16 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
 {
     private const int MaxArguments = 1_000;
 
-    public override async Task RunProgram(IAsyncStreamReader<ProgramInput> requestStream, IServerStreamWriter<ProgramOutput> responseStream, ServerCallContext context)
+    public override async Task RunProgram(
+        IAsyncStreamReader<ProgramInput> requestStream,
+        IServerStreamWriter<ProgramOutput> responseStream,
+        ServerCallContext context
+    )
     {
-        if (!await requestStream.MoveNext(context.CancellationToken) || requestStream.Current.Order is not { Command.Count: < MaxArguments } request)
+        if (
+            !await requestStream.MoveNext(context.CancellationToken)
+            || requestStream.Current.Order is not { Command.Count: < MaxArguments } request
+        )
         {
             throw Errors.Invalid($"The first message must be the command to run, with at most {MaxArguments} words.");
         }
@@ -33,9 +40,18 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
         AuditLog.SetSubject(context, $"instance/{instance} on {node.Name}: {command}");
         audit.ExecStarted(caller, $"{instance}", node.Name, command);
         request.Instance = $"{instance}";
-        await (node.Id.Value == session.NodeId
-            ? host.Workloads.ExecAsync(request, requestStream, responseStream, context.CancellationToken)
-            : RunRemoteAsync(session, node, (request, AuditLog.NameOf(caller)), requestStream, responseStream, context.CancellationToken));
+        await (
+            node.Id.Value == session.NodeId
+                ? host.Workloads.ExecAsync(request, requestStream, responseStream, context.CancellationToken)
+                : RunRemoteAsync(
+                    session,
+                    node,
+                    (request, AuditLog.NameOf(caller)),
+                    requestStream,
+                    responseStream,
+                    context.CancellationToken
+                )
+        );
     }
 
     /// <summary>Formats the command for the audit log.</summary>
@@ -46,12 +62,21 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
         var target = ProcessSelection.Resolve(state.Running, name);
         var instance = target.Found ?? throw (target.IsUnknown ? Errors.NotFound(target.Error) : Errors.Invalid(target.Error));
         var assignment = state.Running.Assignments.Find(instance.Parent)!;
-        return state.Nodes.Find(assignment.Node) is { IsRemoved: false } node ? (instance, node)
-            : throw Errors.Conflict($"{instance} is not running on any node: its node was removed from the cluster, and no other node is assigned yet.");
+        return state.Nodes.Find(assignment.Node) is { IsRemoved: false } node
+            ? (instance, node)
+            : throw Errors.Conflict(
+                $"{instance} is not running on any node: its node was removed from the cluster, and no other node is assigned yet."
+            );
     }
 
     private static async Task RunRemoteAsync(
-        ClusterSession session, Node node, (ProgramOrder Order, string Caller) exec, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken cancel)
+        ClusterSession session,
+        Node node,
+        (ProgramOrder Order, string Caller) exec,
+        IAsyncStreamReader<ProgramInput> from,
+        IServerStreamWriter<ProgramOutput> to,
+        CancellationToken cancel
+    )
     {
         var request = exec.Order;
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -59,7 +84,14 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
         var sending = Task.CompletedTask;
         try
         {
-            await call.RequestStream.WriteAsync(new StreamPiece { Opening = new StreamOpening { What = ExecChunks.Name, Caller = exec.Caller }, Input = new ProgramInput { Order = request } }, lifetime.Token);
+            await call.RequestStream.WriteAsync(
+                new StreamPiece
+                {
+                    Opening = new StreamOpening { What = ExecChunks.Name, Caller = exec.Caller },
+                    Input = new ProgramInput { Order = request },
+                },
+                lifetime.Token
+            );
             sending = SendAsync(from, call.RequestStream, lifetime);
             while (await call.ResponseStream.MoveNext(lifetime.Token))
             {
@@ -73,11 +105,20 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            throw Errors.Conflict($"Node {node.Name}, which has {request.Instance}, runs an older version that cannot run commands in instances. Update it first.");
+            throw Errors.Conflict(
+                $"Node {node.Name}, which has {request.Instance}, runs an older version that cannot run commands in instances. Update it first."
+            );
         }
-        catch (Exception failure) when (failure is IOException or RpcException { StatusCode: StatusCode.Unavailable } && !cancel.IsCancellationRequested)
+        catch (Exception failure)
+            when (failure is IOException or RpcException { StatusCode: StatusCode.Unavailable } && !cancel.IsCancellationRequested
+            )
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, $"No connection to node {node.Name}, which has {request.Instance}: {(failure as RpcException)?.Status.Detail ?? failure.Message}. If the command was running there, it is terminated."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.Unavailable,
+                    $"No connection to node {node.Name}, which has {request.Instance}: {(failure as RpcException)?.Status.Detail ?? failure.Message}. If the command was running there, it is terminated."
+                )
+            );
         }
         finally
         {
@@ -87,7 +128,11 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
     }
 
     /// <summary>Forwards the user's input. Cancels the remote stream if the user disconnects.</summary>
-    private static async Task SendAsync(IAsyncStreamReader<ProgramInput> from, IClientStreamWriter<StreamPiece> to, CancellationTokenSource lifetime)
+    private static async Task SendAsync(
+        IAsyncStreamReader<ProgramInput> from,
+        IClientStreamWriter<StreamPiece> to,
+        CancellationTokenSource lifetime
+    )
     {
         try
         {

@@ -45,7 +45,13 @@ internal static class InstanceDrift
     {
         var isHealthy = !shown.Outdated && (shown.State == ComponentMessages.Done || shown.State == InstanceState.Healthy.Word());
         return !isHealthy ? $"is {shown.State} on {shown.Node}{(shown.Detail.Length > 0 ? $" ({shown.Detail})" : "")}"
-            : ComponentEnumNames.TryParse<StatusReason>(shown.Note, out var note) && note is StatusReason.ChecksAwaited or StatusReason.FilesAwaited or StatusReason.FormerFile or StatusReason.TemplateRefused ? $"runs on {shown.Node}, but {shown.Detail}"
+            : ComponentEnumNames.TryParse<StatusReason>(shown.Note, out var note)
+            && note
+                is StatusReason.ChecksAwaited
+                    or StatusReason.FilesAwaited
+                    or StatusReason.FormerFile
+                    or StatusReason.TemplateRefused
+                ? $"runs on {shown.Node}, but {shown.Detail}"
             : "";
     }
 }

@@ -29,14 +29,25 @@ internal static class InstanceNode
     /// <param name="callRemote">Sends the call to another node.</param>
     /// <exception cref="RpcException">No node hosts the instance, or its node rejected the call, is unreachable or does not
     /// support the call.</exception>
-    public static async Task<T> ForwardAsync<T>(NodeHost host, InstanceId instance, string why, Func<Task<T>> callLocal, Func<Peer.PeerClient, AsyncUnaryCall<T>> callRemote)
+    public static async Task<T> ForwardAsync<T>(
+        NodeHost host,
+        InstanceId instance,
+        string why,
+        Func<Task<T>> callLocal,
+        Func<Peer.PeerClient, AsyncUnaryCall<T>> callRemote
+    )
     {
         var session = host.RequireSession();
         var state = session.Store.Read().State;
-        var assignment = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows those that there are.");
+        var assignment = state.Running.Assignments.Find(instance)
+            ?? throw Errors.NotFound(
+                $"There is no instance {instance} on any node; 'pryvd component list' shows those that there are."
+            );
         if (state.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)
         {
-            throw Errors.Conflict($"{instance} is not running on any node: {(LostHome.IsHomeNodeRemoved(state, assignment) ? LostHome.Explain(state, assignment) : "its node was removed from the cluster, and no other node is assigned yet")}.");
+            throw Errors.Conflict(
+                $"{instance} is not running on any node: {(LostHome.IsHomeNodeRemoved(state, assignment) ? LostHome.Explain(state, assignment) : "its node was removed from the cluster, and no other node is assigned yet")}."
+            );
         }
 
         if (node.Id.Value == session.NodeId)
@@ -50,9 +61,11 @@ internal static class InstanceNode
         }
         catch (RpcException failure) when (failure.StatusCode is StatusCode.Unavailable or StatusCode.Unimplemented)
         {
-            throw Errors.Conflict(failure.StatusCode == StatusCode.Unimplemented
-                ? $"Node {node.Name}, which has {instance}, runs an older version that does not know this command. Update it first."
-                : $"Node {node.Name} has {instance}, and {why}, but {ConnectionFailure.Reason(failure).TrimEnd('.')}. Try again when the node is back.");
+            throw Errors.Conflict(
+                failure.StatusCode == StatusCode.Unimplemented
+                    ? $"Node {node.Name}, which has {instance}, runs an older version that does not know this command. Update it first."
+                    : $"Node {node.Name} has {instance}, and {why}, but {ConnectionFailure.Reason(failure).TrimEnd('.')}. Try again when the node is back."
+            );
         }
     }
 }

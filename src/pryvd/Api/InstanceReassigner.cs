@@ -38,9 +38,20 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
         }
 
         var actor = Caller.Identify(context, host.RequireSession().NodeName);
-        var request = new MoveInstanceRequest { Instance = instance.ToString(), To = to, Cause = cause, WithoutData = true, MayLeave = mayLeave };
+        var request = new MoveInstanceRequest
+        {
+            Instance = instance.ToString(),
+            To = to,
+            Cause = cause,
+            WithoutData = true,
+            MayLeave = mayLeave,
+        };
         var reply = await leader.CallAsync<WriteReply>(MoveMethod, request, actor, context.Deadline, context.CancellationToken);
-        await WaitForJobAsync(reply.Versions[0], Deadline.FromCall(context.Deadline, Margin, DefaultTimeout), context.CancellationToken);
+        await WaitForJobAsync(
+            reply.Versions[0],
+            Deadline.FromCall(context.Deadline, Margin, DefaultTimeout),
+            context.CancellationToken
+        );
         return true;
     }
 
@@ -53,14 +64,19 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
             throw Errors.NotFound($"There is no node '{Clip.To(to, Names.MaxName)}'; 'pryvd node list' shows those that exist.");
         }
 
-        if (state.Running.Assignments.Find(instance) is not { } assignment || (to.Length > 0 && state.Nodes.FindActive(to)!.Id == assignment.Node))
+        if (
+            state.Running.Assignments.Find(instance) is not { } assignment
+            || (to.Length > 0 && state.Nodes.FindActive(to)!.Id == assignment.Node)
+        )
         {
             return false;
         }
 
         if (to.Length > 0 && !LostHome.IsHomeNodeRemoved(state, assignment) && !LostHome.IsLost(state, assignment))
         {
-            throw Errors.Conflict($"{instance} has its data on node {state.Nodes.Find(assignment.Node)?.Name}. 'pryvd component move {instance} --to {to}' moves both.");
+            throw Errors.Conflict(
+                $"{instance} has its data on node {state.Nodes.Find(assignment.Node)?.Name}. 'pryvd component move {instance} --to {to}' moves both."
+            );
         }
 
         return to.Length > 0 || LostHome.IsHomeNodeRemoved(state, assignment);
@@ -90,7 +106,9 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw Errors.Conflict($"Job {job} is still looking for a node: {Sentence.WithPeriod(store.Read().State.Jobs.GetValueOrDefault(job)?.Message ?? "")} Follow it with 'pryvd job watch {job}', and run the command again when it has finished.");
+            throw Errors.Conflict(
+                $"Job {job} is still looking for a node: {Sentence.WithPeriod(store.Read().State.Jobs.GetValueOrDefault(job)?.Message ?? "")} Follow it with 'pryvd job watch {job}', and run the command again when it has finished."
+            );
         }
     }
 }

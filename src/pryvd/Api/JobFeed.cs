@@ -12,25 +12,34 @@ namespace Pryvd.Api;
 /// Streams one job to a watcher until the job ends: its record, and the output of its commands, fetched from the nodes that run
 /// them.
 /// </summary>
-internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, LogService logs, TimeoutStreamWriter<JobNews> writer)
+internal sealed class JobFeed(
+    ClusterSession session,
+    WatchJobRequest request,
+    LogService logs,
+    TimeoutStreamWriter<JobNews> writer
+)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>For each node, the position up to which its output has been sent.</summary>
-    private readonly Dictionary<string, string> _outputPositions = new(StringComparer.Ordinal) { [request.AfterNode] = request.After };
+    private readonly Dictionary<string, string> _outputPositions = new(StringComparer.Ordinal)
+    {
+        [request.AfterNode] = request.After,
+    };
     private NodeId? _workerNode;
 
     public async Task RunAsync(ServerCallContext context)
     {
         if (request.OnlyNode.Length > 0)
         {
-            var node = session.Store.Read().State.Nodes.Find(request.OnlyNode) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.OnlyNode, Names.MaxName)}'.");
+            var node = session.Store.Read().State.Nodes.Find(request.OnlyNode)
+                ?? throw Errors.NotFound($"There is no node '{Clip.To(request.OnlyNode, Names.MaxName)}'.");
             await CopyAsync(node.Id, context.CancellationToken);
             return;
         }
 
-        for (Job? lastSent = null; session.Store.Read() is var view && view.State.Jobs.GetValueOrDefault(request.Id) is { } job;)
+        for (Job? lastSent = null; session.Store.Read() is var view && view.State.Jobs.GetValueOrDefault(request.Id) is { } job; )
         {
             await FollowOutputAsync(job, context.CancellationToken);
             if (lastSent?.Changed != job.Changed)
@@ -61,7 +70,8 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
             {
                 await (node is { } known ? CopyAsync(known, cancel) : Task.CompletedTask);
             }
-            catch (RpcException failure) when (failure.StatusCode != StatusCode.ResourceExhausted && !cancel.IsCancellationRequested)
+            catch (RpcException failure)
+                when (failure.StatusCode != StatusCode.ResourceExhausted && !cancel.IsCancellationRequested)
             {
                 // The node's daemon is unreachable or the command has not started. The output stays on the node and is read on
                 // the next poll.
@@ -79,17 +89,36 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
         }
 
         var after = _outputPositions.GetValueOrDefault(node.Name, "");
-        await foreach (var lines in (id.Value == session.NodeId ? logs.ReadStored(JobWork.RunOf(request.Id), after, cancel) : ReadRemoteAsync(node, after, cancel)))
+        await foreach (
+            var lines in (
+                id.Value == session.NodeId
+                    ? logs.ReadStored(JobWork.RunOf(request.Id), after, cancel)
+                    : ReadRemoteAsync(node, after, cancel)
+            )
+        )
         {
-            await writer.WriteAsync(new JobNews { Output = new JobOutput { Node = node.Name, Lines = lines } }, "");
-            _outputPositions[node.Name] = lines.Position.Length > 0 ? lines.Position : _outputPositions.GetValueOrDefault(node.Name, "");
+            await writer.WriteAsync(
+                new JobNews
+                {
+                    Output = new JobOutput { Node = node.Name, Lines = lines },
+                },
+                ""
+            );
+            _outputPositions[node.Name] =
+                lines.Position.Length > 0 ? lines.Position : _outputPositions.GetValueOrDefault(node.Name, "");
         }
     }
 
-    private async IAsyncEnumerable<LogLines> ReadRemoteAsync(Model.Node node, string after, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
+    private async IAsyncEnumerable<LogLines> ReadRemoteAsync(
+        Model.Node node,
+        string after,
+        [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel
+    )
     {
         var read = new ReadLogsRequest { Instance = JobWork.RunOf(request.Id).ToString(), After = after };
-        using var call = session.Channels.Client(node.Id.Value, node.Address).ReadLogs(read, deadline: DateTime.UtcNow + ReadTimeout, cancellationToken: cancel);
+        using var call = session
+            .Channels.Client(node.Id.Value, node.Address)
+            .ReadLogs(read, deadline: DateTime.UtcNow + ReadTimeout, cancellationToken: cancel);
         while (await call.ResponseStream.MoveNext(cancel))
         {
             yield return call.ResponseStream.Current;

@@ -16,7 +16,8 @@ namespace Pryvd.Api;
 /// Lists, watches, cancels and approves long-running jobs (R9). The leader runs the jobs, regardless of which node receives the
 /// request.
 /// </summary>
-internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches, LogService logs) : Pryv.V1.Jobs.JobsBase
+internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches, LogService logs)
+    : Pryv.V1.Jobs.JobsBase
 {
     private const string CancelMethod = "/pryv.v1.Jobs/CancelJob";
     private const string ApproveMethod = "/pryv.v1.Jobs/ApproveJob";
@@ -26,51 +27,78 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
 
     public void Register()
     {
-        leader.Register<CancelJobRequest, WriteReply>(CancelMethod, (request, actor, cancel) => ChangeAsync(request.Id, actor, "job cancel", job => Cancelled(job, request.Now), cancel));
+        leader.Register<CancelJobRequest, WriteReply>(CancelMethod, (request, actor, cancel) =>
+            ChangeAsync(request.Id, actor, "job cancel", job => Cancelled(job, request.Now), cancel)
+        );
         Register(RollRequest.Start);
         leader.Register<MoveInstanceRequest, WriteReply>(MoveRequest.Start.Method, StartMoveAsync);
         Register(SwitchoverRequest.Start);
-        leader.Register<ApproveJobRequest, WriteReply>(ApproveMethod, (request, actor, cancel) => ChangeAsync(request.Id, actor, "job approve", Approved, cancel));
+        leader.Register<ApproveJobRequest, WriteReply>(ApproveMethod, (request, actor, cancel) =>
+            ChangeAsync(request.Id, actor, "job approve", Approved, cancel)
+        );
     }
 
-    public override Task<WriteReply> RollNodes(RollNodesRequest request, ServerCallContext context) => StartAsync(RollRequest.Start, request, context);
+    public override Task<WriteReply> RollNodes(RollNodesRequest request, ServerCallContext context) =>
+        StartAsync(RollRequest.Start, request, context);
 
-    public override Task<WriteReply> MoveInstance(MoveInstanceRequest request, ServerCallContext context) => StartAsync(MoveRequest.Start, request, context);
+    public override Task<WriteReply> MoveInstance(MoveInstanceRequest request, ServerCallContext context) =>
+        StartAsync(MoveRequest.Start, request, context);
 
-    public override Task<WriteReply> SwitchOver(SwitchOverRequest request, ServerCallContext context) => StartAsync(SwitchoverRequest.Start, request, context);
+    public override Task<WriteReply> SwitchOver(SwitchOverRequest request, ServerCallContext context) =>
+        StartAsync(SwitchoverRequest.Start, request, context);
 
     public override async Task<ListJobsReply> ListJobs(ListJobsRequest request, ServerCallContext context)
     {
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
-        return new ListJobsReply { Jobs = { view.State.Jobs.Values.Reverse().Select(job => JobMessages.ToProto(view.State, job)) }, Info = info };
+        return new ListJobsReply
+        {
+            Jobs = { view.State.Jobs.Values.Reverse().Select(job => JobMessages.ToProto(view.State, job)) },
+            Info = info,
+        };
     }
 
     public override async Task<GetJobReply> GetJob(GetJobRequest request, ServerCallContext context)
     {
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
-        return new GetJobReply { Job = JobMessages.ToProto(view.State, view.State.Jobs.GetValueOrDefault(request.Id) ?? throw NotFound(request.Id)), Info = info };
+        return new GetJobReply
+        {
+            Job = JobMessages.ToProto(view.State, view.State.Jobs.GetValueOrDefault(request.Id) ?? throw NotFound(request.Id)),
+            Info = info,
+        };
     }
 
-    public override Task WatchJob(WatchJobRequest request, IServerStreamWriter<JobNews> responseStream, ServerCallContext context) =>
-        watches.RunAsync(context, async session =>
+    public override Task WatchJob(
+        WatchJobRequest request,
+        IServerStreamWriter<JobNews> responseStream,
+        ServerCallContext context
+    ) => watches.RunAsync(context, async session =>
         {
             await Reads.ConfirmAsync(session, context);
             _ = session.Store.Read().State.Jobs.GetValueOrDefault(request.Id) ?? throw NotFound(request.Id);
             await new JobFeed(session, request, logs, watches.Writer(responseStream, context)).RunAsync(context);
         });
 
-    public override Task<WriteReply> CancelJob(CancelJobRequest request, ServerCallContext context) => writes.SendAsync<WriteReply>(request, $"job/{request.Id}", context);
+    public override Task<WriteReply> CancelJob(CancelJobRequest request, ServerCallContext context) =>
+        writes.SendAsync<WriteReply>(request, $"job/{request.Id}", context);
 
-    public override Task<WriteReply> ApproveJob(ApproveJobRequest request, ServerCallContext context) => writes.SendAsync<WriteReply>(request, $"job/{request.Id}", context);
+    public override Task<WriteReply> ApproveJob(ApproveJobRequest request, ServerCallContext context) =>
+        writes.SendAsync<WriteReply>(request, $"job/{request.Id}", context);
 
     /// <summary>Registers the leader-side handler that starts a job.</summary>
     private void Register<T>(OperationRequest<T> start)
         where T : IMessage<T>, IStartingRequest, new() =>
-        writes.Register<T>(start.Method, start.Cause, request => request.RequestId, (request, envelope) =>
-        {
-            envelope.PutJob = JobRecords.ToProto(new JobChange(start.CreateJob(host.RequireSession().Store.Read().State, request), []));
-            envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
-        });
+        writes.Register<T>(
+            start.Method,
+            start.Cause,
+            request => request.RequestId,
+            (request, envelope) =>
+            {
+                envelope.PutJob = JobRecords.ToProto(
+                    new JobChange(start.CreateJob(host.RequireSession().Store.Read().State, request), [])
+                );
+                envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
+            }
+        );
 
     /// <summary>Runs on the leader. A failover first ends the job that is in its way.</summary>
     private async Task<WriteReply> StartMoveAsync(MoveInstanceRequest request, Actor actor, CancellationToken cancel)
@@ -101,12 +129,13 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
             throw Errors.Conflict($"{assignment.Instance} has no standby on a running node, so it cannot fail over.");
         }
 
-        var mayStillRun = assignment is { Spec.Exclusive: true, IsLeased: false }
-            && state.Nodes.Find(assignment.Node) is { IsRemoved: false };
+        var mayStillRun =
+            assignment is { Spec.Exclusive: true, IsLeased: false } && state.Nodes.Find(assignment.Node) is { IsRemoved: false };
         if (mayStillRun && !isMachineOff)
         {
             throw Errors.Conflict(
-                $"The machine of {assignment.Instance} may still be running it. Switch the machine off, then add --machine-off.");
+                $"The machine of {assignment.Instance} may still be running it. Switch the machine off, then add --machine-off."
+            );
         }
     }
 
@@ -114,7 +143,13 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         where T : IMessage<T> => writes.SendAsync<WriteReply>(request, start.Subject(request), context);
 
     /// <summary>Runs on the leader. The change is computed from the job's current record and is idempotent.</summary>
-    private async Task<WriteReply> ChangeAsync(long id, Actor actor, string cause, Func<Job, Job> change, CancellationToken cancel)
+    private async Task<WriteReply> ChangeAsync(
+        long id,
+        Actor actor,
+        string cause,
+        Func<Job, Job> change,
+        CancellationToken cancel
+    )
     {
         for (var attempt = 1; ; attempt++)
         {
@@ -138,14 +173,20 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         }
     }
 
-    private Job Cancelled(Job job, bool isNow) => JobRules.Cancel(host.RequireSession().Store.Read().State, RequireOpen(job), isNow)
-        ?? throw Errors.Conflict($"Job {job.Id} is at step {job.Step}, which can no longer be rolled back; the job will run to completion.");
+    private Job Cancelled(Job job, bool isNow) =>
+        JobRules.Cancel(host.RequireSession().Store.Read().State, RequireOpen(job), isNow)
+        ?? throw Errors.Conflict(
+            $"Job {job.Id} is at step {job.Step}, which can no longer be rolled back; the job will run to completion."
+        );
 
-    private static Job Approved(Job job) => RequireOpen(job).State is JobState.Waiting or JobState.Halted
-        ? JobRules.Approve(job)
-        : throw Errors.Conflict($"Job {job.Id} is not waiting for approval: it is {job.State.Word()}.");
+    private static Job Approved(Job job) =>
+        RequireOpen(job).State is JobState.Waiting or JobState.Halted
+            ? JobRules.Approve(job)
+            : throw Errors.Conflict($"Job {job.Id} is not waiting for approval: it is {job.State.Word()}.");
 
-    private static Job RequireOpen(Job job) => job.IsOpen ? job : throw Errors.Conflict($"Job {job.Id} has ended: it is {job.State.Word()}.");
+    private static Job RequireOpen(Job job) =>
+        job.IsOpen ? job : throw Errors.Conflict($"Job {job.Id} has ended: it is {job.State.Word()}.");
 
-    private static RpcException NotFound(long id) => Errors.NotFound($"There is no job {id}; 'pryvd job list' shows those that run and the last ones that ended.");
+    private static RpcException NotFound(long id) =>
+        Errors.NotFound($"There is no job {id}; 'pryvd job list' shows those that run and the last ones that ended.");
 }

@@ -28,8 +28,11 @@ internal static class LastCopyCheck
             return;
         }
 
-        var needsCatalog = CopyPolicy.LastCopiesOn(state, node.Id).Count > 0 || state.Running.Assignments.All
-            .Any(held => held.Spec.KeepsData && (held.Standby == node.Id || CopyPolicy.IsHomeUnavailable(state, held)));
+        var needsCatalog =
+            CopyPolicy.LastCopiesOn(state, node.Id).Count > 0
+            || state.Running.Assignments.All.Any(held =>
+                held.Spec.KeepsData && (held.Standby == node.Id || CopyPolicy.IsHomeUnavailable(state, held))
+            );
         RequireRemovable(state, name, needsCatalog ? await ClusterCopies.ListAsync(session, "", measure: false, cancel) : null);
     }
 
@@ -49,7 +52,9 @@ internal static class LastCopyCheck
         }
 
         var isListed = catalog is not null && catalog.Unlisted.All(other => other.Node != node.Id);
-        var copies = isListed ? CopyPolicy.LastCopiesOn(state, node.Id, catalog!.Copies) : CopyPolicy.LastCopiesOn(state, node.Id);
+        var copies = isListed
+            ? CopyPolicy.LastCopiesOn(state, node.Id, catalog!.Copies)
+            : CopyPolicy.LastCopiesOn(state, node.Id);
         Require(state, node, copies);
     }
 
@@ -64,7 +69,8 @@ internal static class LastCopyCheck
         var advice = first.Kind switch
         {
             LastCopyKind.Standby => $"Bring the home back or run 'pryvd component failover {first.Instance}' first",
-            LastCopyKind.ScaledDown => $"Scale {first.Instance.Component} up again and move {first.Instance} to another node first",
+            LastCopyKind.ScaledDown =>
+                $"Scale {first.Instance.Component} up again and move {first.Instance} to another node first",
             _ => $"'pryvd component explain {first.Instance}' shows how to recover it first",
         };
         throw Errors.Conflict($"{LastCopy.Warning(node.Name, refused)} Nothing was changed. {advice}, or pass --accept-loss.");

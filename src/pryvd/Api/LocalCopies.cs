@@ -19,7 +19,11 @@ internal static class LocalCopies
     /// <param name="component">Empty for all components.</param>
     /// <exception cref="RpcException">The folders cannot be read.</exception>
     public static async Task<IReadOnlyList<DataCopy>> ListAsync(
-        ClusterSession session, string component, bool measure, CancellationToken cancel)
+        ClusterSession session,
+        string component,
+        bool measure,
+        CancellationToken cancel
+    )
     {
         var catalog = CopyCatalog.Of(session);
         var scanned = await Task.Run(() => Scan(session), cancel);
@@ -30,7 +34,8 @@ internal static class LocalCopies
             timeout.CancelAfter(MeasureTimeout);
             var options = new ParallelOptions { MaxDegreeOfParallelism = MaxParallelMeasurements };
             await Parallel.ForAsync(0, copies.Length, options, async (index, _) =>
-                copies[index] = await catalog.MeasureAsync(copies[index], session.Time.NowMs, timeout.Token));
+                copies[index] = await catalog.MeasureAsync(copies[index], session.Time.NowMs, timeout.Token)
+            );
         }
 
         return copies;
@@ -48,7 +53,9 @@ internal static class LocalCopies
             var retention = new CopyRetention(CopyCatalog.Of(session));
             if (!await Task.Run(() => retention.Delete(copy), CancellationToken.None))
             {
-                throw Errors.Conflict($"Copy {id} has just changed, so it was not deleted. Check 'pryvd data list' and try again.");
+                throw Errors.Conflict(
+                    $"Copy {id} has just changed, so it was not deleted. Check 'pryvd data list' and try again."
+                );
             }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -71,7 +78,7 @@ internal static class LocalCopies
                 $"is the live data of {copy.Instance}. 'pryvd component delete {copy.Component} --purge' deletes the component with it",
             DeleteVerdict.InUse =>
                 $"is the current standby of {copy.Instance}, or a job or an update may need it. Remove the standby from the "
-                + "component, or wait for the operation to end",
+                    + "component, or wait for the operation to end",
             DeleteVerdict.Mounted => $"has a file system mounted at {copy.MountPoint}. Unmount it first",
             DeleteVerdict.LastGoodCopy when !acceptLoss =>
                 $"may be the last good copy of {copy.Instance} on any node. Add --accept-loss to delete it anyway",

@@ -20,20 +20,36 @@ internal static class LocalListener
     /// <param name="connectionMiddleware">Sees each connection first, and may handle it with a protocol other than gRPC.</param>
     /// <param name="limits">Resource limits for watches.</param>
     public static WebApplication Build(
-        SocketFile socket, NodeHost host, LeaderCalls leader, ArtifactStore artifacts, NodeHealth health, Serilog.ILogger log,
-        Func<ConnectionDelegate, ConnectionDelegate> connectionMiddleware, WatchLimits? limits = null)
+        SocketFile socket,
+        NodeHost host,
+        LeaderCalls leader,
+        ArtifactStore artifacts,
+        NodeHealth health,
+        Serilog.ILogger log,
+        Func<ConnectionDelegate, ConnectionDelegate> connectionMiddleware,
+        WatchLimits? limits = null
+    )
     {
         var state = new StateServices(host, leader, artifacts, log, limits);
         state.Register();
         var raft = new RaftService(host, leader);
         raft.Register(leader);
         var builder = GrpcApp.CreateBuilder(log, StoreFaults.ToRpcException, MaxMessageBytes);
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.ListenUnixSocket(socket.Path, listen => listen.Use(connectionMiddleware)))
+        builder
+            .WebHost.ConfigureKestrel(kestrel =>
+                kestrel.ListenUnixSocket(socket.Path, listen => listen.Use(connectionMiddleware))
+            )
             .UseSockets(sockets => sockets.CreateBoundListenSocket = _ => socket.Bind());
         builder.Services.AddGrpcReflection();
         builder.Services.Configure<GrpcServiceOptions>(options => options.Interceptors.Add<AuditLog>());
-        state.AddTo(builder.Services).AddSingleton(state.Audit).AddSingleton(health.Service).AddSingleton(raft)
-            .AddSingleton(new ClusterService(host, leader)).AddSingleton(new ArtifactService(artifacts, new ImageExport(host, leader, artifacts))).AddSingleton(new StreamRelay(host, state.Audit));
+        state
+            .AddTo(builder.Services)
+            .AddSingleton(state.Audit)
+            .AddSingleton(health.Service)
+            .AddSingleton(raft)
+            .AddSingleton(new ClusterService(host, leader))
+            .AddSingleton(new ArtifactService(artifacts, new ImageExport(host, leader, artifacts)))
+            .AddSingleton(new StreamRelay(host, state.Audit));
         var app = builder.BuildGrpcApp();
         app.MapGrpcService<ClusterService>();
         app.MapGrpcService<RaftService>();

@@ -16,8 +16,12 @@ namespace Pryvd.Api;
 /// </summary>
 /// <param name="readLocal">Reads the output stored on this node.</param>
 internal sealed class LogRelay(
-    ClusterSession session, ReadLogsRequest request, TimeoutStreamWriter<LogLines> writer, ServerCallContext context,
-    Func<ReadLogsRequest, CancellationToken, IAsyncEnumerable<LogLines>> readLocal)
+    ClusterSession session,
+    ReadLogsRequest request,
+    TimeoutStreamWriter<LogLines> writer,
+    ServerCallContext context,
+    Func<ReadLogsRequest, CancellationToken, IAsyncEnumerable<LogLines>> readLocal
+)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
@@ -35,10 +39,16 @@ internal sealed class LogRelay(
     {
         if (request.Follow && (FindAssignment(instance) is not { } first || !HasStarted(first)))
         {
-            await WriteNoticeAsync($"{instance} is not running, 'pryvd component explain {instance}' shows why; waiting for output");
+            await WriteNoticeAsync(
+                $"{instance} is not running, 'pryvd component explain {instance}' shows why; waiting for output"
+            );
         }
 
-        for (var assignment = request.Follow ? await WaitForAssignmentAsync(instance) : FindAssignment(instance); assignment is not null; assignment = await ReconnectAsync(assignment))
+        for (
+            var assignment = request.Follow ? await WaitForAssignmentAsync(instance) : FindAssignment(instance);
+            assignment is not null;
+            assignment = await ReconnectAsync(assignment)
+        )
         {
             try
             {
@@ -62,17 +72,26 @@ internal sealed class LogRelay(
     }
 
     // These status codes come from a daemon that is stopping, starting or no longer responding.
-    private bool IsUnreachable(RpcException failure) => !context.CancellationToken.IsCancellationRequested
-        && failure.StatusCode is StatusCode.Unavailable or StatusCode.Internal or StatusCode.Cancelled or StatusCode.Unknown or StatusCode.FailedPrecondition;
+    private bool IsUnreachable(RpcException failure) =>
+        !context.CancellationToken.IsCancellationRequested
+        && failure.StatusCode
+            is StatusCode.Unavailable
+                or StatusCode.Internal
+                or StatusCode.Cancelled
+                or StatusCode.Unknown
+                or StatusCode.FailedPrecondition;
 
-    private Assignment? FindAssignment(InstanceId instance) => session.Store.Read().State.Running.Assignments.Find(instance.Parent);
+    private Assignment? FindAssignment(InstanceId instance) =>
+        session.Store.Read().State.Running.Assignments.Find(instance.Parent);
 
-    private bool HasStarted(Assignment assignment) => (session.Store.Read().State.Running.StatusOf(assignment)?.State ?? InstanceState.Pending)
-        is not (InstanceState.Pending or InstanceState.Fetching or InstanceState.Preparing);
+    private bool HasStarted(Assignment assignment) =>
+        (session.Store.Read().State.Running.StatusOf(assignment)?.State ?? InstanceState.Pending)
+            is not (InstanceState.Pending or InstanceState.Fetching or InstanceState.Preparing);
 
-    private string NoOutputNotice(InstanceId instance) => FindAssignment(instance) is { } assignment && HasStarted(assignment)
-        ? $"{instance} has written nothing yet"
-        : $"{instance} has not run yet; 'pryvd component explain {instance}' says what it waits for";
+    private string NoOutputNotice(InstanceId instance) =>
+        FindAssignment(instance) is { } assignment && HasStarted(assignment)
+            ? $"{instance} has written nothing yet"
+            : $"{instance} has not run yet; 'pryvd component explain {instance}' says what it waits for";
 
     private async Task CopyAsync(Assignment assignment)
     {
@@ -91,8 +110,11 @@ internal sealed class LogRelay(
                 _next.After = lines.Position.Length > 0 ? lines.Position : _next.After;
             }
         }
-        catch (Exception e) when (e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled }
-            && stop.IsCancellationRequested && !context.CancellationToken.IsCancellationRequested)
+        catch (Exception e)
+            when (e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled }
+                && stop.IsCancellationRequested
+                && !context.CancellationToken.IsCancellationRequested
+            )
         {
             // The instance moved. The remaining output is on its new node.
         }
@@ -153,11 +175,18 @@ internal sealed class LogRelay(
 
     private async Task ReportUnreachableAsync(Assignment assignment, RpcException failure)
     {
-        var name = session.Store.Read().State.Nodes.Find(assignment.Node) is { } node ? $"{node.Name} ({node.Address})" : assignment.Node.Value;
-        var reason = $"Node {name}, where {assignment.Instance} is, cannot be reached: {failure.Status.DebugException?.GetBaseException().Message ?? failure.Status.Detail}";
+        var name = session.Store.Read().State.Nodes.Find(assignment.Node) is { } node
+            ? $"{node.Name} ({node.Address})"
+            : assignment.Node.Value;
+        var reason =
+            $"Node {name}, where {assignment.Instance} is, cannot be reached: {failure.Status.DebugException?.GetBaseException().Message ?? failure.Status.Detail}";
         if (!request.Follow || !_hasWritten)
         {
-            throw failure.StatusCode == StatusCode.Unavailable || ConnectionFailure.Is(failure) ? new RpcException(new Status(StatusCode.Unavailable, $"{reason} The instance's output is stored only on that node.")) : failure;
+            throw failure.StatusCode == StatusCode.Unavailable || ConnectionFailure.Is(failure)
+                ? new RpcException(
+                    new Status(StatusCode.Unavailable, $"{reason} The instance's output is stored only on that node.")
+                )
+                : failure;
         }
 
         if (!_isUnreachable)
@@ -205,7 +234,8 @@ internal sealed class LogRelay(
 
     /// <summary>Returns whether the component's spec includes the instance, whether or not it is assigned to a node.</summary>
     public static bool IsWanted(ClusterSession session, InstanceId instance) =>
-        session.Store.Read().State.Running.Components.GetValueOrDefault(instance.Component) is { Deleting: false } component && component.Spec.Has(instance.Parent);
+        session.Store.Read().State.Running.Components.GetValueOrDefault(instance.Component) is { Deleting: false } component
+        && component.Spec.Has(instance.Parent);
 
     private Task WriteNoticeAsync(string notice)
     {

@@ -17,8 +17,11 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
 {
     public const int MaxTail = 1_000_000;
 
-    public override Task ReadLogs(ReadLogsRequest request, IServerStreamWriter<LogLines> responseStream, ServerCallContext context) =>
-        RunAsync(context, session =>
+    public override Task ReadLogs(
+        ReadLogsRequest request,
+        IServerStreamWriter<LogLines> responseStream,
+        ServerCallContext context
+    ) => RunAsync(context, session =>
         {
             var writer = watches.Writer(responseStream, context);
             var instance = Validate(request);
@@ -29,24 +32,35 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
                 : ReadLocalAsync(instance, request, writer, context);
         });
 
-    public override Task FindLogs(FindLogsRequest request, IServerStreamWriter<FoundLogs> responseStream, ServerCallContext context) =>
-        RunAsync(context, session => new DatacenterLogSearch(session, host.Options.Datacenter).RunAsync(request, watches.Writer(responseStream, context), context.CancellationToken));
+    public override Task FindLogs(
+        FindLogsRequest request,
+        IServerStreamWriter<FoundLogs> responseStream,
+        ServerCallContext context
+    ) =>
+        RunAsync(context, session =>
+            new DatacenterLogSearch(session, host.Options.Datacenter).RunAsync(
+                request,
+                watches.Writer(responseStream, context),
+                context.CancellationToken
+            )
+        );
 
     /// <summary>Reads only the output stored on this node. Other nodes call this when they relay output.</summary>
     public Task ReadLocal(ReadLogsRequest request, IServerStreamWriter<LogLines> responseStream, ServerCallContext context) =>
         RunAsync(context, _ => ReadLocalAsync(Validate(request), request, watches.Writer(responseStream, context), context));
 
-    private Task RunAsync(ServerCallContext context, Func<ClusterSession, Task> read) => watches.RunAsync(context, async session =>
-    {
-        try
+    private Task RunAsync(ServerCallContext context, Func<ClusterSession, Task> read) =>
+        watches.RunAsync(context, async session =>
         {
-            await read(session);
-        }
-        catch (DriverException failure)
-        {
-            throw new RpcException(new Status(StatusCode.FailedPrecondition, failure.Message));
-        }
-    });
+            try
+            {
+                await read(session);
+            }
+            catch (DriverException failure)
+            {
+                throw new RpcException(new Status(StatusCode.FailedPrecondition, failure.Message));
+            }
+        });
 
     private static InstanceId Validate(ReadLogsRequest request)
     {
@@ -87,7 +101,12 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
         throw Errors.Invalid("Invalid output position; pass a position exactly as it was received, or omit it.");
     }
 
-    private async Task ReadLocalAsync(InstanceId instance, ReadLogsRequest request, TimeoutStreamWriter<LogLines> writer, ServerCallContext context)
+    private async Task ReadLocalAsync(
+        InstanceId instance,
+        ReadLogsRequest request,
+        TimeoutStreamWriter<LogLines> writer,
+        ServerCallContext context
+    )
     {
         if (!FilesOf(instance).Exists && AssignmentOf(instance) is null)
         {
@@ -100,9 +119,11 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
         await CopyAsync(instance, request, writer, context);
     }
 
-    private LogReader FilesOf(InstanceId instance) => new(new AgentPaths(Path.GetFullPath(host.Folder.Path)).LogsOf(instance), host.Clock);
+    private LogReader FilesOf(InstanceId instance) =>
+        new(new AgentPaths(Path.GetFullPath(host.Folder.Path)).LogsOf(instance), host.Clock);
 
-    private Assignment? AssignmentOf(InstanceId instance) => host.RequireSession().Store.Read().State.Running.Assignments.Find(instance.Parent);
+    private Assignment? AssignmentOf(InstanceId instance) =>
+        host.RequireSession().Store.Read().State.Running.Assignments.Find(instance.Parent);
 
     /// <summary>Checks that the request names a valid part, because each part has its own output.</summary>
     private void RequirePart(InstanceId instance)
@@ -112,13 +133,25 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
             return;
         }
 
-        if (AssignmentOf(instance)?.Spec.PartProcesses.Select(part => part.Name).ToList() is { } parts && (instance.Part.Length == 0 ? parts.Count > 0 : !parts.Contains(instance.Part)))
+        if (
+            AssignmentOf(instance)?.Spec.PartProcesses.Select(part => part.Name).ToList() is { } parts
+            && (instance.Part.Length == 0 ? parts.Count > 0 : !parts.Contains(instance.Part))
+        )
         {
-            throw Errors.Invalid(parts.Count == 0 ? $"{instance.Parent} has no parts; leave '/{instance.Part}' out." : $"{instance.Parent} has these parts, each with its own output: {string.Join(", ", parts)}. Name one, as in {instance.Parent}/{parts[0]}.");
+            throw Errors.Invalid(
+                parts.Count == 0
+                    ? $"{instance.Parent} has no parts; leave '/{instance.Part}' out."
+                    : $"{instance.Parent} has these parts, each with its own output: {string.Join(", ", parts)}. Name one, as in {instance.Parent}/{parts[0]}."
+            );
         }
     }
 
-    private async Task CopyAsync(InstanceId instance, ReadLogsRequest request, TimeoutStreamWriter<LogLines> writer, ServerCallContext context)
+    private async Task CopyAsync(
+        InstanceId instance,
+        ReadLogsRequest request,
+        TimeoutStreamWriter<LogLines> writer,
+        ServerCallContext context
+    )
     {
         await foreach (var lines in OutputOf(instance, request, context.CancellationToken))
         {
@@ -130,7 +163,12 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
     {
         var guard = GuardFolder.In(host.Folder.Path);
         return AssignmentOf(instance)?.Spec.Driver == Driver.Systemd && Directory.Exists(guard.Path)
-            ? new JournalReader(UnitNames.For(guard).Unit(instance.Component, instance.Number)).ReadAsync(request.Tail, request.Follow, CursorOf(request), ct)
+            ? new JournalReader(UnitNames.For(guard).Unit(instance.Component, instance.Number)).ReadAsync(
+                request.Tail,
+                request.Follow,
+                CursorOf(request),
+                ct
+            )
             : FilesOf(instance).ReadAsync(request.Tail, request.Follow, AfterOf(request), ct);
     }
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
@@ -20,15 +20,33 @@ internal static class MachineNotices
     private const int MaxListedNames = 10;
 
     /// <param name="nowMs">The cluster time.</param>
-    public static IEnumerable<Notice> Collect(ClusterState state, long nowMs) => Clones(state).Concat(OldDisks(state, nowMs)).Concat(RestartedProjects(state)).Concat(Needs(state, nowMs)).Concat(Certificates(state, nowMs));
+    public static IEnumerable<Notice> Collect(ClusterState state, long nowMs) =>
+        Clones(state)
+            .Concat(OldDisks(state, nowMs))
+            .Concat(RestartedProjects(state))
+            .Concat(Needs(state, nowMs))
+            .Concat(Certificates(state, nowMs));
 
-    private static IEnumerable<Notice> RestartedProjects(ClusterState state) => state.Nodes.Active
-        .SelectMany(node => ReturnedProject.On(node).Select(project => new Notice(AlertCode.ComposeProjectRestarted, $"node/{node.Name}", $"The compose project {project.Name} runs on {node.Name} again, although a component replaced it: it serves old data, and writes to it do not reach the cluster. "
-            + $"Stop it with '{project.Command}' on that node, then find the unit, cron line or person that started it.")));
+    private static IEnumerable<Notice> RestartedProjects(ClusterState state) =>
+        state.Nodes.Active.SelectMany(node =>
+            ReturnedProject
+                .On(node)
+                .Select(project => new Notice(
+                    AlertCode.ComposeProjectRestarted,
+                    $"node/{node.Name}",
+                    $"The compose project {project.Name} runs on {node.Name} again, although a component replaced it: it serves old data, and writes to it do not reach the cluster. "
+                        + $"Stop it with '{project.Command}' on that node, then find the unit, cron line or person that started it."
+                ))
+        );
 
-    private static IEnumerable<Notice> Clones(ClusterState state) => state.Nodes.Active
-        .Where(node => !node.IsUnresponsive && DiskCopies.CloneAddressOf(node) is not null)
-        .Select(node => new Notice(AlertCode.MachineCloned, $"node/{node.Name}", $"A copy of the machine of {node.Name} was started at {DiskCopies.CloneAddressOf(node)}. The copy was rejected and runs nothing, and {node.Name} is not affected; 'pryvd status' on the copy shows how to make it a new node."));
+    private static IEnumerable<Notice> Clones(ClusterState state) =>
+        state
+            .Nodes.Active.Where(node => !node.IsUnresponsive && DiskCopies.CloneAddressOf(node) is not null)
+            .Select(node => new Notice(
+                AlertCode.MachineCloned,
+                $"node/{node.Name}",
+                $"A copy of the machine of {node.Name} was started at {DiskCopies.CloneAddressOf(node)}. The copy was rejected and runs nothing, and {node.Name} is not affected; 'pryvd status' on the copy shows how to make it a new node."
+            ));
 
     /// <summary>
     /// Reports instances that continue on an outdated disk. Instances with newer data elsewhere do not run, and are reported with
@@ -38,34 +56,75 @@ internal static class MachineNotices
         from node in state.Nodes.Active
         let disk = node.OldDisk
         where disk is not null && nowMs - state.PastMs(disk.SinceMs) < OldDiskNoticePeriod.TotalMilliseconds
-        let instances = state.Running.Assignments.On(node.Id).Where(instances => instances is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower, HomeFrom: 0 } && instances.Generation < disk.Since.Value).Select(instances => $"{instances.Instance}").ToList()
+        let instances = state
+            .Running.Assignments.On(node.Id)
+            .Where(instances =>
+                instances is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower, HomeFrom: 0 }
+                && instances.Generation < disk.Since.Value
+            )
+            .Select(instances => $"{instances.Instance}")
+            .ToList()
         where instances.Count > 0
-        select new Notice(AlertCode.OldDisk, $"node/{node.Name}", string.Create(CultureInfo.InvariantCulture, $"{node.Name} came back {Age.Format(nowMs - state.PastMs(disk.SinceMs))} ago with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. ")
-            + $"The cluster has no newer data of {string.Join(", ", instances.Take(MaxListedNames))}{(instances.Count > MaxListedNames ? $" and {instances.Count - MaxListedNames} more" : "")}, so {(instances.Count == 1 ? "it continues" : "they continue")} with the old data. If you have newer data, stop the component and copy the data into homes/{instances[0]} on that node.");
+        select new Notice(
+            AlertCode.OldDisk,
+            $"node/{node.Name}",
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{node.Name} came back {Age.Format(nowMs - state.PastMs(disk.SinceMs))} ago with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. "
+            )
+                + $"The cluster has no newer data of {string.Join(", ", instances.Take(MaxListedNames))}{(instances.Count > MaxListedNames ? $" and {instances.Count - MaxListedNames} more" : "")}, so {(instances.Count == 1 ? "it continues" : "they continue")} with the old data. If you have newer data, stop the component and copy the data into homes/{instances[0]} on that node."
+        );
 
-    private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) => state.Nodes.Active
-        .Where(node => !node.IsUnresponsive)
-        .SelectMany(node => node.Warnings.Select(warning => ToAlert(node.Name, warning, nowMs)))
-        .OfType<Notice>();
+    private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) =>
+        state
+            .Nodes.Active.Where(node => !node.IsUnresponsive)
+            .SelectMany(node => node.Warnings.Select(warning => ToAlert(node.Name, warning, nowMs)))
+            .OfType<Notice>();
 
     /// <summary>Returns null for the warnings that are reported together with others.</summary>
-    private static Notice? ToAlert(string node, NodeWarning warning, long nowMs) => warning.Kind switch
-    {
-        NodeWarningKind.RebootRequired => new Notice(AlertCode.RebootRequired, $"node/{node}", $"The machine of {node} needs a reboot after system updates; 'pryvd node roll --reboot' reboots the machines one at a time."),
-        NodeWarningKind.DashboardCertificateExpiring => new Notice(AlertCode.DashboardCertificateExpiring, $"node/{node}", $"The dashboard certificate of {node} expires on {warning.Expires:yyyy-MM-dd}. Replace the file that 'http_certificate' names on that node, and restart the daemon."),
-        NodeWarningKind.HttpsCertificateExpiring => HttpsAlert(warning, nowMs),
-        NodeWarningKind.StandbyOutdated => new Notice(AlertCode.StandbyOutdated, $"instance/{warning.Subject}", $"The standby of {warning.Subject} on {node} is older than it should be; 'pryvd component explain {warning.Subject}' shows why."),
-        NodeWarningKind.StandbyMissing => new Notice(AlertCode.StandbyMissing, $"instance/{warning.Subject}", $"{warning.Subject} has no standby, because no copy to {node} has succeeded. It cannot fail over; 'pryvd component explain {warning.Subject}' shows why."),
-        NodeWarningKind.FrequentCrashes => new Notice(AlertCode.FrequentCrashes, $"instance/{warning.Subject}", $"{warning.Subject} keeps crashing on {node} and is restarted each time. 'pryvd component explain {warning.Subject}' shows how it exited, and 'pryvd logs {warning.Subject}' shows its output."),
-        NodeWarningKind.DataLeftBehind => DataLeftBehindAlert(node, warning),
-        NodeWarningKind.MountBlocksCleanup => new Notice(
-            AlertCode.MountBlocksCleanup,
-            $"node/{node}",
-            $"{node} cannot clean up an old copy of data while a file system is mounted at {warning.Subject}. Unmount it, and "
-            + "remove it from /etc/fstab."),
-        NodeWarningKind.MoreOmitted => new Notice(AlertCode.DataLeftBehind, $"node/{node}", $"{node} has {warning.Subject} more warnings about copies of data; 'pryvd data list' shows all copies."),
-        _ => null,
-    };
+    private static Notice? ToAlert(string node, NodeWarning warning, long nowMs) =>
+        warning.Kind switch
+        {
+            NodeWarningKind.RebootRequired => new Notice(
+                AlertCode.RebootRequired,
+                $"node/{node}",
+                $"The machine of {node} needs a reboot after system updates; 'pryvd node roll --reboot' reboots the machines one at a time."
+            ),
+            NodeWarningKind.DashboardCertificateExpiring => new Notice(
+                AlertCode.DashboardCertificateExpiring,
+                $"node/{node}",
+                $"The dashboard certificate of {node} expires on {warning.Expires:yyyy-MM-dd}. Replace the file that 'http_certificate' names on that node, and restart the daemon."
+            ),
+            NodeWarningKind.HttpsCertificateExpiring => HttpsAlert(warning, nowMs),
+            NodeWarningKind.StandbyOutdated => new Notice(
+                AlertCode.StandbyOutdated,
+                $"instance/{warning.Subject}",
+                $"The standby of {warning.Subject} on {node} is older than it should be; 'pryvd component explain {warning.Subject}' shows why."
+            ),
+            NodeWarningKind.StandbyMissing => new Notice(
+                AlertCode.StandbyMissing,
+                $"instance/{warning.Subject}",
+                $"{warning.Subject} has no standby, because no copy to {node} has succeeded. It cannot fail over; 'pryvd component explain {warning.Subject}' shows why."
+            ),
+            NodeWarningKind.FrequentCrashes => new Notice(
+                AlertCode.FrequentCrashes,
+                $"instance/{warning.Subject}",
+                $"{warning.Subject} keeps crashing on {node} and is restarted each time. 'pryvd component explain {warning.Subject}' shows how it exited, and 'pryvd logs {warning.Subject}' shows its output."
+            ),
+            NodeWarningKind.DataLeftBehind => DataLeftBehindAlert(node, warning),
+            NodeWarningKind.MountBlocksCleanup => new Notice(
+                AlertCode.MountBlocksCleanup,
+                $"node/{node}",
+                $"{node} cannot clean up an old copy of data while a file system is mounted at {warning.Subject}. Unmount it, and "
+                    + "remove it from /etc/fstab."
+            ),
+            NodeWarningKind.MoreOmitted => new Notice(
+                AlertCode.DataLeftBehind,
+                $"node/{node}",
+                $"{node} has {warning.Subject} more warnings about copies of data; 'pryvd data list' shows all copies."
+            ),
+            _ => null,
+        };
 
     /// <summary>The text names no node, so the proxies that share a certificate produce a single alert.</summary>
     private static Notice HttpsAlert(NodeWarning warning, long nowMs)
@@ -74,7 +133,8 @@ internal static class MachineNotices
         var state = hasExpired
             ? $"expired on {warning.Expires:yyyy-MM-dd}, so browsers reject the site"
             : $"expires on {warning.Expires:yyyy-MM-dd} and was not renewed; browsers will then reject the site";
-        var text = $"The HTTPS certificate of {warning.Subject} {state}. If examples/https renews it, 'pryvd logs certificates' shows why that failed. "
+        var text =
+            $"The HTTPS certificate of {warning.Subject} {state}. If examples/https renews it, 'pryvd logs certificates' shows why that failed. "
             + "To use your own certificate, run 'pryvd var set --secret https.pem=@FILE'.";
         return new Notice(AlertCode.HttpsCertificateExpiring, $"host/{warning.Subject}", text) { IsOutage = hasExpired };
     }
@@ -82,12 +142,20 @@ internal static class MachineNotices
     private static Notice DataLeftBehindAlert(string node, NodeWarning warning)
     {
         var expiry = warning.ExpiresMs > 0 ? $"it is deleted on {warning.Expires:yyyy-MM-dd}" : "it stays until you delete it";
-        var text = $"{node} has data in homes/{warning.Subject} of an instance that now runs elsewhere without it. It may be the only copy of the last writes; {expiry}. "
+        var text =
+            $"{node} has data in homes/{warning.Subject} of an instance that now runs elsewhere without it. It may be the only copy of the last writes; {expiry}. "
             + "'pryvd data list' shows all copies.";
         return new Notice(AlertCode.DataLeftBehind, $"node/{node}", text);
     }
 
-    private static IEnumerable<Notice> Certificates(ClusterState state, long nowMs) => state.Nodes.Active
-        .Where(node => !node.IsUnresponsive && node.Certificate.NotAfterMs - nowMs < CertificateWarningPeriod.TotalMilliseconds)
-        .Select(node => new Notice(AlertCode.NodeCertificateExpiring, $"node/{node.Name}", $"The certificate of {node.Name} {(node.Certificate.NotAfterMs <= nowMs ? "has expired" : $"expires in {Age.Format(node.Certificate.NotAfterMs - nowMs)}")} and was not renewed; 'journalctl -u pryvd' on that node shows why."));
+    private static IEnumerable<Notice> Certificates(ClusterState state, long nowMs) =>
+        state
+            .Nodes.Active.Where(node =>
+                !node.IsUnresponsive && node.Certificate.NotAfterMs - nowMs < CertificateWarningPeriod.TotalMilliseconds
+            )
+            .Select(node => new Notice(
+                AlertCode.NodeCertificateExpiring,
+                $"node/{node.Name}",
+                $"The certificate of {node.Name} {(node.Certificate.NotAfterMs <= nowMs ? "has expired" : $"expires in {Age.Format(node.Certificate.NotAfterMs - nowMs)}")} and was not renewed; 'journalctl -u pryvd' on that node shows why."
+            ));
 }

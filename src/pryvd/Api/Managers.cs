@@ -12,7 +12,11 @@ internal static class Managers
     /// <param name="change">Maps the node's current cluster-assigned tags to its new tags.</param>
     public static void RequireEnough(ClusterState state, string name, Func<TagSet, TagSet> change)
     {
-        if (state.Nodes.Find(name) is not { IsRemoved: false } node || !IsManager(node) || IsManager(node with { Tags = change(node.Tags) }))
+        if (
+            state.Nodes.Find(name) is not { IsRemoved: false } node
+            || !IsManager(node)
+            || IsManager(node with { Tags = change(node.Tags) })
+        )
         {
             return;
         }
@@ -20,14 +24,18 @@ internal static class Managers
         var managers = state.Nodes.Active.Count(IsManager);
         if (Voters(managers - 1, state) < Voters(managers, state))
         {
-            throw Rpc.Errors.Conflict(managers == 1
-                ? $"Node {node.Name} is the only manager, and the cluster cannot work without one. Give the duty to another node first: 'pryvd node tag NAME duty.manager=yes'."
-                : $"Node {node.Name} is one of {managers} managers, and {Voters(managers, state)} have to vote so that the cluster survives the loss of one. Give the duty to another node first: 'pryvd node tag NAME duty.manager=yes'.");
+            throw Rpc.Errors.Conflict(
+                managers == 1
+                    ? $"Node {node.Name} is the only manager, and the cluster cannot work without one. Give the duty to another node first: 'pryvd node tag NAME duty.manager=yes'."
+                    : $"Node {node.Name} is one of {managers} managers, and {Voters(managers, state)} have to vote so that the cluster survives the loss of one. Give the duty to another node first: 'pryvd node tag NAME duty.manager=yes'."
+            );
         }
     }
 
-    private static bool IsManager(Node node) => node.State != NodeState.Decommissioning && node.Role != NodeRole.Observer && node.Has(Duty.Manager);
+    private static bool IsManager(Node node) =>
+        node.State != NodeState.Decommissioning && node.Role != NodeRole.Observer && node.Has(Duty.Manager);
 
     /// <summary>Returns how many of the managers can vote. Autopilot requires an odd number.</summary>
-    private static int Voters(int managers, ClusterState state) => Math.Min(state.Settings.Voters, managers - (managers % 2 == 0 ? 1 : 0));
+    private static int Voters(int managers, ClusterState state) =>
+        Math.Min(state.Settings.Voters, managers - (managers % 2 == 0 ? 1 : 0));
 }

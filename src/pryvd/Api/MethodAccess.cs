@@ -13,33 +13,81 @@ internal static class MethodAccess
     private const string RevealField = "reveal";
 
     /// <summary>Verbs of read-only methods.</summary>
-    private static readonly string[] ReadVerbs = ["Explain", "Find", "Get", "List", "NewRequestId", "Plan", "Read", "Render", "Resolve", "Watch"];
+    private static readonly string[] ReadVerbs =
+    [
+        "Explain",
+        "Find",
+        "Get",
+        "List",
+        "NewRequestId",
+        "Plan",
+        "Read",
+        "Render",
+        "Resolve",
+        "Watch",
+    ];
 
     /// <summary>Read-only methods that start a process on each node. They need more than read access.</summary>
     private static readonly string[] ProcessStartingMethods = ["FindPlace"];
 
     private static readonly string[] WriteVerbs =
     [
-        "Add", "Apply", "Approve", "Cancel", "Change", "Commission", "Create", "Decide", "Decommission", "Delete", "Erase", "Init", "Join", "Leave", "Move", "Operate", "Put",
-        "Recover", "Remove", "Replicate", "Restart", "Restore", "Revoke", "Roll", "Rollback", "Run", "Save", "Scale", "Set", "Switch", "Tag", "Take", "Test", "Transfer",
+        "Add",
+        "Apply",
+        "Approve",
+        "Cancel",
+        "Change",
+        "Commission",
+        "Create",
+        "Decide",
+        "Decommission",
+        "Delete",
+        "Erase",
+        "Init",
+        "Join",
+        "Leave",
+        "Move",
+        "Operate",
+        "Put",
+        "Recover",
+        "Remove",
+        "Replicate",
+        "Restart",
+        "Restore",
+        "Revoke",
+        "Roll",
+        "Rollback",
+        "Run",
+        "Save",
+        "Scale",
+        "Set",
+        "Switch",
+        "Tag",
+        "Take",
+        "Test",
+        "Transfer",
     ];
 
     /// <summary>Whether a method may change or start something. A method with an unknown verb counts as a write.</summary>
-    public static bool IsWrite(string method) => !StartsWithAny(ReadVerbs, method) || StartsWithAny(ProcessStartingMethods, method);
+    public static bool IsWrite(string method) =>
+        !StartsWithAny(ReadVerbs, method) || StartsWithAny(ProcessStartingMethods, method);
 
     /// <summary>Whether the method's verb is in one of the lists.</summary>
     public static bool IsKnown(string method) => StartsWithAny(ReadVerbs, method) || StartsWithAny(WriteVerbs, method);
 
     /// <summary>Whether the request asks for secrets in plain text.</summary>
     public static bool RevealsSecrets(IMessage request) =>
-        request.Descriptor.FindFieldByName(RevealField) is { FieldType: FieldType.Bool, IsRepeated: false } field && (bool)field.Accessor.GetValue(request);
+        request.Descriptor.FindFieldByName(RevealField) is { FieldType: FieldType.Bool, IsRepeated: false } field
+        && (bool)field.Accessor.GetValue(request);
 
     private static bool StartsWithAny(string[] verbs, string method)
     {
         var name = method.AsSpan(method.LastIndexOf('/') + 1);
         foreach (var verb in verbs)
         {
-            if (name.StartsWith(verb, StringComparison.Ordinal) && (name.Length == verb.Length || char.IsUpper(name[verb.Length])))
+            if (
+                name.StartsWith(verb, StringComparison.Ordinal) && (name.Length == verb.Length || char.IsUpper(name[verb.Length]))
+            )
             {
                 return true;
             }

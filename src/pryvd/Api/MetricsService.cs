@@ -24,13 +24,20 @@ internal sealed class MetricsService(NodeHost host) : Figures.FiguresBase
     {
         if (request.Span is not ("" or "hour" or MetricHistory.DaySpan))
         {
-            throw Errors.Invalid($"'{request.Span}' is not a valid time span; metrics are kept for the last hour and the last day.");
+            throw Errors.Invalid(
+                $"'{request.Span}' is not a valid time span; metrics are kept for the last hour and the last day."
+            );
         }
 
         var session = host.RequireSession();
         var nodes = NodesFor(request.Subject, session.Store.Read().State);
-        var replies = await Task.WhenAll(nodes.Select((node, position) => QueryAsync(session, node, position < MaxNodes, request, context)));
-        var sum = MetricMerger.Merge([.. replies.OfType<GetFiguresReply>().Append(new GetFiguresReply())], isCurrent: request.Subject.Length == 0);
+        var replies = await Task.WhenAll(
+            nodes.Select((node, position) => QueryAsync(session, node, position < MaxNodes, request, context))
+        );
+        var sum = MetricMerger.Merge(
+            [.. replies.OfType<GetFiguresReply>().Append(new GetFiguresReply())],
+            isCurrent: request.Subject.Length == 0
+        );
         sum.Missing.AddRange(nodes.Zip(replies).Where(item => item.Second is null).Select(item => item.First.Name));
         return sum;
     }
@@ -41,11 +48,29 @@ internal sealed class MetricsService(NodeHost host) : Figures.FiguresBase
     /// </summary>
     private static List<Model.Node> NodesFor(string subject, ClusterState state)
     {
-        var holder = subject.StartsWith(MetricHistory.InstancePrefix, StringComparison.Ordinal) && InstanceId.TryParse(subject[MetricHistory.InstancePrefix.Length..], out var instance) ? state.Running.Assignments.Find(instance)?.Node : null;
-        return [.. state.Nodes.Active.Where(node => !subject.StartsWith(MetricHistory.NodePrefix, StringComparison.Ordinal) || subject == $"{MetricHistory.NodePrefix}{node.Name}").OrderBy(node => node.Id != holder)];
+        var holder =
+            subject.StartsWith(MetricHistory.InstancePrefix, StringComparison.Ordinal)
+            && InstanceId.TryParse(subject[MetricHistory.InstancePrefix.Length..], out var instance)
+                ? state.Running.Assignments.Find(instance)?.Node
+                : null;
+        return
+        [
+            .. state
+                .Nodes.Active.Where(node =>
+                    !subject.StartsWith(MetricHistory.NodePrefix, StringComparison.Ordinal)
+                    || subject == $"{MetricHistory.NodePrefix}{node.Name}"
+                )
+                .OrderBy(node => node.Id != holder),
+        ];
     }
 
-    private async Task<GetFiguresReply?> QueryAsync(ClusterSession session, Model.Node node, bool shouldQuery, GetFiguresRequest request, ServerCallContext context)
+    private async Task<GetFiguresReply?> QueryAsync(
+        ClusterSession session,
+        Model.Node node,
+        bool shouldQuery,
+        GetFiguresRequest request,
+        ServerCallContext context
+    )
     {
         if (node.Id.Value == session.NodeId)
         {
@@ -54,8 +79,16 @@ internal sealed class MetricsService(NodeHost host) : Figures.FiguresBase
 
         try
         {
-            return !shouldQuery || node.State is NodeState.Dead or NodeState.Unreachable ? null
-                : await session.Channels.Client(node.Id.Value, node.Address).ReadFiguresAsync(request, deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: context.CancellationToken).ResponseAsync;
+            return !shouldQuery || node.State is NodeState.Dead or NodeState.Unreachable
+                ? null
+                : await session
+                    .Channels.Client(node.Id.Value, node.Address)
+                    .ReadFiguresAsync(
+                        request,
+                        deadline: DateTime.UtcNow + QueryTimeout,
+                        cancellationToken: context.CancellationToken
+                    )
+                    .ResponseAsync;
         }
         catch (RpcException)
         {

@@ -11,6 +11,11 @@ internal static class NodeConditionNotices
 {
     /// <param name="own">This node's current fault, or null.</param>
     public static IEnumerable<Notice> Collect(ClusterState state, NodeId self, NodeCondition? own) =>
-        (own is null ? [] : (Notice[])[new Notice(AlertCode.DiskProblem, $"node/{state.Nodes.Find(self)?.Name}", own.Text)])
-            .Concat(state.Nodes.Active.Where(node => node.Id != self && node.Condition is not null).Select(node => new Notice(AlertCode.DiskProblem, $"node/{node.Name}", node.Condition!.Text)));
+        (
+            own is null ? [] : (Notice[])[new Notice(AlertCode.DiskProblem, $"node/{state.Nodes.Find(self)?.Name}", own.Text)]
+        ).Concat(
+            state
+                .Nodes.Active.Where(node => node.Id != self && node.Condition is not null)
+                .Select(node => new Notice(AlertCode.DiskProblem, $"node/{node.Name}", node.Condition!.Text))
+        );
 }

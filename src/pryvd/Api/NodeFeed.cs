@@ -12,10 +12,18 @@ internal sealed class NodeFeed() : Feed<NodeChange>(SubjectPrefix)
     protected override IEnumerable<NodeChange> InitialItems(ReadView view)
     {
         var nodes = view.State.Nodes.Active.ToList();
-        return nodes.Select((node, number) => new NodeChange { Node = NodeMessages.ToProto(view.State, node), Position = number == nodes.Count - 1 ? view.Now.ToString() : "" });
+        return nodes.Select(
+            (node, number) =>
+                new NodeChange
+                {
+                    Node = NodeMessages.ToProto(view.State, node),
+                    Position = number == nodes.Count - 1 ? view.Now.ToString() : "",
+                }
+        );
     }
 
-    protected override IEnumerable<NodeChange> Changes(ReadView view, IReadOnlyList<Model.Event> events) => events.Select(item => Change(view, item)).OfType<NodeChange>();
+    protected override IEnumerable<NodeChange> Changes(ReadView view, IReadOnlyList<Model.Event> events) =>
+        events.Select(item => Change(view, item)).OfType<NodeChange>();
 
     private static NodeChange? Change(ReadView view, Model.Event item)
     {
@@ -40,7 +48,9 @@ internal sealed class NodeFeed() : Feed<NodeChange>(SubjectPrefix)
         var removed = view.State.Nodes.Removed.FirstOrDefault(node => node.Name == name && node.Changed == item.Position.Index);
         return new NodeChange
         {
-            Node = removed is null ? new Node { Name = name, ChangedIndex = item.Position.Index.Value } : NodeMessages.ToProto(view.State, removed),
+            Node = removed is null
+                ? new Node { Name = name, ChangedIndex = item.Position.Index.Value }
+                : NodeMessages.ToProto(view.State, removed),
             Removed = true,
             Position = item.Position.ToString(),
         };

@@ -29,6 +29,9 @@ internal sealed class NodeHealth
         UpdateStatus();
     }
 
-    private void UpdateStatus() => Service.SetStatus(
-        "", _host.Phase == NodePhase.Running && !_isStopping ? ServingStatus.Serving : ServingStatus.NotServing);
+    private void UpdateStatus() =>
+        Service.SetStatus(
+            "",
+            _host.Phase == NodePhase.Running && !_isStopping ? ServingStatus.Serving : ServingStatus.NotServing
+        );
 }

@@ -52,13 +52,14 @@ internal static class NodeMessages
         };
     }
 
-    public static Pryv.V1.NodeTransition ToProto(NodeTransition step) => new()
-    {
-        From = step.From?.Word() ?? "",
-        To = step.To.Word(),
-        Cause = step.Cause,
-        Actor = step.Actor.ToString(),
-        TimeMs = step.TimeMs,
-        Index = step.Index.Value,
-    };
+    public static Pryv.V1.NodeTransition ToProto(NodeTransition step) =>
+        new()
+        {
+            From = step.From?.Word() ?? "",
+            To = step.To.Word(),
+            Cause = step.Cause,
+            Actor = step.Actor.ToString(),
+            TimeMs = step.TimeMs,
+            Index = step.Index.Value,
+        };
 }

@@ -2,8 +2,8 @@ using Pryv.Consensus.Membership;
 using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Model;
-using Pryvd.Model.Jobs;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Jobs;
 using Pryvd.Operations;
 using Pryvd.Sessions;
 
@@ -18,21 +18,58 @@ internal static class NodeNotices
     public static IEnumerable<Notice> Collect(ClusterSession session, StatusReply reply)
     {
         var (cluster, nowMs) = (session.Store.Read().State, session.Time.NowMs);
-        return QuorumNotices(reply).Concat(VoterNotices(session, cluster)).Concat(LocalNotices(reply)).Concat(SourceNotices(cluster)).Concat(JobNotices(cluster)).Concat(BackupNotices(cluster)).Concat(DeliveryNotices(cluster)).Concat(SilenceNotices(cluster, nowMs))
-            .Concat(MachineNotices.Collect(cluster, nowMs)).Concat(DataProtectionAlerts.From(cluster, nowMs)).Concat(StandbyNotices.Collect(cluster)).Concat(TakeoverNotices.Collect(cluster, nowMs)).Concat(UpgradeNotices.Collect(cluster)).Concat(RunningNotices.Collect(cluster, nowMs))
+        return QuorumNotices(reply)
+            .Concat(VoterNotices(session, cluster))
+            .Concat(LocalNotices(reply))
+            .Concat(SourceNotices(cluster))
+            .Concat(JobNotices(cluster))
+            .Concat(BackupNotices(cluster))
+            .Concat(DeliveryNotices(cluster))
+            .Concat(SilenceNotices(cluster, nowMs))
+            .Concat(MachineNotices.Collect(cluster, nowMs))
+            .Concat(DataProtectionAlerts.From(cluster, nowMs))
+            .Concat(StandbyNotices.Collect(cluster))
+            .Concat(TakeoverNotices.Collect(cluster, nowMs))
+            .Concat(UpgradeNotices.Collect(cluster))
+            .Concat(RunningNotices.Collect(cluster, nowMs))
             .Concat(DiskTrustAlerts.Of(session.Context.Trust, cluster, new NodeId(session.NodeId), reply.Quorum))
             .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, new NodeId(session.NodeId)))
-            .Concat(session.Notices.OrphanedHomes is { Length: > 0 } orphanedHomes ? [new Notice(AlertCode.DataLeftBehind, $"node/{reply.Node}", orphanedHomes)] : [])
-            .Concat(session.Faults.Active.Select(fault => new Notice(AlertCode.InternalError, $"fault/{fault.Work}", $"An internal error in pryvd on {reply.Node} blocks {fault.Work}: {Sentence.WithPeriod(fault.Reason)} pryvd keeps retrying, and other work continues. Please report this with the output of 'journalctl -u pryvd'.")))
-            .Concat(session.Notices.Rejections.Select(rejection => new Notice(AlertCode.RejectedByPeer, $"node/{NameOf(cluster, rejection.Node)}", $"Node {NameOf(cluster, rejection.Node)} refuses this node: {rejection.Reason}")));
+            .Concat(
+                session.Notices.OrphanedHomes is { Length: > 0 } orphanedHomes
+                    ? [new Notice(AlertCode.DataLeftBehind, $"node/{reply.Node}", orphanedHomes)]
+                    : []
+            )
+            .Concat(
+                session.Faults.Active.Select(fault => new Notice(
+                    AlertCode.InternalError,
+                    $"fault/{fault.Work}",
+                    $"An internal error in pryvd on {reply.Node} blocks {fault.Work}: {Sentence.WithPeriod(fault.Reason)} pryvd keeps retrying, and other work continues. Please report this with the output of 'journalctl -u pryvd'."
+                ))
+            )
+            .Concat(
+                session.Notices.Rejections.Select(rejection => new Notice(
+                    AlertCode.RejectedByPeer,
+                    $"node/{NameOf(cluster, rejection.Node)}",
+                    $"Node {NameOf(cluster, rejection.Node)} refuses this node: {rejection.Reason}"
+                ))
+            );
     }
 
     private static string NameOf(ClusterState cluster, string node) => cluster.Nodes.Find(new NodeId(node))?.Name ?? node;
 
     private static Notice ClusterNotice(AlertCode code, string topic, string text) => new(code, $"cluster/{topic}", text);
 
-    private static IEnumerable<Notice> QuorumNotices(StatusReply reply) => reply.Quorum || reply.Denial != "" ? []
-        : [ClusterNotice(AlertCode.NoLeader, "leader", $"No leader can be reached from here: writes and plain reads fail; --stale reads answer from this node.{(reply.WaitsFor == "" ? " If most voters are lost for good, see 'pryvd raft recover --help'." : "")}")];
+    private static IEnumerable<Notice> QuorumNotices(StatusReply reply) =>
+        reply.Quorum || reply.Denial != ""
+            ? []
+            :
+            [
+                ClusterNotice(
+                    AlertCode.NoLeader,
+                    "leader",
+                    $"No leader can be reached from here: writes and plain reads fail; --stale reads answer from this node.{(reply.WaitsFor == "" ? " If most voters are lost for good, see 'pryvd raft recover --help'." : "")}"
+                ),
+            ];
 
     private static IEnumerable<Notice> VoterNotices(ClusterSession session, ClusterState cluster)
     {
@@ -40,24 +77,49 @@ internal static class NodeNotices
         var voters = configuration.Voters.ToList();
         if (configuration.IsJoint)
         {
-            yield return ClusterNotice(AlertCode.VotersChanging, "voters", "The set of voters is being changed.") with { IsTransient = true };
+            yield return ClusterNotice(AlertCode.VotersChanging, "voters", "The set of voters is being changed.") with
+            {
+                IsTransient = true,
+            };
         }
         else if (voters.Count == 1 && configuration.Members.Count == 2)
         {
-            yield return ClusterNotice(AlertCode.SingleVoter, "voters", "One of two nodes votes: two voters would be less safe than one, because either's loss would stop both. A third node, or a witness (token create --role witness), makes it three voters.");
+            yield return ClusterNotice(
+                AlertCode.SingleVoter,
+                "voters",
+                "One of two nodes votes: two voters would be less safe than one, because either's loss would stop both. A third node, or a witness (token create --role witness), makes it three voters."
+            );
         }
         else if (voters.Count == 2)
         {
-            yield return ClusterNotice(AlertCode.TwoVoters, "voters", "The cluster has two voters, as configured: if either is lost, nothing can be written. Add a third node or a witness.");
+            yield return ClusterNotice(
+                AlertCode.TwoVoters,
+                "voters",
+                "The cluster has two voters, as configured: if either is lost, nothing can be written. Add a third node or a witness."
+            );
         }
-        else if (voters.ConvertAll(voter => cluster.Nodes.Find(new NodeId(voter.Node))).FindAll(node => node is { State: NodeState.Dead }) is { Count: > 0 } dead && voters.Count - dead.Count == (voters.Count / 2) + 1)
+        else if (
+            voters
+                .ConvertAll(voter => cluster.Nodes.Find(new NodeId(voter.Node)))
+                .FindAll(node => node is { State: NodeState.Dead })
+                is { Count: > 0 } dead
+            && voters.Count - dead.Count == (voters.Count / 2) + 1
+        )
         {
-            yield return ClusterNotice(AlertCode.NoSpareVoter, "voters", $"The cluster has no voter to spare: {string.Join(", ", dead.Select(node => node!.Name))} {(dead.Count == 1 ? "is" : "are")} dead, and no other node can vote instead. If one more is lost, nothing can be written. Start {(dead.Count == 1 ? "it" : "them")} again, or add a node.");
+            yield return ClusterNotice(
+                AlertCode.NoSpareVoter,
+                "voters",
+                $"The cluster has no voter to spare: {string.Join(", ", dead.Select(node => node!.Name))} {(dead.Count == 1 ? "is" : "are")} dead, and no other node can vote instead. If one more is lost, nothing can be written. Start {(dead.Count == 1 ? "it" : "them")} again, or add a node."
+            );
         }
 
         foreach (var relieved in voters.Where(m => m.Wanted == WantedRole.Observer))
         {
-            yield return new Notice(AlertCode.VoterNotManager, $"node/{session.NameOfNode(relieved.Node)}", $"{session.NameOfNode(relieved.Node)} votes although it is not a manager: no manager is available to replace it.");
+            yield return new Notice(
+                AlertCode.VoterNotManager,
+                $"node/{session.NameOfNode(relieved.Node)}",
+                $"{session.NameOfNode(relieved.Node)} votes although it is not a manager: no manager is available to replace it."
+            );
         }
     }
 
@@ -65,35 +127,71 @@ internal static class NodeNotices
     {
         if (reply.Timing.RecommendedElectionMinMs > reply.Timing.ElectionMinMs)
         {
-            yield return ClusterNotice(AlertCode.ElectionTimeoutLow, "timing", $"Network round trips and disk flushes have been too slow for an election timeout of {reply.Timing.ElectionMinMs} ms; 'pryvd var set pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}' avoids needless elections.");
+            yield return ClusterNotice(
+                AlertCode.ElectionTimeoutLow,
+                "timing",
+                $"Network round trips and disk flushes have been too slow for an election timeout of {reply.Timing.ElectionMinMs} ms; 'pryvd var set pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}' avoids needless elections."
+            );
         }
 
         if (reply.Upstream is { Name: "" })
         {
-            yield return new Notice(AlertCode.NoUpstream, $"node/{reply.Node}", "This observer has no upstream, so its state is becoming stale. It keeps retrying the members and the observers above it.");
+            yield return new Notice(
+                AlertCode.NoUpstream,
+                $"node/{reply.Node}",
+                "This observer has no upstream, so its state is becoming stale. It keeps retrying the members and the observers above it."
+            );
         }
     }
 
-    private static IEnumerable<Notice> SourceNotices(ClusterState cluster) => cluster.Sources.Values.Where(source => source.Error.Length > 0)
-        .Select(source => new Notice(AlertCode.DiscoveryFailed, $"source/{source.Name}", $"Source {source.Name} of machines: {Sentence.WithPeriod(source.Error)}"));
+    private static IEnumerable<Notice> SourceNotices(ClusterState cluster) =>
+        cluster
+            .Sources.Values.Where(source => source.Error.Length > 0)
+            .Select(source => new Notice(
+                AlertCode.DiscoveryFailed,
+                $"source/{source.Name}",
+                $"Source {source.Name} of machines: {Sentence.WithPeriod(source.Error)}"
+            ));
 
     private static IEnumerable<Notice> JobNotices(ClusterState cluster) =>
         from job in cluster.Jobs.Values
         where job.IsOpen
         let waits = job.State is JobState.Halted or JobState.Waiting
         let needs = waits ? $"; 'pryvd job approve {job.Id}' resumes it, 'pryvd job cancel {job.Id}' cancels it" : ""
-        select new Notice(waits ? AlertCode.JobWaiting : AlertCode.JobRunning, $"job/{job.Id}", Sentence.WithPeriod($"Job {job.Id} ({job.Kind}) is {job.State.Word()} at {job.Step}{(job.Message.Length > 0 ? $": {job.Message}" : "")}{needs}")) { IsTransient = !waits };
+        select new Notice(
+            waits ? AlertCode.JobWaiting : AlertCode.JobRunning,
+            $"job/{job.Id}",
+            Sentence.WithPeriod(
+                $"Job {job.Id} ({job.Kind}) is {job.State.Word()} at {job.Step}{(job.Message.Length > 0 ? $": {job.Message}" : "")}{needs}"
+            )
+        )
+        {
+            IsTransient = !waits,
+        };
 
-    private static IEnumerable<Notice> DeliveryNotices(ClusterState cluster) => cluster.Notifications.Values.Where(notification => notification.Error.Length > 0)
-        .Select(notification => new Notice(notification.IsSettingUnreadable ? AlertCode.ReceiverUnreadable : AlertCode.DeliveryFailed, $"receiver/{notification.Receiver}", notification.IsSettingUnreadable
-            ? $"{notification.Receiver} receives no notifications: {Sentence.WithPeriod(notification.Error)} Set it again with 'pryvd var set pryvd.notify.{notification.Receiver}=...'."
-            : $"Notifications to {notification.Receiver} are failing and will be retried: {Sentence.WithPeriod(notification.Error)} 'pryvd notify test {notification.Receiver}' shows the receiver's response."));
+    private static IEnumerable<Notice> DeliveryNotices(ClusterState cluster) =>
+        cluster
+            .Notifications.Values.Where(notification => notification.Error.Length > 0)
+            .Select(notification => new Notice(
+                notification.IsSettingUnreadable ? AlertCode.ReceiverUnreadable : AlertCode.DeliveryFailed,
+                $"receiver/{notification.Receiver}",
+                notification.IsSettingUnreadable
+                    ? $"{notification.Receiver} receives no notifications: {Sentence.WithPeriod(notification.Error)} Set it again with 'pryvd var set pryvd.notify.{notification.Receiver}=...'."
+                    : $"Notifications to {notification.Receiver} are failing and will be retried: {Sentence.WithPeriod(notification.Error)} 'pryvd notify test {notification.Receiver}' shows the receiver's response."
+            ));
 
     /// <summary>Reports active silences, so that operators know why no notifications were sent.</summary>
     private static IEnumerable<Notice> SilenceNotices(ClusterState cluster, long nowMs) =>
         from silence in Silence.Read(cluster.Vars, nowMs)
         let what = silence.Key == Silence.Everything ? "" : $" about {silence.Key}"
-        select ClusterNotice(AlertCode.NotificationsSilenced, "silence", $"Notifications{what} are silenced for another {Age.Format(silence.Value - nowMs)}. 'pryvd notify silence --end' turns them back on.") with { IsTransient = true };
+        select ClusterNotice(
+            AlertCode.NotificationsSilenced,
+            "silence",
+            $"Notifications{what} are silenced for another {Age.Format(silence.Value - nowMs)}. 'pryvd notify silence --end' turns them back on."
+        ) with
+        {
+            IsTransient = true,
+        };
 
     private static IEnumerable<Notice> BackupNotices(ClusterState cluster)
     {
@@ -104,12 +202,20 @@ internal static class NodeNotices
 
         foreach (var (name, why) in BackupJob.FailedBackups(cluster))
         {
-            yield return new Notice(AlertCode.BackupFailed, SubjectOf(name), Sentence.WithPeriod($"The last backup of {BackupJob.DisplayName(name)} failed: {why}"));
+            yield return new Notice(
+                AlertCode.BackupFailed,
+                SubjectOf(name),
+                Sentence.WithPeriod($"The last backup of {BackupJob.DisplayName(name)} failed: {why}")
+            );
         }
 
         foreach (var torn in BackupJob.InconsistentBackups(cluster))
         {
-            yield return new Notice(AlertCode.BackupInconsistent, SubjectOf(torn.Split(' ')[0]), Sentence.WithPeriod($"The last backup of {torn}"));
+            yield return new Notice(
+                AlertCode.BackupInconsistent,
+                SubjectOf(torn.Split(' ')[0]),
+                Sentence.WithPeriod($"The last backup of {torn}")
+            );
         }
     }
 

@@ -13,10 +13,22 @@ namespace Pryvd.Api;
 /// <param name="state">The leader's state.</param>
 /// <param name="node">The requesting node.</param>
 /// <param name="decrypt">Decrypts secrets on the leader.</param>
-internal sealed class NodeSecrets(ClusterState state, Node node, Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> decrypt)
+internal sealed class NodeSecrets(
+    ClusterState state,
+    Node node,
+    Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> decrypt
+)
 {
     private static readonly string[] BackupActions =
-        [JobWork.Save, JobWork.Fetch, JobWork.Prune, JobWork.UserSave, JobWork.UserFetch, JobWork.UserPut, JobWork.UserBack];
+    [
+        JobWork.Save,
+        JobWork.Fetch,
+        JobWork.Prune,
+        JobWork.UserSave,
+        JobWork.UserFetch,
+        JobWork.UserPut,
+        JobWork.UserBack,
+    ];
 
     /// <exception cref="RpcException">The node does not need one of the secrets; the message names that secret.</exception>
     public async Task RequireAsync(IEnumerable<VarName> requested, CancellationToken cancel)
@@ -36,13 +48,18 @@ internal sealed class NodeSecrets(ClusterState state, Node node, Func<IReadOnlyL
 
         if (remaining.Count > 0)
         {
-            throw new RpcException(new Status(
-                StatusCode.PermissionDenied,
-                $"Node {node.Name} may not read {remaining.First()}: no instance there uses it, and the node has the tag operate=no. Run the command on another node."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.PermissionDenied,
+                    $"Node {node.Name} may not read {remaining.First()}: no instance there uses it, and the node has the tag operate=no. Run the command on another node."
+                )
+            );
         }
     }
 
-    private bool IsNeededForBackup(VarName name) => name.Scope == VarScope.Cluster && BackupSettings.IsKey(name.Key)
+    private bool IsNeededForBackup(VarName name) =>
+        name.Scope == VarScope.Cluster
+        && BackupSettings.IsKey(name.Key)
         && JobWork.For(state, node.Id).Any(item => BackupActions.Contains(item.Work.Action));
 
     private static async Task<IEnumerable<VarName>> UsedByAsync(ConfigurationLoader reading, CancellationToken cancel)

@@ -25,32 +25,52 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     public void Register()
     {
         writes.Register<CommissionNodeRequest>(
-            CommissionMethod, "node commission", request => request.RequestId, (request, envelope) =>
+            CommissionMethod,
+            "node commission",
+            request => request.RequestId,
+            (request, envelope) =>
             {
                 ThrowIfInvalid(OperatePermission.Validate(request.Tags, State.Nodes.FindActive(request.Name)));
                 Managers.RequireEnough(State, request.Name, tags => tags.With(TagSet.From(request.Tags)));
                 envelope.CommissionNode = Command(request);
                 SealedWrites.SealIfSecret(host, envelope.CommissionNode.Vars);
-            });
+            }
+        );
         writes.Register<TagNodeRequest>(
-            TagMethod, "node tag", request => request.RequestId, (request, envelope) =>
+            TagMethod,
+            "node tag",
+            request => request.RequestId,
+            (request, envelope) =>
             {
                 ThrowIfInvalid(OperatePermission.Validate(request.Set, State.Nodes.Find(request.Node)));
                 Managers.RequireEnough(State, request.Node, tags => tags.Without(request.Remove).With(TagSet.From(request.Set)));
                 envelope.ChangeNodeTags = Command(request);
-            });
-        writes.Register<OperateNodeRequest>(OperateMethod, "node", request => request.RequestId, (request, envelope) =>
-        {
-            Operate(request, envelope);
-            envelope.Cause = request.Cause.Length > 0 ? request.Cause : $"node {request.Action}";
-        });
+            }
+        );
+        writes.Register<OperateNodeRequest>(
+            OperateMethod,
+            "node",
+            request => request.RequestId,
+            (request, envelope) =>
+            {
+                Operate(request, envelope);
+                envelope.Cause = request.Cause.Length > 0 ? request.Cause : $"node {request.Action}";
+            }
+        );
     }
 
     public override async Task<ListNodesReply> ListNodes(ListNodesRequest request, ServerCallContext context)
     {
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
-        var reply = new ListNodesReply { Nodes = { view.State.Nodes.Active.Select(node => NodeMessages.ToProto(view.State, node)) }, Info = info };
-        var machines = view.State.Machines.Select(found => NodeMessages.ToProto(found.Source, found.Machine, view.State)).Where(machine => !machine.Joined || machine.MissingSinceMs > 0).ToList();
+        var reply = new ListNodesReply
+        {
+            Nodes = { view.State.Nodes.Active.Select(node => NodeMessages.ToProto(view.State, node)) },
+            Info = info,
+        };
+        var machines = view
+            .State.Machines.Select(found => NodeMessages.ToProto(found.Source, found.Machine, view.State))
+            .Where(machine => !machine.Joined || machine.MissingSinceMs > 0)
+            .ToList();
         reply.Machines.AddRange(ReplySize.TakeFitting(machines, machine => machine.CalculateSize(), reply.CalculateSize()));
         reply.MoreMachines = machines.Count - reply.Machines.Count;
         reply.Notices.AddRange(UpgradeNotices.Versions(view.State));
@@ -62,13 +82,21 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         RequireName(request.Node);
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var node = view.State.Nodes.Find(request.Node)
-            ?? throw Errors.NotFound(view.State.FindMachine(request.Node) is var (source, _)
-                ? $"{request.Node} is not a node yet, only a machine that source {source.Name} lists. It becomes a node when it joins with a token: see 'pryvd join --help'."
-                : $"There is no node '{request.Node}'; 'pryvd node list' shows those that exist.");
+            ?? throw Errors.NotFound(
+                view.State.FindMachine(request.Node) is var (source, _)
+                    ? $"{request.Node} is not a node yet, only a machine that source {source.Name} lists. It becomes a node when it joins with a token: see 'pryvd join --help'."
+                    : $"There is no node '{request.Node}'; 'pryvd node list' shows those that exist."
+            );
         var history = view.NodeHistory(node.Id).Select(NodeMessages.ToProto);
         var lastCopies = CopyPolicy.LastCopiesOn(view.State, node.Id);
         var warning = lastCopies.Count == 0 ? "" : LastCopy.Warning(node.Name, lastCopies);
-        return new GetNodeReply { Node = NodeMessages.ToProto(view.State, node), History = { history }, Info = info, LastCopiesWarning = warning };
+        return new GetNodeReply
+        {
+            Node = NodeMessages.ToProto(view.State, node),
+            History = { history },
+            Info = info,
+            LastCopiesWarning = warning,
+        };
     }
 
     public override Task<WriteReply> CommissionNode(CommissionNodeRequest request, ServerCallContext context)
@@ -100,13 +128,18 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         return writes.SendAsync<WriteReply>(request, "node/" + request.Node, context);
     }
 
-    public override Task WatchNodes(WatchNodesRequest request, IServerStreamWriter<NodeChange> responseStream, ServerCallContext context) =>
-        watches.RunAsync(context, responseStream, request.Since, _ => new NodeFeed());
+    public override Task WatchNodes(
+        WatchNodesRequest request,
+        IServerStreamWriter<NodeChange> responseStream,
+        ServerCallContext context
+    ) => watches.RunAsync(context, responseStream, request.Since, _ => new NodeFeed());
 
     private static CommissionNode Command(CommissionNodeRequest request)
     {
         RequireName(request.Name);
-        ThrowIfInvalid(NodeRecords.ValidateGroup(request.Group) ?? TagSet.From(request.Tags).Validate() ?? Duties.Validate(request.Tags));
+        ThrowIfInvalid(
+            NodeRecords.ValidateGroup(request.Group) ?? TagSet.From(request.Tags).Validate() ?? Duties.Validate(request.Tags)
+        );
         return new CommissionNode
         {
             Name = request.Name,
@@ -119,23 +152,36 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     private static ChangeNodeTags Command(TagNodeRequest request)
     {
         RequireName(request.Node);
-        ThrowIfInvalid(request.Set.Count + request.Remove.Count == 0 ? "There is no tag to set or remove; give at least one." : null);
+        ThrowIfInvalid(
+            request.Set.Count + request.Remove.Count == 0 ? "There is no tag to set or remove; give at least one." : null
+        );
         ThrowIfInvalid(TagSet.From(request.Set).Validate() ?? Duties.Validate(request.Set));
-        return new ChangeNodeTags { Node = request.Node, Set = { request.Set }, Remove = { request.Remove } };
+        return new ChangeNodeTags
+        {
+            Node = request.Node,
+            Set = { request.Set },
+            Remove = { request.Remove },
+        };
     }
 
     /// <summary>Builds the command for a node action. Draining runs as a job once all nodes support jobs.</summary>
     private void Operate(OperateNodeRequest request, CommandEnvelope envelope)
     {
         var state = State;
-        if (request.Action == NodeActions.Drain && CommandVersions.FindNodeBehind(state, CommandVersions.Second) is null && state.Nodes.Find(request.Node) is { IsRemoved: false } node)
+        if (
+            request.Action == NodeActions.Drain
+            && CommandVersions.FindNodeBehind(state, CommandVersions.Second) is null
+            && state.Nodes.Find(request.Node) is { IsRemoved: false } node
+        )
         {
             if (!request.AcceptLoss)
             {
                 LastCopyCheck.RequireDrainable(state, request.Node);
             }
 
-            envelope.PutJob = JobRecords.ToProto(JobRules.Start(DrainJob.Create(node, request.AcceptLoss), new StepInput { State = state }));
+            envelope.PutJob = JobRecords.ToProto(
+                JobRules.Start(DrainJob.Create(node, request.AcceptLoss), new StepInput { State = state })
+            );
             envelope.PutJob.Repeatable = true;
         }
         else
@@ -147,15 +193,20 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     private static OperateNode Command(OperateNodeRequest request)
     {
         RequireName(request.Node);
-        ThrowIfInvalid(NodeActions.All.Contains(request.Action)
-            ? null
-            : $"'{Clip.To(request.Action, 32)}' is not a valid node action; use one of {string.Join(", ", NodeActions.All)}.");
+        ThrowIfInvalid(
+            NodeActions.All.Contains(request.Action)
+                ? null
+                : $"'{Clip.To(request.Action, 32)}' is not a valid node action; use one of {string.Join(", ", NodeActions.All)}."
+        );
         return new OperateNode { Node = request.Node, Action = request.Action };
     }
 
-    private static void RequireName(string name) => ThrowIfInvalid(Names.IsName(name)
-        ? null
-        : $"'{Clip.To(name, Names.MaxName)}' is not a valid node name; use letters, digits and ._- (at most {Names.MaxName}).");
+    private static void RequireName(string name) =>
+        ThrowIfInvalid(
+            Names.IsName(name)
+                ? null
+                : $"'{Clip.To(name, Names.MaxName)}' is not a valid node name; use letters, digits and ._- (at most {Names.MaxName})."
+        );
 
     private static void ThrowIfInvalid(string? error)
     {

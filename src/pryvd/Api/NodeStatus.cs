@@ -31,15 +31,29 @@ internal static class NodeStatus
         var notices = NoticeList.Limit(Notices(host, reply));
         reply.Notices.AddRange(notices.Select(notice => notice.Text));
         reply.Outages.AddRange(notices.Where(notice => notice.IsOutage).Select(notice => notice.Text));
-        reply.Needs.AddRange(notices.Select(notice => new Need { Code = notice.Code.Name, Kind = notice.Kind.Word(), Subject = notice.Subject, Text = notice.Text, Outage = notice.IsOutage, Passing = notice.IsTransient }));
+        reply.Needs.AddRange(
+            notices.Select(notice => new Need
+            {
+                Code = notice.Code.Name,
+                Kind = notice.Kind.Word(),
+                Subject = notice.Subject,
+                Text = notice.Text,
+                Outage = notice.IsOutage,
+                Passing = notice.IsTransient,
+            })
+        );
         return reply;
     }
 
     /// <summary>Returns all notices, without the limit that the status reply applies.</summary>
     public static IReadOnlyList<Notice> Notices(NodeHost host) => [.. Notices(host, BaseStatus(host))];
 
-    private static IEnumerable<Notice> Notices(NodeHost host, StatusReply reply) => host.Session is not { } session ? []
-        : NodeConditionNotices.Collect(session.Store.Read().State, new NodeId(session.NodeId), host.Condition).Concat(host.Phase == NodePhase.Running ? NodeNotices.Collect(session, reply) : []);
+    private static IEnumerable<Notice> Notices(NodeHost host, StatusReply reply) =>
+        host.Session is not { } session
+            ? []
+            : NodeConditionNotices
+                .Collect(session.Store.Read().State, new NodeId(session.NodeId), host.Condition)
+                .Concat(host.Phase == NodePhase.Running ? NodeNotices.Collect(session, reply) : []);
 
     private static StatusReply BaseStatus(NodeHost host)
     {
@@ -55,7 +69,11 @@ internal static class NodeStatus
         };
         if (host.Identity is { } identity)
         {
-            (reply.Cluster, reply.ClusterId, reply.NodeId) = (identity.Cluster.ClusterName, identity.Cluster.ClusterId, identity.Cluster.NodeId);
+            (reply.Cluster, reply.ClusterId, reply.NodeId) = (
+                identity.Cluster.ClusterName,
+                identity.Cluster.ClusterId,
+                identity.Cluster.NodeId
+            );
             reply.Node = identity.Cluster.NodeName;
         }
 
@@ -81,7 +99,15 @@ internal static class NodeStatus
         reply.Term = session.Term.Value;
         reply.Quorum = isRunning && HasQuorum(session);
         reply.Denial = isRunning && !reply.Quorum ? session.Notices.Denial ?? "" : "";
-        reply.WaitsFor = isRunning && !reply.Quorum ? Members(state, session).Select(node => node.Condition).Prepend(condition).FirstOrDefault(reported => reported is { PreventsLeading: true })?.Text ?? "" : "";
+        reply.WaitsFor =
+            isRunning && !reply.Quorum
+                ? Members(state, session)
+                    .Select(node => node.Condition)
+                    .Prepend(condition)
+                    .FirstOrDefault(reported => reported is { PreventsLeading: true })
+                    ?.Text
+                    ?? ""
+                : "";
         (reply.CommitIndex, reply.AppliedIndex) = (session.Commit.Value, session.Store.Applied.Value);
         reply.Epoch = session.Epoch.Value;
         reply.ClusterVersion = state.Cluster?.ClusterVersion ?? 0;
@@ -108,31 +134,38 @@ internal static class NodeStatus
     private static IEnumerable<Model.Node> Members(ClusterState state, ClusterSession session) =>
         session.Configuration.Voters.Select(member => state.Nodes.Find(new NodeId(member.Node))).OfType<Model.Node>();
 
-    public static string RoleOf(ClusterSession session) => session is MemberSession member
-        ? member.Configuration.Find(member.LogIdentity.Member)?.Role.ToString().ToLowerInvariant() ?? "learner"
-        : "observer";
+    public static string RoleOf(ClusterSession session) =>
+        session is MemberSession member
+            ? member.Configuration.Find(member.LogIdentity.Member)?.Role.ToString().ToLowerInvariant() ?? "learner"
+            : "observer";
 
-    public static string LeaderOf(ClusterSession session) => session switch
-    {
-        MemberSession member => member.NameOf(member.Runner.Status.Leader),
-        { Leader: { } leader } => session.NameOfNode(leader.Node),
-        _ => "",
-    };
+    public static string LeaderOf(ClusterSession session) =>
+        session switch
+        {
+            MemberSession member => member.NameOf(member.Runner.Status.Leader),
+            { Leader: { } leader } => session.NameOfNode(leader.Node),
+            _ => "",
+        };
 
     /// <summary>Returns null for a member. For an observer that has lost its upstream, the name is empty.</summary>
-    private static Upstream? UpstreamOf(ClusterSession session) => session is not ObserverSession observer
-        ? null
-        : new Upstream
-        {
-            Name = observer is { IsAttached: true, Upstream: { } upstream } ? session.NameOfNode(upstream.Node.Node) : "",
-            Address = observer is { IsAttached: true, Upstream: { } at } ? at.Node.Address : "",
-            Depth = observer.Depth ?? 0,
-            Behind = observer.Commit - observer.Store.Applied,
-        };
+    private static Upstream? UpstreamOf(ClusterSession session) =>
+        session is not ObserverSession observer
+            ? null
+            : new Upstream
+            {
+                Name = observer is { IsAttached: true, Upstream: { } upstream } ? session.NameOfNode(upstream.Node.Node) : "",
+                Address = observer is { IsAttached: true, Upstream: { } at } ? at.Node.Address : "",
+                Depth = observer.Depth ?? 0,
+                Behind = observer.Commit - observer.Store.Applied,
+            };
 
     /// <summary>A leader checks its quorum itself. Other nodes judge by how recently they heard from the leader.</summary>
     public static bool HasQuorum(ClusterSession session) =>
-        session.Leads || (session.Leader is not null && session.LeaderSilence < (session is ObserverSession ? MaxLeaderSilenceOnObserver : MaxLeaderSilence));
+        session.Leads
+        || (
+            session.Leader is not null
+            && session.LeaderSilence < (session is ObserverSession ? MaxLeaderSilenceOnObserver : MaxLeaderSilence)
+        );
 
     private static Pryv.V1.Member MemberOf(Member member, ClusterSession session, ClusterState state)
     {
@@ -149,7 +182,10 @@ internal static class NodeStatus
             Leader = status is null ? member.Node == session.Leader?.Node : member.Id == status.Leader,
             Member_ = member.Id.ToString(),
             MatchIndex = progress?.Match.Value ?? -1,
-            LastContactMs = progress is { EverHeard: true } || member.Id == status?.Self && progress is not null ? progress.SilentTicks * 10 : -1,
+            LastContactMs =
+                progress is { EverHeard: true } || member.Id == status?.Self && progress is not null
+                    ? progress.SilentTicks * 10
+                    : -1,
             Datacenter = node?.Datacenter ?? "",
             Version = node is null ? "" : CommandVersions.ReleaseOf(node),
 
@@ -169,7 +205,10 @@ internal static class NodeStatus
             ElectionMaxMs = 2 * settings.ElectionMs,
             MeasuredRoundTripP99Ms = (int)Math.Ceiling(roundTrip),
             MeasuredFlushP99Ms = (int)Math.Ceiling(flush),
-            RecommendedElectionMinMs = RecommendedElection(settings.ElectionMs, (session?.Runner.RoundTripSamples.Lasting() ?? 0) + (session?.Runner.FlushSamples.Lasting() ?? 0)),
+            RecommendedElectionMinMs = RecommendedElection(
+                settings.ElectionMs,
+                (session?.Runner.RoundTripSamples.Lasting() ?? 0) + (session?.Runner.FlushSamples.Lasting() ?? 0)
+            ),
         };
     }
 
@@ -180,5 +219,7 @@ internal static class NodeStatus
     /// <param name="currentMs">The current timeout, which is returned if it is sufficient.</param>
     /// <param name="entryMs">The sustained 99th percentile of one round trip plus one flush.</param>
     internal static int RecommendedElection(int currentMs, double entryMs) =>
-        10 * entryMs <= currentMs ? currentMs : ElectionSteps.FirstOrDefault(step => step > currentMs && step >= 10 * entryMs, ElectionSteps[^1]);
+        10 * entryMs <= currentMs
+            ? currentMs
+            : ElectionSteps.FirstOrDefault(step => step > currentMs && step >= 10 * entryMs, ElectionSteps[^1]);
 }

@@ -10,7 +10,8 @@ internal static class NoticeList
     public static IReadOnlyList<Notice> Limit(IEnumerable<Notice> notices)
     {
         var all = notices.DistinctBy(notice => notice.Text).ToList();
-        var groups = all.GroupBy(notice => (notice.Kind, notice.IsOutage)).ToDictionary(group => group.Key, group => Choose([.. group]));
+        var groups = all.GroupBy(notice => (notice.Kind, notice.IsOutage))
+            .ToDictionary(group => group.Key, group => Choose([.. group]));
         var shown = new List<Notice>();
         foreach (var notice in all)
         {
@@ -36,15 +37,22 @@ internal static class NoticeList
     /// </summary>
     private static (List<Notice> Chosen, int Left) Choose(List<Notice> same)
     {
-        var first = same.GroupBy(notice => notice.Topic).SelectMany(topic => topic.Index()).OrderBy(item => item.Index).Take(MaxPerKind).Select(item => item.Item).ToHashSet();
+        var first = same.GroupBy(notice => notice.Topic)
+            .SelectMany(topic => topic.Index())
+            .OrderBy(item => item.Index)
+            .Take(MaxPerKind)
+            .Select(item => item.Item)
+            .ToHashSet();
         return (same.FindAll(first.Contains), same.Count - first.Count);
     }
 
-    private static string More(NoticeKind kind, int count) => kind switch
-    {
-        NoticeKind.Node or NoticeKind.Disk or NoticeKind.Certificate or NoticeKind.Reboot or NoticeKind.Machine => $"{count} more nodes need attention; 'pryvd node list' shows them.",
-        NoticeKind.Job => $"{count} more jobs are under way; 'pryvd job list' shows them.",
-        NoticeKind.Backup => $"{count} more backups are missing or failed; 'pryvd backup list' shows the existing backups.",
-        _ => $"{count} more instances or components need attention; 'pryvd component list' shows them.",
-    };
+    private static string More(NoticeKind kind, int count) =>
+        kind switch
+        {
+            NoticeKind.Node or NoticeKind.Disk or NoticeKind.Certificate or NoticeKind.Reboot or NoticeKind.Machine =>
+                $"{count} more nodes need attention; 'pryvd node list' shows them.",
+            NoticeKind.Job => $"{count} more jobs are under way; 'pryvd job list' shows them.",
+            NoticeKind.Backup => $"{count} more backups are missing or failed; 'pryvd backup list' shows the existing backups.",
+            _ => $"{count} more instances or components need attention; 'pryvd component list' shows them.",
+        };
 }

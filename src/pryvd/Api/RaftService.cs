@@ -15,7 +15,9 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
     private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(5);
 
     public void Register(LeaderCalls calls) =>
-        calls.Register<TransferRequest, TransferReply>("/pryv.v1.Raft/Transfer", (request, _, cancel) => TransferAsync(request, cancel));
+        calls.Register<TransferRequest, TransferReply>("/pryv.v1.Raft/Transfer", (request, _, cancel) =>
+            TransferAsync(request, cancel)
+        );
 
     public override Task<ListPeersReply> ListPeers(ListPeersRequest request, ServerCallContext context)
     {
@@ -43,31 +45,36 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
         return new GetDigestReply { Index = digest.Index.Value, Digest = digest.Hex };
     }
 
-    public override Task<RecoverReply> Recover(RecoverRequest request, ServerCallContext context) => host.ChangeAsync(async () =>
-    {
-        var session = (host.Session ?? throw Errors.NotInCluster()) as MemberSession
-            ?? throw Errors.Conflict("This node is an observer and has no log to recover from; recover on a voter, see 'pryvd raft peers'.");
-        if (host.Phase != NodePhase.Running)
+    public override Task<RecoverReply> Recover(RecoverRequest request, ServerCallContext context) =>
+        host.ChangeAsync(async () =>
         {
-            throw Errors.Conflict($"This node's state cannot be used for recovery: {host.Error}");
-        }
+            var session =
+                (host.Session ?? throw Errors.NotInCluster()) as MemberSession
+                ?? throw Errors.Conflict(
+                    "This node is an observer and has no log to recover from; recover on a voter, see 'pryvd raft peers'."
+                );
+            if (host.Phase != NodePhase.Running)
+            {
+                throw Errors.Conflict($"This node's state cannot be used for recovery: {host.Error}");
+            }
 
-        if (!await RecoverFlow.IsLeaderlessAsync(session, context.CancellationToken))
-        {
-            throw Errors.Conflict("The cluster has a leader that this node can reach; there is nothing to recover.");
-        }
+            if (!await RecoverFlow.IsLeaderlessAsync(session, context.CancellationToken))
+            {
+                throw Errors.Conflict("The cluster has a leader that this node can reach; there is nothing to recover.");
+            }
 
-        await RecoverFlow.RequireAloneAsync(session, context.CancellationToken);
-        RecoverFlow.RequireKeys(host, session, request.RecoveryKey, keep: request.Confirm);
-        var plan = RecoverFlow.Plan(session);
-        if (request.Confirm)
-        {
-            await RecoverFlow.RunAsync(host, session);
-            plan.Message = $"Epoch {plan.Epoch} has started with only this node. Let the others rejoin: on each, stop pryvd, move its log and state away, keep its identity, start pryvd.";
-        }
+            await RecoverFlow.RequireAloneAsync(session, context.CancellationToken);
+            RecoverFlow.RequireKeys(host, session, request.RecoveryKey, keep: request.Confirm);
+            var plan = RecoverFlow.Plan(session);
+            if (request.Confirm)
+            {
+                await RecoverFlow.RunAsync(host, session);
+                plan.Message =
+                    $"Epoch {plan.Epoch} has started with only this node. Let the others rejoin: on each, stop pryvd, move its log and state away, keep its identity, start pryvd.";
+            }
 
-        return plan;
-    });
+            return plan;
+        });
 
     private async Task<TransferReply> TransferAsync(TransferRequest request, CancellationToken cancel)
     {
@@ -76,9 +83,12 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
         var result = await session.Runner.TransferAsync(target);
         switch (result.Status)
         {
-            case ProposalStatus.NotLeader: throw new NotLeaderException();
-            case ProposalStatus.Invalid: throw Errors.Conflict($"Leadership cannot be handed over: {result.Reason}.");
-            default: break;
+            case ProposalStatus.NotLeader:
+                throw new NotLeaderException();
+            case ProposalStatus.Invalid:
+                throw Errors.Conflict($"Leadership cannot be handed over: {result.Reason}.");
+            default:
+                break;
         }
 
         var deadline = Deadline.In(TransferTimeout);
@@ -100,7 +110,8 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             return MemberId.None;
         }
 
-        var node = session.Store.Read().State.Nodes.Find(name) ?? throw Errors.NotFound($"The cluster has no node {name}; see 'pryvd node list'.");
+        var node = session.Store.Read().State.Nodes.Find(name)
+            ?? throw Errors.NotFound($"The cluster has no node {name}; see 'pryvd node list'.");
         return session.Runner.Status.Configuration.IsVoter(node.Member) && node.Member != session.LogIdentity.Member
             ? node.Member
             : throw Errors.Conflict($"Node {name} is already the leader or is not a voter; see 'pryvd raft peers'.");

@@ -65,12 +65,14 @@ public sealed class Reads(NodeHost host)
         }
     }
 
-    private static RpcException Unconfirmed(ClusterSession session) => Errors.NoLeader("The read could not be confirmed", session.Notices.Denial);
+    private static RpcException Unconfirmed(ClusterSession session) =>
+        Errors.NoLeader("The read could not be confirmed", session.Notices.Denial);
 
-    private ReadInfo InfoOf(ReadView view, bool stale) => new()
-    {
-        AppliedIndex = view.Position.Index.Value,
-        Stale = stale,
-        AgeMs = stale ? (long?)host.Session?.Age?.TotalMilliseconds ?? -1 : 0,
-    };
+    private ReadInfo InfoOf(ReadView view, bool stale) =>
+        new()
+        {
+            AppliedIndex = view.Position.Index.Value,
+            Stale = stale,
+            AgeMs = stale ? (long?)host.Session?.Age?.TotalMilliseconds ?? -1 : 0,
+        };
 }

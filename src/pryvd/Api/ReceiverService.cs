@@ -7,7 +7,8 @@ namespace Pryvd.Api;
 /// <summary>Manages notification receivers. Calls are forwarded to the leader, which sends the notifications.</summary>
 internal sealed class ReceiverService(NodeHost host, LeaderCalls leader) : Receivers.ReceiversBase
 {
-    public override Task<ListReceiversReply> ListReceivers(ListReceiversRequest request, ServerCallContext context) => CallLeaderAsync<ListReceiversReply>(request, context);
+    public override Task<ListReceiversReply> ListReceivers(ListReceiversRequest request, ServerCallContext context) =>
+        CallLeaderAsync<ListReceiversReply>(request, context);
 
     public override Task<TestReceiverReply> TestReceiver(TestReceiverRequest request, ServerCallContext context)
     {
@@ -22,5 +23,6 @@ internal sealed class ReceiverService(NodeHost host, LeaderCalls leader) : Recei
     }
 
     private Task<T> CallLeaderAsync<T>(Google.Protobuf.IMessage request, ServerCallContext context)
-        where T : Google.Protobuf.IMessage<T>, new() => leader.CallAsync<T>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
+        where T : Google.Protobuf.IMessage<T>, new() =>
+        leader.CallAsync<T>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
 }

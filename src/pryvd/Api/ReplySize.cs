@@ -37,17 +37,24 @@ internal static class ReplySize
     {
         if (bytes > MaxBytes)
         {
-            throw new RpcException(new Status(
-                StatusCode.ResourceExhausted, $"{what} has {bytes} bytes, at most {MaxBytes} fit into one answer; {advice}."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.ResourceExhausted,
+                    $"{what} has {bytes} bytes, at most {MaxBytes} fit into one answer; {advice}."
+                )
+            );
         }
     }
 
     /// <summary>Validates a requested page size. Zero selects the default.</summary>
-    public static int Limit(int requested, int defaultLimit, int max, string field) => requested switch
-    {
-        0 => defaultLimit,
-        < 0 => throw Errors.Invalid($"{field} is {requested}; give a number from 1 to {max}, or none."),
-        _ when requested > max => throw Errors.Invalid($"{field} is {requested}, but at most {max} are returned at a time; request the rest in further calls."),
-        _ => requested,
-    };
+    public static int Limit(int requested, int defaultLimit, int max, string field) =>
+        requested switch
+        {
+            0 => defaultLimit,
+            < 0 => throw Errors.Invalid($"{field} is {requested}; give a number from 1 to {max}, or none."),
+            _ when requested > max => throw Errors.Invalid(
+                $"{field} is {requested}, but at most {max} are returned at a time; request the rest in further calls."
+            ),
+            _ => requested,
+        };
 }

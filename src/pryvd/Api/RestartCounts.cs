@@ -27,7 +27,12 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
         {
             var until = DateTime.UtcNow + LeaderTimeout;
             return await leader.CallAsync<GetRestartsReply>(
-                Method, new GetRestartsRequest(), Caller.Identify(context, host.RequireSession().NodeName), until < context.Deadline ? until : context.Deadline, context.CancellationToken);
+                Method,
+                new GetRestartsRequest(),
+                Caller.Identify(context, host.RequireSession().NodeName),
+                until < context.Deadline ? until : context.Deadline,
+                context.CancellationToken
+            );
         }
         catch (RpcException) when (!context.CancellationToken.IsCancellationRequested)
         {

@@ -22,20 +22,37 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
     {
         var view = host.RequireStore().Read();
         var reply = Reply(view, RouteTable.Build(view.State));
-        ReplySize.Require(reply.CalculateSize(), "The table of routes", "use WatchRoutes with a client that accepts larger messages");
+        ReplySize.Require(
+            reply.CalculateSize(),
+            "The table of routes",
+            "use WatchRoutes with a client that accepts larger messages"
+        );
         return Task.FromResult(reply);
     }
 
-    public override Task WatchRoutes(WatchRoutesRequest request, IServerStreamWriter<ListRoutesReply> responseStream, ServerCallContext context) =>
-        watches.RunAsync(context, session => FollowAsync(session, watches.Writer(responseStream, context), context));
+    public override Task WatchRoutes(
+        WatchRoutesRequest request,
+        IServerStreamWriter<ListRoutesReply> responseStream,
+        ServerCallContext context
+    ) => watches.RunAsync(context, session => FollowAsync(session, watches.Writer(responseStream, context), context));
 
     public override async Task<GetTrafficReply> GetTraffic(GetTrafficRequest request, ServerCallContext context)
     {
         var session = host.RequireSession();
         var state = session.Store.Read().State;
-        var nodes = state.Running.Assignments.All.Where(assignment => assignment.Spec.Traffic.Length > 0).Select(assignment => assignment.Node).Distinct().Select(state.Nodes.Find).OfType<Model.Node>().ToList();
+        var nodes = state
+            .Running.Assignments.All.Where(assignment => assignment.Spec.Traffic.Length > 0)
+            .Select(assignment => assignment.Node)
+            .Distinct()
+            .Select(state.Nodes.Find)
+            .OfType<Model.Node>()
+            .ToList();
         var reply = new GetTrafficReply();
-        foreach (var (node, traffic) in await Task.WhenAll(nodes.Select((node, position) => TrafficOfAsync(session, node, position < MaxProxies, context))))
+        foreach (
+            var (node, traffic) in await Task.WhenAll(
+                nodes.Select((node, position) => TrafficOfAsync(session, node, position < MaxProxies, context))
+            )
+        )
         {
             reply.Traffic.AddRange(traffic ?? []);
             reply.Missing.AddRange(traffic is null ? [node.Name] : Array.Empty<string>());
@@ -44,7 +61,12 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         return reply;
     }
 
-    private async Task<(Model.Node Node, IEnumerable<HostTraffic>? Traffic)> TrafficOfAsync(ClusterSession session, Model.Node node, bool shouldQuery, ServerCallContext context)
+    private async Task<(Model.Node Node, IEnumerable<HostTraffic>? Traffic)> TrafficOfAsync(
+        ClusterSession session,
+        Model.Node node,
+        bool shouldQuery,
+        ServerCallContext context
+    )
     {
         if (node.Id.Value == session.NodeId)
         {
@@ -53,8 +75,21 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
 
         try
         {
-            return (node, !shouldQuery ? null : (await session.Channels.Client(node.Id.Value, node.Address)
-                .ReadTrafficAsync(new GetTrafficRequest(), deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: context.CancellationToken).ResponseAsync).Traffic);
+            return (
+                node,
+                !shouldQuery
+                    ? null
+                    : (
+                        await session
+                            .Channels.Client(node.Id.Value, node.Address)
+                            .ReadTrafficAsync(
+                                new GetTrafficRequest(),
+                                deadline: DateTime.UtcNow + QueryTimeout,
+                                cancellationToken: context.CancellationToken
+                            )
+                            .ResponseAsync
+                    ).Traffic
+            );
         }
         catch (RpcException)
         {
@@ -62,7 +97,11 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         }
     }
 
-    private static async Task FollowAsync(ClusterSession session, TimeoutStreamWriter<ListRoutesReply> writer, ServerCallContext context)
+    private static async Task FollowAsync(
+        ClusterSession session,
+        TimeoutStreamWriter<ListRoutesReply> writer,
+        ServerCallContext context
+    )
     {
         await context.WriteResponseHeadersAsync([]);
         var (lastState, lastSent) = ((ClusterState?)null, (IReadOnlyList<Route>)[]);

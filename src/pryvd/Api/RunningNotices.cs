@@ -1,6 +1,6 @@
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
@@ -21,32 +21,71 @@ internal static class RunningNotices
     public static IEnumerable<Notice> Collect(ClusterState state, long nowMs)
     {
         var updates = Updates(state);
-        return Waiting(state).Concat(Lost(state)).Concat(Unplaced(state)).Concat(Idle(state)).Concat(updates.Values).Concat(Stuck(state)).Concat(FailedRuns(state)).Concat(MissedRuns(state, nowMs)).Concat(OutdatedFiles(state));
+        return Waiting(state)
+            .Concat(Lost(state))
+            .Concat(Unplaced(state))
+            .Concat(Idle(state))
+            .Concat(updates.Values)
+            .Concat(Stuck(state))
+            .Concat(FailedRuns(state))
+            .Concat(MissedRuns(state, nowMs))
+            .Concat(OutdatedFiles(state));
     }
 
     /// <summary>Reports the instances that must stop on a node without quorum, because another node may take them over.</summary>
     public static IEnumerable<Notice> Leased(ClusterState state, NodeId node)
     {
-        var leased = state.Running.Assignments.All.Where(assignment => assignment is { Wanted: true, IsLeased: true } && assignment.Node == node).ToList();
-        return leased.Count == 0 ? [] : [new Notice(AlertCode.LeasedInstancesStopped, "cluster/leases", $"{ListNames(leased)} {(leased.Count == 1 ? "stops" : "stop")} on this node until there is a quorum again: another node may take over instances with 'home: anywhere', 'home: standby' or 'replicas'.")];
+        var leased = state
+            .Running.Assignments.All.Where(assignment =>
+                assignment is { Wanted: true, IsLeased: true } && assignment.Node == node
+            )
+            .ToList();
+        return leased.Count == 0
+            ? []
+            :
+            [
+                new Notice(
+                    AlertCode.LeasedInstancesStopped,
+                    "cluster/leases",
+                    $"{ListNames(leased)} {(leased.Count == 1 ? "stops" : "stop")} on this node until there is a quorum again: another node may take over instances with 'home: anywhere', 'home: standby' or 'replicas'."
+                ),
+            ];
     }
 
-    private static Dictionary<string, Notice> Updates(ClusterState state) => state.Running.Components.Values
-        .Select(component => (component.Name, Story: UpdateProgress.From(state, component)))
-        .Where(item => item.Story.Phase is not (UpdatePhase.None or UpdatePhase.Updating or UpdatePhase.Restarting))
-        .ToDictionary(item => item.Name, item => new Notice(AlertCode.UpdateStopped, $"component/{item.Name}", $"The update of {item.Name} is {item.Story.Phase.Word().Replace('_', ' ')}: {item.Story.Detail}"), StringComparer.Ordinal);
+    private static Dictionary<string, Notice> Updates(ClusterState state) =>
+        state
+            .Running.Components.Values.Select(component => (component.Name, Story: UpdateProgress.From(state, component)))
+            .Where(item => item.Story.Phase is not (UpdatePhase.None or UpdatePhase.Updating or UpdatePhase.Restarting))
+            .ToDictionary(
+                item => item.Name,
+                item => new Notice(
+                    AlertCode.UpdateStopped,
+                    $"component/{item.Name}",
+                    $"The update of {item.Name} is {item.Story.Phase.Word().Replace('_', ' ')}: {item.Story.Detail}"
+                ),
+                StringComparer.Ordinal
+            );
 
     /// <summary>
     /// Groups by node the instances that depend on their node, including scheduled ones between runs. Excludes instances that can
     /// start anywhere and run-once instances that have finished.
     /// </summary>
-    private static ILookup<NodeId, Assignment> Homes(ClusterState state) => state.Running.Assignments.All
-        .Where(assignment => (assignment.Wanted || IsWanted(state, assignment)) && assignment.Role != InstanceRole.Follower && assignment.Spec is { Home: not HomePolicy.Anywhere, OnEachNode: false } && !RunOnce.IsDone(assignment, state.Running.StatusOf(assignment)))
-        .ToLookup(assignment => assignment.Node);
+    private static ILookup<NodeId, Assignment> Homes(ClusterState state) =>
+        state
+            .Running.Assignments.All.Where(assignment =>
+                (assignment.Wanted || IsWanted(state, assignment))
+                && assignment.Role != InstanceRole.Follower
+                && assignment.Spec is { Home: not HomePolicy.Anywhere, OnEachNode: false }
+                && !RunOnce.IsDone(assignment, state.Running.StatusOf(assignment))
+            )
+            .ToLookup(assignment => assignment.Node);
 
     /// <summary>Returns whether a healthy follower will become primary when this primary's lease expires.</summary>
     private static bool HasSuccessor(ClusterState state, Assignment assignment) =>
-        assignment.Role == InstanceRole.Primary && state.Running.Assignments.CopiesOf(assignment.Instance).Any(copy => copy.Role == InstanceRole.Follower && Planning.Succession.IsAvailable(state, copy));
+        assignment.Role == InstanceRole.Primary
+        && state
+            .Running.Assignments.CopiesOf(assignment.Instance)
+            .Any(copy => copy.Role == InstanceRole.Follower && Planning.Succession.IsAvailable(state, copy));
 
     private static IEnumerable<Node> Dead(ClusterState state) => state.Nodes.Active.Where(node => node.State == NodeState.Dead);
 
@@ -55,12 +94,18 @@ internal static class RunningNotices
     private static IEnumerable<Notice> Waiting(ClusterState state)
     {
         var homes = Homes(state);
-        return Dead(state).Where(node => homes[node.Id].Any())
-            .SelectMany(node => Waiting(state, node, homes[node.Id].ToLookup(assignment => HasSuccessor(state, assignment))).Select(text => NodeNotice(AlertCode.NodeDeadWithInstances, node, text) with
-            {
-                IsOutage = true,
-                Components = [.. homes[node.Id].Select(assignment => assignment.Instance.Component).Distinct()],
-            }));
+        return Dead(state)
+            .Where(node => homes[node.Id].Any())
+            .SelectMany(node =>
+                Waiting(state, node, homes[node.Id].ToLookup(assignment => HasSuccessor(state, assignment)))
+                    .Select(text =>
+                        NodeNotice(AlertCode.NodeDeadWithInstances, node, text) with
+                        {
+                            IsOutage = true,
+                            Components = [.. homes[node.Id].Select(assignment => assignment.Instance.Component).Distinct()],
+                        }
+                    )
+            );
     }
 
     private static IEnumerable<string> Waiting(ClusterState state, Node node, ILookup<bool, Assignment> hasSuccessor)
@@ -70,7 +115,8 @@ internal static class RunningNotices
             yield return $"{node.Name} is dead and had the primary of {ListNames([.. hasSuccessor[true]])}; another copy takes over.";
         }
 
-        var hasStandby = hasSuccessor[false].ToLookup(assignment => LostHome.StandbyNodeOf(state, assignment) is { State: not NodeState.Dead });
+        var hasStandby = hasSuccessor[false]
+            .ToLookup(assignment => LostHome.StandbyNodeOf(state, assignment) is { State: not NodeState.Dead });
         var isAutomatic = hasStandby[true].ToLookup(assignment => assignment.Spec.Home == HomePolicy.Standby);
         var shutDown = isAutomatic[true].ToLookup(assignment => CleanShutdown.StoppedAtMs(state, assignment) is not null);
         if (shutDown[true].Any())
@@ -81,12 +127,14 @@ internal static class RunningNotices
 
         if (shutDown[false].Any())
         {
-            yield return $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will go on elsewhere with a standby, once it has been silent for long enough. 'pryvd component failover INSTANCE' does it now." + WithoutStandby(state, node, isAutomatic[true]);
+            yield return $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will go on elsewhere with a standby, once it has been silent for long enough. 'pryvd component failover INSTANCE' does it now."
+                + WithoutStandby(state, node, isAutomatic[true]);
         }
 
         if (isAutomatic[false].Any())
         {
-            yield return $"{node.Name} is dead; {ListNames([.. isAutomatic[false]])} cannot run before it is back. If that takes too long, 'pryvd component failover INSTANCE' fails over to the standby and loses the latest writes." + WithoutStandby(state, node, isAutomatic[false]);
+            yield return $"{node.Name} is dead; {ListNames([.. isAutomatic[false]])} cannot run before it is back. If that takes too long, 'pryvd component failover INSTANCE' fails over to the standby and loses the latest writes."
+                + WithoutStandby(state, node, isAutomatic[false]);
         }
 
         if (hasStandby[false].Any())
@@ -100,15 +148,24 @@ internal static class RunningNotices
         $" 'pryvd component explain {instances.First().Instance}' says whether the standby can be used. "
         + RecoveryAdvice(node, instances.Any(assignment => HasBackup(state, assignment)));
 
-    private static string RecoveryAdvice(Node node, bool hasBackups) => !node.MayBeAbandoned
-        ? $"Its last report was: {node.Condition!.Text}"
-        : DiskCopies.Advice(node)
-        ?? $"If it never comes back, 'pryvd node decommission {node.Name}' removes it{(hasBackups ? ", and 'pryvd backup restore --lost' then restores the last backups on other nodes" : "")}.";
+    private static string RecoveryAdvice(Node node, bool hasBackups) =>
+        !node.MayBeAbandoned
+            ? $"Its last report was: {node.Condition!.Text}"
+            : DiskCopies.Advice(node)
+                ?? $"If it never comes back, 'pryvd node decommission {node.Name}' removes it{(hasBackups ? ", and 'pryvd backup restore --lost' then restores the last backups on other nodes" : "")}.";
 
     private static IEnumerable<Notice> Idle(ClusterState state)
     {
         var homes = Homes(state);
-        return Dead(state).Where(node => !homes[node.Id].Any()).Select(node => NodeNotice(AlertCode.NodeDead, node, $"{node.Name} is dead; no instance depends on it. {DiskCopies.Advice(node)}".TrimEnd()));
+        return Dead(state)
+            .Where(node => !homes[node.Id].Any())
+            .Select(node =>
+                NodeNotice(
+                    AlertCode.NodeDead,
+                    node,
+                    $"{node.Name} is dead; no instance depends on it. {DiskCopies.Advice(node)}".TrimEnd()
+                )
+            );
     }
 
     /// <summary>
@@ -116,50 +173,117 @@ internal static class RunningNotices
     /// </summary>
     private static IEnumerable<Notice> Lost(ClusterState state)
     {
-        var homeless = state.Running.Assignments.All.Where(assignment => LostHome.IsHomeNodeRemoved(state, assignment) && IsWanted(state, assignment)).ToList();
-        var (saved, unsaved) = (homeless.FindAll(assignment => LostHome.IsLost(state, assignment) && IsBackupNewest(state, assignment)), homeless.FindAll(assignment => LostHome.IsLost(state, assignment) && !IsBackupNewest(state, assignment)));
-        return saved.GroupBy(assignment => assignment.Instance.Component).Select(group => group.ToList())
-            .Select(assignments => new Notice(AlertCode.HomeLost, $"component/{assignments[0].Instance.Component}", $"{ListNames(assignments)} lost {(assignments.Count == 1 ? "its" : "their")} data with a node that was removed from the cluster: 'pryvd backup restore --lost' restores the last {(assignments.Count == 1 ? "backup" : "backups")} on other nodes."))
-            .Concat(unsaved.Select(assignment => InstanceNotice(AlertCode.HomeLost, assignment, $"{assignment.Instance} does not run{(HasBackup(state, assignment) ? "" : ", and there is no backup")}: {LostHome.Explain(state, assignment)}.")))
-            .Concat(homeless.Except(saved).Except(unsaved).Select(assignment => InstanceNotice(AlertCode.HomeLost, assignment, $"{assignment.Instance} does not run: its node was removed from the cluster, and no other copy of it is healthy; 'pryvd component explain {assignment.Instance}' says more.")))
+        var homeless = state
+            .Running.Assignments.All.Where(assignment =>
+                LostHome.IsHomeNodeRemoved(state, assignment) && IsWanted(state, assignment)
+            )
+            .ToList();
+        var (saved, unsaved) = (
+            homeless.FindAll(assignment => LostHome.IsLost(state, assignment) && IsBackupNewest(state, assignment)),
+            homeless.FindAll(assignment => LostHome.IsLost(state, assignment) && !IsBackupNewest(state, assignment))
+        );
+        return saved
+            .GroupBy(assignment => assignment.Instance.Component)
+            .Select(group => group.ToList())
+            .Select(assignments => new Notice(
+                AlertCode.HomeLost,
+                $"component/{assignments[0].Instance.Component}",
+                $"{ListNames(assignments)} lost {(assignments.Count == 1 ? "its" : "their")} data with a node that was removed from the cluster: 'pryvd backup restore --lost' restores the last {(assignments.Count == 1 ? "backup" : "backups")} on other nodes."
+            ))
+            .Concat(
+                unsaved.Select(assignment =>
+                    InstanceNotice(
+                        AlertCode.HomeLost,
+                        assignment,
+                        $"{assignment.Instance} does not run{(HasBackup(state, assignment) ? "" : ", and there is no backup")}: {LostHome.Explain(state, assignment)}."
+                    )
+                )
+            )
+            .Concat(
+                homeless
+                    .Except(saved)
+                    .Except(unsaved)
+                    .Select(assignment =>
+                        InstanceNotice(
+                            AlertCode.HomeLost,
+                            assignment,
+                            $"{assignment.Instance} does not run: its node was removed from the cluster, and no other copy of it is healthy; 'pryvd component explain {assignment.Instance}' says more."
+                        )
+                    )
+            )
             .Select(notice => notice with { IsOutage = true });
     }
 
-    private static Notice InstanceNotice(AlertCode code, Assignment assignment, string text) => new(code, $"instance/{assignment.Instance}", text);
+    private static Notice InstanceNotice(AlertCode code, Assignment assignment, string text) =>
+        new(code, $"instance/{assignment.Instance}", text);
 
     /// <summary>
     /// Reports instances without a node. Only the leader can give the reason, because it knows the remaining capacity of each
     /// node.
     /// </summary>
-    private static IEnumerable<Notice> Unplaced(ClusterState state) => state.Running.Components.Values
-        .Select(component => ComponentMessages.UnplacedOf(state, component).ToList()).Where(instances => instances.Count > 0)
-        .Select(instances => new Notice(
-            AlertCode.InstanceUnplaced, $"component/{instances[0].Component}",
-            $"{instances[0]}{(instances.Count > 1 ? $" and {instances.Count - 1} more of {instances[0].Component}" : "")} {(instances.Count > 1 ? "have" : "has")} no node; 'pryvd component explain {instances[0]}' says why.") { IsOutage = true });
+    private static IEnumerable<Notice> Unplaced(ClusterState state) =>
+        state
+            .Running.Components.Values.Select(component => ComponentMessages.UnplacedOf(state, component).ToList())
+            .Where(instances => instances.Count > 0)
+            .Select(instances => new Notice(
+                AlertCode.InstanceUnplaced,
+                $"component/{instances[0].Component}",
+                $"{instances[0]}{(instances.Count > 1 ? $" and {instances.Count - 1} more of {instances[0].Component}" : "")} {(instances.Count > 1 ? "have" : "has")} no node; 'pryvd component explain {instances[0]}' says why."
+            )
+            {
+                IsOutage = true,
+            });
 
     private static bool IsWanted(ClusterState state, Assignment assignment) =>
-        state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false } component && component.Spec.Has(assignment.Instance) && !RunOnce.IsDone(assignment, state.Running.StatusOf(assignment));
+        state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false } component
+        && component.Spec.Has(assignment.Instance)
+        && !RunOnce.IsDone(assignment, state.Running.StatusOf(assignment));
 
-    private static bool HasBackup(ClusterState state, Assignment assignment) => state.Backups.ContainsKey(assignment.Instance.First.ToString());
+    private static bool HasBackup(ClusterState state, Assignment assignment) =>
+        state.Backups.ContainsKey(assignment.Instance.First.ToString());
 
     /// <summary>Returns whether the last backup is the newest available copy of the data.</summary>
-    private static bool IsBackupNewest(ClusterState state, Assignment assignment) => HasBackup(state, assignment) && !LostHome.HasNewerData(state, assignment);
+    private static bool IsBackupNewest(ClusterState state, Assignment assignment) =>
+        HasBackup(state, assignment) && !LostHome.HasNewerData(state, assignment);
 
     private static string ListNames(List<Assignment> assignments) =>
-        string.Join(", ", assignments.Take(MaxListedNames).Select(item => item.Instance)) + (assignments.Count > MaxListedNames ? $" and {assignments.Count - MaxListedNames} more" : "");
+        string.Join(", ", assignments.Take(MaxListedNames).Select(item => item.Instance))
+        + (assignments.Count > MaxListedNames ? $" and {assignments.Count - MaxListedNames} more" : "");
 
     /// <summary>Reports healthy instances that run with outdated files, because the new files could not be rendered.</summary>
-    private static IEnumerable<Notice> OutdatedFiles(ClusterState state) => state.Running.Assignments.All
-        .Where(assignment => assignment.Wanted && state.Running.StatusOf(assignment) is { State: InstanceState.Healthy, Reason: StatusReason.FormerFile or StatusReason.TemplateRefused })
-        .Select(assignment => InstanceNotice(AlertCode.ConfigFileOutdated, assignment, $"{assignment.Instance} runs, but {state.Running.StatusOf(assignment)!.Detail}"));
+    private static IEnumerable<Notice> OutdatedFiles(ClusterState state) =>
+        state
+            .Running.Assignments.All.Where(assignment =>
+                assignment.Wanted
+                && state.Running.StatusOf(assignment)
+                    is { State: InstanceState.Healthy, Reason: StatusReason.FormerFile or StatusReason.TemplateRefused }
+            )
+            .Select(assignment =>
+                InstanceNotice(
+                    AlertCode.ConfigFileOutdated,
+                    assignment,
+                    $"{assignment.Instance} runs, but {state.Running.StatusOf(assignment)!.Detail}"
+                )
+            );
 
     /// <summary>Returns the scheduled instances of enabled components that are between two runs.</summary>
-    private static IEnumerable<Assignment> BetweenRuns(ClusterState state) => state.Running.Assignments.All
-        .Where(assignment => assignment is { Wanted: false, Spec.Schedule: not null } && state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false });
+    private static IEnumerable<Assignment> BetweenRuns(ClusterState state) =>
+        state.Running.Assignments.All.Where(assignment =>
+            assignment is { Wanted: false, Spec.Schedule: not null }
+            && state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false }
+        );
 
     /// <summary>Reports a failed scheduled run until a later run succeeds.</summary>
-    private static IEnumerable<Notice> FailedRuns(ClusterState state) => BetweenRuns(state).Where(assignment => assignment.Runs is [.., { Failure.Length: > 0 }])
-        .Select(assignment => RunNotice(AlertCode.RunFailed, assignment, $"The last run of {assignment.Instance} failed: {assignment.Runs[^1].Failure}. 'pryvd logs {assignment.Instance}' shows its output, 'pryvd component trigger {assignment.Instance.Component}' runs it now."));
+    private static IEnumerable<Notice> FailedRuns(ClusterState state) =>
+        BetweenRuns(state)
+            .Where(assignment => assignment.Runs is [.., { Failure.Length: > 0 }])
+            .Select(assignment =>
+                RunNotice(
+                    AlertCode.RunFailed,
+                    assignment,
+                    $"The last run of {assignment.Instance} failed: {assignment.Runs[^1].Failure}. 'pryvd logs {assignment.Instance}' shows its output, 'pryvd component trigger {assignment.Instance.Component}' runs it now."
+                )
+            );
 
     /// <summary>Reports overdue scheduled runs. Instances on a dead node are reported in that node's notice instead.</summary>
     private static IEnumerable<Notice> MissedRuns(ClusterState state, long nowMs) =>
@@ -167,13 +291,34 @@ internal static class RunningNotices
         where assignment.ScheduleCheckedMs > 0 && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
         let due = CronSchedule.Next(assignment.Spec.Schedule!, state.PastMs(assignment.ScheduleCheckedMs))
         where due + LateRunGrace.TotalMilliseconds < nowMs
-        select RunNotice(AlertCode.RunMissed, assignment, $"{assignment.Instance} was due {Age.Format(nowMs - due.Value)} ago and has not run; 'pryvd component explain {assignment.Instance}' says why. It runs once as soon as it can.");
+        select RunNotice(
+            AlertCode.RunMissed,
+            assignment,
+            $"{assignment.Instance} was due {Age.Format(nowMs - due.Value)} ago and has not run; 'pryvd component explain {assignment.Instance}' says why. It runs once as soon as it can."
+        );
 
-    private static Notice RunNotice(AlertCode code, Assignment assignment, string text) => new(code, $"instance/{assignment.Instance}", text);
+    private static Notice RunNotice(AlertCode code, Assignment assignment, string text) =>
+        new(code, $"instance/{assignment.Instance}", text);
 
-    private static IEnumerable<Notice> Stuck(ClusterState state) => state.Running.Assignments.All
-        .Where(assignment => (assignment.Wanted || AwaitsLostData(state, assignment)) && !LostHome.IsHomeNodeRemoved(state, assignment) && state.Running.StatusOf(assignment) is { } status && IsStuck(status) && !IsReportedByUpdate(state, status))
-        .Select(assignment => InstanceNotice(AlertCode.InstanceDown, assignment, Why(assignment.Instance, state.Running.StatusOf(assignment)!)) with { IsOutage = true });
+    private static IEnumerable<Notice> Stuck(ClusterState state) =>
+        state
+            .Running.Assignments.All.Where(assignment =>
+                (assignment.Wanted || AwaitsLostData(state, assignment))
+                && !LostHome.IsHomeNodeRemoved(state, assignment)
+                && state.Running.StatusOf(assignment) is { } status
+                && IsStuck(status)
+                && !IsReportedByUpdate(state, status)
+            )
+            .Select(assignment =>
+                InstanceNotice(
+                    AlertCode.InstanceDown,
+                    assignment,
+                    Why(assignment.Instance, state.Running.StatusOf(assignment)!)
+                ) with
+                {
+                    IsOutage = true,
+                }
+            );
 
     /// <summary>The alert of a halted update already names the instance that it waits for. No other state of an update may hide an outage.</summary>
     private static bool IsReportedByUpdate(ClusterState state, InstanceStatus status) =>
@@ -189,7 +334,8 @@ internal static class RunningNotices
     /// An instance that fails its health checks does not count as stuck, because it is restarted unless its component disables
     /// that.
     /// </summary>
-    private static bool IsStuck(InstanceStatus status) => status.State is InstanceState.DataLost or InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed
+    private static bool IsStuck(InstanceStatus status) =>
+        status.State is InstanceState.DataLost or InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed
         || status is { State: InstanceState.Unhealthy, Reason: StatusReason.RemovedUsersRemain };
 
     /// <summary>An instance that was stopped for an update is not started again while its data is lost.</summary>

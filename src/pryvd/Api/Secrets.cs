@@ -36,9 +36,17 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
     /// <summary>
     /// Returns the decrypted JSON value of a version, for use in a write. The value is not shown to the caller.
     /// </summary>
-    public async Task<string> OpenAsync(ExtraVar item, ServerCallContext context) => !item.IsSecret
-        ? item.Json
-        : (await _decryptor.OpenAsync([item], Caller.Identify(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken))[0];
+    public async Task<string> OpenAsync(ExtraVar item, ServerCallContext context) =>
+        !item.IsSecret
+            ? item.Json
+            : (
+                await _decryptor.OpenAsync(
+                    [item],
+                    Caller.Identify(context, host.RequireSession().NodeName),
+                    context.Deadline,
+                    context.CancellationToken
+                )
+            )[0];
 
     /// <summary>
     /// Converts variables to API messages. Secrets are revealed only on request, and each reveal is written to the audit log.
@@ -47,14 +55,22 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
     {
         var messages = items.Select(VarMessages.ToProto).ToList();
         var secret = Enumerable.Range(0, items.Count).Where(i => reveal && items[i].IsSecret).ToList();
-        var masked = Enumerable.Range(0, items.Count).Where(i => reveal && BackupSettings.HasPassword(items[i].Name.Key, items[i].Json)).ToList();
+        var masked = Enumerable
+            .Range(0, items.Count)
+            .Where(i => reveal && BackupSettings.HasPassword(items[i].Name.Key, items[i].Json))
+            .ToList();
         if (secret.Count + masked.Count == 0)
         {
             return messages;
         }
 
         var caller = Caller.Identify(context, host.RequireSession().NodeName);
-        var values = await _decryptor.OpenAsync(secret.ConvertAll(i => items[i]), caller, context.Deadline, context.CancellationToken);
+        var values = await _decryptor.OpenAsync(
+            secret.ConvertAll(i => items[i]),
+            caller,
+            context.Deadline,
+            context.CancellationToken
+        );
         foreach (var (i, value) in secret.Zip(values).Concat(masked.Select(i => (i, items[i].Json))))
         {
             audit.Revealed(caller, items[i].Name);
@@ -73,7 +89,10 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
             ?? throw Errors.NotFound($"Cannot decrypt secrets for node {actor.Node}: the node does not exist.");
         if (!node.MayOperate())
         {
-            await new NodeSecrets(state, node, OpenLocallyAsync).RequireAsync(request.Vars.Select(item => VarRequests.Name(item.Scope, item.Key)), cancel);
+            await new NodeSecrets(state, node, OpenLocallyAsync).RequireAsync(
+                request.Vars.Select(item => VarRequests.Name(item.Scope, item.Key)),
+                cancel
+            );
         }
 
         var receiver = new CertifiedName(session.Identity.Cluster.ClusterId, node.Id.Value);
@@ -83,7 +102,9 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
         foreach (var item in request.Vars)
         {
             var name = VarRequests.Name(item.Scope, item.Key);
-            reply.Sealed.Add(SecretDecryptor.WrapErrors(name, () => Reseal(sealing, item, node, SecretDecryptor.ForNode(receiver, name))));
+            reply.Sealed.Add(
+                SecretDecryptor.WrapErrors(name, () => Reseal(sealing, item, node, SecretDecryptor.ForNode(receiver, name)))
+            );
             audit.Revealed(actor, name);
         }
 

@@ -25,7 +25,8 @@ internal sealed class ServiceStatus : IAsyncDisposable
     }
 
     /// <summary>Notifies systemd that the node is ready, and starts updating the status line.</summary>
-    public static ServiceStatus Start(ServiceManager systemd, Func<string> status, TimeProvider clock) => new(systemd, status, clock);
+    public static ServiceStatus Start(ServiceManager systemd, Func<string> status, TimeProvider clock) =>
+        new(systemd, status, clock);
 
     /// <summary>Returns the status line. Never blocks.</summary>
     public static string Describe(NodeHost host)

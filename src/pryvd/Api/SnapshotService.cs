@@ -19,20 +19,31 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
     private int _count;
 
     public override async Task SaveSnapshot(
-        SaveSnapshotRequest request, IServerStreamWriter<SnapshotChunk> responseStream, ServerCallContext context)
+        SaveSnapshotRequest request,
+        IServerStreamWriter<SnapshotChunk> responseStream,
+        ServerCallContext context
+    )
     {
         try
         {
             if (Interlocked.Increment(ref _count) > MaxConcurrent)
             {
-                throw new RpcException(new Status(
-                    StatusCode.ResourceExhausted, $"{MaxConcurrent} snapshots are being saved from this node already; wait until one is done."));
+                throw new RpcException(
+                    new Status(
+                        StatusCode.ResourceExhausted,
+                        $"{MaxConcurrent} snapshots are being saved from this node already; wait until one is done."
+                    )
+                );
             }
 
             var session = host.RequireSession();
             await Reads.ConfirmAsync(session, context);
             await using var file = await TakeAsync(session, context.CancellationToken);
-            await SendAsync(file, new TimeoutStreamWriter<SnapshotChunk>(responseStream, limits.WriteTimeout, context), context.CancellationToken);
+            await SendAsync(
+                file,
+                new TimeoutStreamWriter<SnapshotChunk>(responseStream, limits.WriteTimeout, context),
+                context.CancellationToken
+            );
         }
         finally
         {
@@ -49,7 +60,14 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
         try
         {
             await Task.Run(() => session.Store.SaveSnapshot(path, cancel), cancel);
-            return new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 1, FileOptions.Asynchronous);
+            return new FileStream(
+                path,
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.Read | FileShare.Delete,
+                1,
+                FileOptions.Asynchronous
+            );
         }
         catch (SnapshotException failure)
         {
@@ -69,10 +87,20 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
     {
         var buffer = new byte[ChunkBytes];
         var total = file.Length;
-        for (var offset = 0L; offset < total;)
+        for (var offset = 0L; offset < total; )
         {
-            var length = await file.ReadAtLeastAsync(buffer, (int)Math.Min(ChunkBytes, total - offset), throwOnEndOfStream: true, cancel);
-            var chunk = new SnapshotChunk { Data = ByteString.CopyFrom(buffer, 0, length), Offset = offset, Total = total };
+            var length = await file.ReadAtLeastAsync(
+                buffer,
+                (int)Math.Min(ChunkBytes, total - offset),
+                throwOnEndOfStream: true,
+                cancel
+            );
+            var chunk = new SnapshotChunk
+            {
+                Data = ByteString.CopyFrom(buffer, 0, length),
+                Offset = offset,
+                Total = total,
+            };
             await writer.WriteAsync(chunk, "");
             offset += length;
         }

@@ -1,7 +1,7 @@
 using Pryvd.Commands;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
@@ -13,22 +13,46 @@ internal static class StandbyNotices
     /// </summary>
     public static IEnumerable<Notice> Collect(ClusterState state)
     {
-        var alone = state.Running.Assignments.All.Where(assignment => assignment is { HomeMade: true, Standby: null, Spec.StandbyMs: null } && Standbys.AreSupported(assignment.Spec)).ToList();
-        return alone.Count == 0 || !IsAdvised(state) ? [] :
-        [
-            new Notice(AlertCode.NoSecondCopy, "cluster/standbys", $"The data of {alone[0].Instance}{(alone.Count > 1 ? $" and {alone.Count - 1} more" : "")} is on only one machine, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy on another node, at most 5 minutes old; 0s turns this advice off."),
-        ];
+        var alone = state
+            .Running.Assignments.All.Where(assignment =>
+                assignment is { HomeMade: true, Standby: null, Spec.StandbyMs: null } && Standbys.AreSupported(assignment.Spec)
+            )
+            .ToList();
+        return alone.Count == 0 || !IsAdvised(state)
+            ? []
+            :
+            [
+                new Notice(
+                    AlertCode.NoSecondCopy,
+                    "cluster/standbys",
+                    $"The data of {alone[0].Instance}{(alone.Count > 1 ? $" and {alone.Count - 1} more" : "")} is on only one machine, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy on another node, at most 5 minutes old; 0s turns this advice off."
+                ),
+            ];
     }
 
     /// <summary>
     /// Recommends standbys for a new component with data folders, such as a compose project that is imported or taken over.
     /// </summary>
-    public static IEnumerable<string> ForNewComponents(ClusterState state, IEnumerable<ComponentSpec> specs) => !IsAdvised(state) ? [] : specs
-        .Where(spec => !state.Running.Components.ContainsKey(spec.Name) && spec.StandbyMs is null && Standbys.AreSupported(spec) && spec.ProcessSpecs.Any(process => process.Folders.Count > 0)).Take(1)
-        .Select(spec => $"The data of {spec.Name} will be on only one machine, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy of all data on another node.");
+    public static IEnumerable<string> ForNewComponents(ClusterState state, IEnumerable<ComponentSpec> specs) =>
+        !IsAdvised(state)
+            ? []
+            : specs
+                .Where(spec =>
+                    !state.Running.Components.ContainsKey(spec.Name)
+                    && spec.StandbyMs is null
+                    && Standbys.AreSupported(spec)
+                    && spec.ProcessSpecs.Any(process => process.Folders.Count > 0)
+                )
+                .Take(1)
+                .Select(spec =>
+                    $"The data of {spec.Name} will be on only one machine, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy of all data on another node."
+                );
 
     /// <summary>Returns whether the cluster has a second worker, but neither standbys nor backups are configured.</summary>
     private static bool IsAdvised(ClusterState state) =>
-        state.Nodes.Active.Count(node => node is { Role: not NodeRole.Witness } && node.Has(Duty.Worker)) > 1 && CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
-        && BackupSettings.From(state.Vars).To.Length == 0 && state.Running.Assignments.All.All(assignment => assignment.Standby is null) && state.Vars.Find(new VarName(VarScope.Cluster, SettingRule.Standby.Key)) is null;
+        state.Nodes.Active.Count(node => node is { Role: not NodeRole.Witness } && node.Has(Duty.Worker)) > 1
+        && CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
+        && BackupSettings.From(state.Vars).To.Length == 0
+        && state.Running.Assignments.All.All(assignment => assignment.Standby is null)
+        && state.Vars.Find(new VarName(VarScope.Cluster, SettingRule.Standby.Key)) is null;
 }

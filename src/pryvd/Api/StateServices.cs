@@ -27,7 +27,13 @@ internal sealed class StateServices
     private readonly DataCopyService _copies;
     private readonly ReceiverService _receivers;
 
-    public StateServices(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, Serilog.ILogger log, WatchLimits? limits = null)
+    public StateServices(
+        NodeHost host,
+        LeaderCalls leader,
+        ArtifactStore artifacts,
+        Serilog.ILogger log,
+        WatchLimits? limits = null
+    )
     {
         var bounds = limits ?? WatchLimits.Default;
         var reads = new Reads(host);
@@ -67,10 +73,23 @@ internal sealed class StateServices
         _copies.Register();
     }
 
-    public IServiceCollection AddTo(IServiceCollection services) => services
-        .AddSingleton(_tokens).AddSingleton(_nodes).AddSingleton(_vars).AddSingleton(_events).AddSingleton(_snapshots)
-        .AddSingleton(_components).AddSingleton(_routes).AddSingleton(_metrics).AddSingleton(_logs).AddSingleton(_exec).AddSingleton(_jobs).AddSingleton(_users).AddSingleton(_backups).AddSingleton(_receivers)
-        .AddSingleton(_copies);
+    public IServiceCollection AddTo(IServiceCollection services) =>
+        services
+            .AddSingleton(_tokens)
+            .AddSingleton(_nodes)
+            .AddSingleton(_vars)
+            .AddSingleton(_events)
+            .AddSingleton(_snapshots)
+            .AddSingleton(_components)
+            .AddSingleton(_routes)
+            .AddSingleton(_metrics)
+            .AddSingleton(_logs)
+            .AddSingleton(_exec)
+            .AddSingleton(_jobs)
+            .AddSingleton(_users)
+            .AddSingleton(_backups)
+            .AddSingleton(_receivers)
+            .AddSingleton(_copies);
 
     public static void Map(IEndpointRouteBuilder app)
     {

@@ -10,7 +10,10 @@ namespace Pryvd.Api;
 internal static class StoreFaults
 {
     /// <summary>Returns null for any other kind of failure.</summary>
-    public static RpcException? ToRpcException(Exception failure) => failure is StoreException fault
-        ? new RpcException(new Status(StatusCode.Unavailable, $"This node is shutting down; use another node: {fault.Message}"))
-        : null;
+    public static RpcException? ToRpcException(Exception failure) =>
+        failure is StoreException fault
+            ? new RpcException(
+                new Status(StatusCode.Unavailable, $"This node is shutting down; use another node: {fault.Message}")
+            )
+            : null;
 }

@@ -13,7 +13,11 @@ namespace Pryvd.Api;
 /// </summary>
 internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStreams.ProgramStreamsBase
 {
-    public override async Task Join(IAsyncStreamReader<StreamPiece> requestStream, IServerStreamWriter<StreamPiece> responseStream, ServerCallContext context)
+    public override async Task Join(
+        IAsyncStreamReader<StreamPiece> requestStream,
+        IServerStreamWriter<StreamPiece> responseStream,
+        ServerCallContext context
+    )
     {
         var session = host.RequireSession();
         if (Caller.Identify(context, session.NodeName).Uid is not 0 and var uid && uid != Hosting.Libc.EffectiveUser())
@@ -26,7 +30,8 @@ internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStream
             throw Errors.Invalid("The first message of a stream must be the opening request.");
         }
 
-        var node = session.Store.Read().State.Nodes.FindActive(opening.Node) ?? throw Errors.NotFound($"There is no node '{Clip.To(opening.Node, Names.MaxName)}'.");
+        var node = session.Store.Read().State.Nodes.FindActive(opening.Node)
+            ?? throw Errors.NotFound($"There is no node '{Clip.To(opening.Node, Names.MaxName)}'.");
         if (opening.What == UserMove.ExportStream)
         {
             audit.UserDataExported(Caller.Identify(context, session.NodeName), opening.Replica);
@@ -49,13 +54,16 @@ internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStream
         }
     }
 
-    private static async Task SendAsync(IAsyncStreamReader<StreamPiece> from, IClientStreamWriter<StreamPiece> to, CancellationToken cancel)
+    private static async Task SendAsync(
+        IAsyncStreamReader<StreamPiece> from,
+        IClientStreamWriter<StreamPiece> to,
+        CancellationToken cancel
+    )
     {
         do
         {
             await to.WriteAsync(from.Current, cancel);
-        }
-        while (await from.MoveNext(cancel));
+        } while (await from.MoveNext(cancel));
         await to.CompleteAsync();
     }
 }

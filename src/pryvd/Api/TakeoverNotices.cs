@@ -1,6 +1,6 @@
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
 using Pryvd.Planning;
 
 namespace Pryvd.Api;
@@ -27,12 +27,28 @@ internal static class TakeoverNotices
             return null;
         }
 
-        var awaited = string.Join(" or ", Succession.UnavailableInSync(state, primary).Append(primary).Select(copy => $"{copy.Instance} on {state.Nodes.Find(copy.Node)?.Name}"));
-        var successor = state.Running.Assignments.CopiesOf(primary.Instance).Where(copy => copy.Role == InstanceRole.Follower && Succession.IsAvailable(state, copy)).OrderByDescending(copy => copy.InSync).ThenByDescending(copy => copy.SyncMs).FirstOrDefault();
+        var awaited = string.Join(
+            " or ",
+            Succession
+                .UnavailableInSync(state, primary)
+                .Append(primary)
+                .Select(copy => $"{copy.Instance} on {state.Nodes.Find(copy.Node)?.Name}")
+        );
+        var successor = state
+            .Running.Assignments.CopiesOf(primary.Instance)
+            .Where(copy => copy.Role == InstanceRole.Follower && Succession.IsAvailable(state, copy))
+            .OrderByDescending(copy => copy.InSync)
+            .ThenByDescending(copy => copy.SyncMs)
+            .FirstOrDefault();
         var waits = $"{primary.Instance.First} has taken no writes for {Age.Format(nowMs - since)}: it waits for {awaited}";
-        return successor is null ? $"{waits}, because no other copy is healthy." : $"{waits}, which may have writes that {successor.Instance} lacks. "
-            + (Succession.FindNodeCondition(state, primary) is { } condition ? condition.Text
-                : $"'pryvd component switchover {primary.Instance.First} --accept-loss' lets {successor.Instance} take over and loses {Loss(state, successor, nowMs)}; 'pryvd component explain {primary.Instance}' says more.");
+        return successor is null
+            ? $"{waits}, because no other copy is healthy."
+            : $"{waits}, which may have writes that {successor.Instance} lacks. "
+                + (
+                    Succession.FindNodeCondition(state, primary) is { } condition
+                        ? condition.Text
+                        : $"'pryvd component switchover {primary.Instance.First} --accept-loss' lets {successor.Instance} take over and loses {Loss(state, successor, nowMs)}; 'pryvd component explain {primary.Instance}' says more."
+                );
     }
 
     private static string Loss(ClusterState state, Assignment successor, long nowMs)
@@ -42,6 +58,8 @@ internal static class TakeoverNotices
             return "those writes";
         }
 
-        return successor.SyncMs == 0 ? "all that it has not copied yet" : $"what was written since it fell behind, {Age.Format(nowMs - state.PastMs(successor.SyncMs))} ago";
+        return successor.SyncMs == 0
+            ? "all that it has not copied yet"
+            : $"what was written since it fell behind, {Age.Format(nowMs - state.PastMs(successor.SyncMs))} ago";
     }
 }

@@ -28,14 +28,21 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
     {
         leader.Register<CreateTokenRequest, CreateTokenReply>(CreateMethod, CreateAsync);
         writes.Register<RevokeTokenRequest>(
-            RevokeMethod, "token revoke", request => request.RequestId,
-            (request, envelope) => envelope.RevokeToken = new RevokeToken { Id = request.Id });
+            RevokeMethod,
+            "token revoke",
+            request => request.RequestId,
+            (request, envelope) => envelope.RevokeToken = new RevokeToken { Id = request.Id }
+        );
     }
 
     public override Task<CreateTokenReply> CreateToken(CreateTokenRequest request, ServerCallContext context)
     {
         var lifetime = LifetimeOf(request);
-        return writes.SendAsync<CreateTokenReply>(request, $"token for role {RoleOf(request).Word()}, for {lifetime.TotalSeconds} s", context);
+        return writes.SendAsync<CreateTokenReply>(
+            request,
+            $"token for role {RoleOf(request).Word()}, for {lifetime.TotalSeconds} s",
+            context
+        );
     }
 
     public override async Task<ListTokensReply> ListTokens(ListTokensRequest request, ServerCallContext context)
@@ -49,7 +56,9 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
     public override Task<WriteReply> RevokeToken(RevokeTokenRequest request, ServerCallContext context) =>
         Names.IsName(request.Id)
             ? writes.SendAsync<WriteReply>(request, "token/" + request.Id, context)
-            : throw Errors.Invalid($"'{Clip.To(request.Id, Names.MaxName)}' is not a valid token id; 'pryvd token list' shows those that exist.");
+            : throw Errors.Invalid(
+                $"'{Clip.To(request.Id, Names.MaxName)}' is not a valid token id; 'pryvd token list' shows those that exist."
+            );
 
     /// <summary>Runs on the leader. A retry of the same request derives the same token and finds it already recorded.</summary>
     private async Task<CreateTokenReply> CreateAsync(CreateTokenRequest request, Actor actor, CancellationToken cancel)
@@ -80,9 +89,14 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
     /// </summary>
     private CreateTokenReply Reply(JoinToken token, ClusterSession session)
     {
-        if (session.Store.Read().State.Tokens.GetValueOrDefault(token.Id) is not { } recorded || !token.Matches(recorded.Hash.Span))
+        if (
+            session.Store.Read().State.Tokens.GetValueOrDefault(token.Id) is not { } recorded
+            || !token.Matches(recorded.Hash.Span)
+        )
         {
-            throw Errors.Conflict("The request id belongs to another request, or its token has already been deleted; try again with a new request id.");
+            throw Errors.Conflict(
+                "The request id belongs to another request, or its token has already been deleted; try again with a new request id."
+            );
         }
 
         return new CreateTokenReply
@@ -95,24 +109,27 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
         };
     }
 
-    private static NodeRole RoleOf(CreateTokenRequest request) => EnumNames.TryParseRole(request.Role, out var role)
-        ? role
-        : throw Errors.Invalid(NodeRecords.ValidateRole(request.Role)!);
+    private static NodeRole RoleOf(CreateTokenRequest request) =>
+        EnumNames.TryParseRole(request.Role, out var role) ? role : throw Errors.Invalid(NodeRecords.ValidateRole(request.Role)!);
 
-    private static TimeSpan LifetimeOf(CreateTokenRequest request) => request.TtlSeconds switch
-    {
-        0 => TimeSpan.FromSeconds(DefaultLifetimeSeconds),
-        >= MinLifetimeSeconds and <= MaxLifetimeSeconds => TimeSpan.FromSeconds(request.TtlSeconds),
-        _ => throw Errors.Invalid($"A token lifetime of {request.TtlSeconds} s is not allowed; choose from one second to 30 days."),
-    };
+    private static TimeSpan LifetimeOf(CreateTokenRequest request) =>
+        request.TtlSeconds switch
+        {
+            0 => TimeSpan.FromSeconds(DefaultLifetimeSeconds),
+            >= MinLifetimeSeconds and <= MaxLifetimeSeconds => TimeSpan.FromSeconds(request.TtlSeconds),
+            _ => throw Errors.Invalid(
+                $"A token lifetime of {request.TtlSeconds} s is not allowed; choose from one second to 30 days."
+            ),
+        };
 
-    private static TokenInfo ToProto(Token token, long nowMs) => new()
-    {
-        Id = token.Id,
-        Role = token.Role.Word(),
-        ExpiresMs = token.ExpiresMs,
-        State = token.StateAt(nowMs),
-        UsedBy = token.UsedByName,
-        CreatedBy = token.CreatedBy.ToString(),
-    };
+    private static TokenInfo ToProto(Token token, long nowMs) =>
+        new()
+        {
+            Id = token.Id,
+            Role = token.Role.Word(),
+            ExpiresMs = token.ExpiresMs,
+            State = token.StateAt(nowMs),
+            UsedBy = token.UsedByName,
+            CreatedBy = token.CreatedBy.ToString(),
+        };
 }

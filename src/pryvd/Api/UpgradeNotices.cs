@@ -12,13 +12,23 @@ internal static class UpgradeNotices
     /// <summary>The features that each command version introduced, as the manual describes them.</summary>
     private static readonly (uint Since, string News)[] News =
     [
-        (CommandVersions.Second, "users, jobs such as moves and rolls, backups, replicas, containers, rendered files, sources of machines, and updates with canaries, pauses and rollbacks"),
-        (CommandVersions.Third, "tracking of which copies of an instance have all acknowledged writes, so that only those take over"),
-        (CommandVersions.Fourth, "standbys, alert notifications, and automatic rollback of failed versions even if their file has no 'update' key"),
+        (
+            CommandVersions.Second,
+            "users, jobs such as moves and rolls, backups, replicas, containers, rendered files, sources of machines, and updates with canaries, pauses and rollbacks"
+        ),
+        (
+            CommandVersions.Third,
+            "tracking of which copies of an instance have all acknowledged writes, so that only those take over"
+        ),
+        (
+            CommandVersions.Fourth,
+            "standbys, alert notifications, and automatic rollback of failed versions even if their file has no 'update' key"
+        ),
     ];
 
     public static IEnumerable<Notice> Collect(ClusterState state) =>
-        Versions(state).Select(text => new Notice(AlertCode.MixedVersions, "cluster/versions", text) { IsTransient = true })
+        Versions(state)
+            .Select(text => new Notice(AlertCode.MixedVersions, "cluster/versions", text) { IsTransient = true })
             .Concat(Guards(state).Select(text => new Notice(AlertCode.GuardOutdated, "cluster/guards", text)));
 
     /// <summary>
@@ -26,16 +36,30 @@ internal static class UpgradeNotices
     /// </summary>
     public static IEnumerable<string> Versions(ClusterState state)
     {
-        var versions = state.Nodes.Active.GroupBy(node => CommandVersions.ReleaseOf(node), StringComparer.Ordinal).OrderBy(group => group.First().CommandVersion).ThenBy(group => group.Key, StringComparer.Ordinal).ToList();
+        var versions = state
+            .Nodes.Active.GroupBy(node => CommandVersions.ReleaseOf(node), StringComparer.Ordinal)
+            .OrderBy(group => group.First().CommandVersion)
+            .ThenBy(group => group.Key, StringComparer.Ordinal)
+            .ToList();
         if (versions.Count < 2)
         {
             return [];
         }
 
-        var (oldest, newest) = (state.Nodes.Active.Min(node => node.CommandVersion), state.Nodes.Active.Max(node => node.CommandVersion));
-        var waiting = News.Where(item => item.Since > oldest && item.Since <= newest && item.Since > state.Cluster?.ClusterVersion).Select(item => item.News).ToList();
+        var (oldest, newest) = (
+            state.Nodes.Active.Min(node => node.CommandVersion),
+            state.Nodes.Active.Max(node => node.CommandVersion)
+        );
+        var waiting = News.Where(item =>
+                item.Since > oldest && item.Since <= newest && item.Since > state.Cluster?.ClusterVersion
+            )
+            .Select(item => item.News)
+            .ToList();
         var all = string.Join("; ", versions.Select(group => $"pryvd {group.Key} on {ListNames([.. group])}"));
-        return [$"The nodes have different versions: {all}. {(waiting.Count > 0 ? $"These features become available when all run the newest: {string.Join("; ", waiting)}." : "Upgrade the older ones.")}"];
+        return
+        [
+            $"The nodes have different versions: {all}. {(waiting.Count > 0 ? $"These features become available when all run the newest: {string.Join("; ", waiting)}." : "Upgrade the older ones.")}",
+        ];
     }
 
     /// <summary>
@@ -44,14 +68,19 @@ internal static class UpgradeNotices
     /// </summary>
     private static IEnumerable<string> Guards(ClusterState state)
     {
-        var waiting = state.Nodes.Active.Where(node => node.Warnings.Any(warning => warning.Kind == NodeWarningKind.GuardOutdated)).ToList();
-        return waiting.Count == 0 ? [] :
-        [
-            $"The guard of {ListNames(waiting)} still runs the previous version, because an upgrade stops no instance. Running instances are safe; containers may need the new guard. "
-            + "A reboot updates it: 'pryvd node roll --reboot' reboots the machines one at a time.",
-        ];
+        var waiting = state
+            .Nodes.Active.Where(node => node.Warnings.Any(warning => warning.Kind == NodeWarningKind.GuardOutdated))
+            .ToList();
+        return waiting.Count == 0
+            ? []
+            :
+            [
+                $"The guard of {ListNames(waiting)} still runs the previous version, because an upgrade stops no instance. Running instances are safe; containers may need the new guard. "
+                    + "A reboot updates it: 'pryvd node roll --reboot' reboots the machines one at a time.",
+            ];
     }
 
     private static string ListNames(List<Node> nodes) =>
-        string.Join(", ", nodes.Take(MaxListedNames).Select(node => node.Name)) + (nodes.Count > MaxListedNames ? $" and {nodes.Count - MaxListedNames} more" : "");
+        string.Join(", ", nodes.Take(MaxListedNames).Select(node => node.Name))
+        + (nodes.Count > MaxListedNames ? $" and {nodes.Count - MaxListedNames} more" : "");
 }

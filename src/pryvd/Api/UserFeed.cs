@@ -27,8 +27,7 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
                 last = UserRow.Key(user.Component, user.Key);
                 yield return new UserChange { User = UserMessages.ToProto(user) };
             }
-        }
-        while (page.Count == PageSize);
+        } while (page.Count == PageSize);
         yield return new UserChange { Position = view.Now.ToString() };
     }
 
@@ -60,11 +59,21 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
             var user = users.Get(instance.Component, UserName.KeyOf(name));
             if (exists ? user?.Changed == item.Position.Index : user is null)
             {
-                yield return new UserChange { User = user is null ? RemovedUser(instance, name, item) : UserMessages.ToProto(user), Removed = user is null };
+                yield return new UserChange
+                {
+                    User = user is null ? RemovedUser(instance, name, item) : UserMessages.ToProto(user),
+                    Removed = user is null,
+                };
             }
         }
     }
 
     private static Pryv.V1.User RemovedUser(InstanceId instance, string name, Model.Event item) =>
-        new() { Name = name, Component = instance.Component, Instance = instance.ToString(), ChangedIndex = item.Position.Index.Value };
+        new()
+        {
+            Name = name,
+            Component = instance.Component,
+            Instance = instance.ToString(),
+            ChangedIndex = item.Position.Index.Value,
+        };
 }

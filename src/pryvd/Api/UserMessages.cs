@@ -10,13 +10,21 @@ namespace Pryvd.Api;
 internal static class UserMessages
 {
     public static Pryv.V1.User ToProto(User user) =>
-        new() { Name = user.Name, Component = user.Component, Instance = user.Instance.ToString(), ChangedIndex = user.Changed.Value };
+        new()
+        {
+            Name = user.Name,
+            Component = user.Component,
+            Instance = user.Instance.ToString(),
+            ChangedIndex = user.Changed.Value,
+        };
 
     /// <summary>Converts a user, including the datacenter that holds the user's data.</summary>
     public static Pryv.V1.User ToProto(ClusterState state, User user)
     {
         var message = ToProto(user);
-        message.Datacenter = state.Running.Assignments.ServingOf(user.Instance) is { } assignment ? state.Nodes.Find(assignment.Node)?.Datacenter ?? "" : "";
+        message.Datacenter = state.Running.Assignments.ServingOf(user.Instance) is { } assignment
+            ? state.Nodes.Find(assignment.Node)?.Datacenter ?? ""
+            : "";
         return message;
     }
 
@@ -41,7 +49,12 @@ internal static class UserMessages
         var home = new UserHome { User = ToProto(state, user) };
         if (state.Running.Assignments.ServingOf(instance) is { } assignment && state.Nodes.Find(assignment.Node) is { } node)
         {
-            (home.Node, home.Address, home.Generation, home.Healthy) = (node.Name, node.Host, assignment.Generation, RouteTable.IsServing(state, assignment, node));
+            (home.Node, home.Address, home.Generation, home.Healthy) = (
+                node.Name,
+                node.Host,
+                assignment.Generation,
+                RouteTable.IsServing(state, assignment, node)
+            );
             foreach (var (name, port) in assignment.Ports)
             {
                 home.Ports[name] = port;

@@ -20,7 +20,8 @@ namespace Pryvd.Api;
 /// Manages which instance is each user's home (S2). Lookups read this node's local state, because proxies and registries make one
 /// for every request.
 /// </summary>
-internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches) : Users.UsersBase
+internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches)
+    : Users.UsersBase
 {
     private const string AddMethod = "/pryv.v1.Users/AddUsers";
     private const string RemoveMethod = "/pryv.v1.Users/RemoveUsers";
@@ -31,40 +32,79 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
 
     public void Register()
     {
-        writes.Register<AddUsersRequest>(AddMethod, "user add", request => request.RequestId, (request, envelope) =>
-        {
-            var state = host.RequireSession().Store.Read().State;
-            envelope.AddUsers = UserRequests.Add(state, request);
-            UserRequests.RequireNoPendingDeletion(state, host.RequireStore().Users, envelope.AddUsers);
-        });
+        writes.Register<AddUsersRequest>(
+            AddMethod,
+            "user add",
+            request => request.RequestId,
+            (request, envelope) =>
+            {
+                var state = host.RequireSession().Store.Read().State;
+                envelope.AddUsers = UserRequests.Add(state, request);
+                UserRequests.RequireNoPendingDeletion(state, host.RequireStore().Users, envelope.AddUsers);
+            }
+        );
         leader.Register<MoveUserRequest, WriteReply>(MoveMethod, MoveAsync);
-        writes.Register<EraseUserRequest>(EraseMethod, "user erase", request => request.RequestId, (request, envelope) =>
-        {
-            envelope.PutJob = JobRecords.ToProto(new JobChange(UserEraseRequest.CreateJob(host.RequireSession().Store.Read().State, host.RequireStore().Users, request), []));
-            envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
-        });
-        writes.Register<ReplicateUserRequest>(ReplicateMethod, "user replicate", request => request.RequestId, (request, envelope) => envelope.ReplicateUser = UserRequests.Replicate(request));
-        writes.Register<RemoveUsersRequest>(RemoveMethod, "user remove", request => request.RequestId, (request, envelope) => envelope.RemoveUsers = new RemoveUsers
-        {
-            Component = UserRequests.Component(host.RequireSession().Store.Read().State, request.Component),
-            Keys = { request.Names.Select(name => UserRequests.Name(name).Key) },
-        });
+        writes.Register<EraseUserRequest>(
+            EraseMethod,
+            "user erase",
+            request => request.RequestId,
+            (request, envelope) =>
+            {
+                envelope.PutJob = JobRecords.ToProto(
+                    new JobChange(
+                        UserEraseRequest.CreateJob(host.RequireSession().Store.Read().State, host.RequireStore().Users, request),
+                        []
+                    )
+                );
+                envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
+            }
+        );
+        writes.Register<ReplicateUserRequest>(
+            ReplicateMethod,
+            "user replicate",
+            request => request.RequestId,
+            (request, envelope) => envelope.ReplicateUser = UserRequests.Replicate(request)
+        );
+        writes.Register<RemoveUsersRequest>(
+            RemoveMethod,
+            "user remove",
+            request => request.RequestId,
+            (request, envelope) =>
+                envelope.RemoveUsers = new RemoveUsers
+                {
+                    Component = UserRequests.Component(host.RequireSession().Store.Read().State, request.Component),
+                    Keys = { request.Names.Select(name => UserRequests.Name(name).Key) },
+                }
+        );
     }
 
     public override async Task<AddUsersReply> AddUsers(AddUsersRequest request, ServerCallContext context)
     {
         if (request.Users.Count is 0 or > Commands.Limits.WritesInCommand)
         {
-            throw Errors.Invalid($"A request must add from 1 to {Commands.Limits.WritesInCommand} users, not {request.Users.Count}.");
+            throw Errors.Invalid(
+                $"A request must add from 1 to {Commands.Limits.WritesInCommand} users, not {request.Users.Count}."
+            );
         }
 
         // The component is chosen here, so that the reply can name the instances.
         request.Component = UserRequests.Add(host.RequireSession().Store.Read().State, request).Component;
-        var reply = await writes.SendAsync<WriteReply>(request, Subject(request.Component, [.. request.Users.Select(user => user.Name)]), context);
+        var reply = await writes.SendAsync<WriteReply>(
+            request,
+            Subject(request.Component, [.. request.Users.Select(user => user.Name)]),
+            context
+        );
         return new AddUsersReply
         {
             Index = reply.Index,
-            Users = { reply.Versions.Select(home => new AddedUser { Instance = new InstanceId(request.Component, (int)(home < 0 ? -1 - home : home)).ToString(), Known = home < 0 }) },
+            Users =
+            {
+                reply.Versions.Select(home => new AddedUser
+                {
+                    Instance = new InstanceId(request.Component, (int)(home < 0 ? -1 - home : home)).ToString(),
+                    Known = home < 0,
+                }),
+            },
         };
     }
 
@@ -86,16 +126,28 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     public override Task<WriteReply> ReplicateUser(ReplicateUserRequest request, ServerCallContext context)
     {
         var command = UserRequests.Replicate(request);
-        var assignment = host.RequireSession().Store.Read().State.Running.Assignments.ServingOf(RequestParser.ParseInstance(request.To));
-        if (!command.Ends && assignment is not null && UserMoveRequest.DescribeMissingHooks(assignment) is { Length: > 0 } missing)
+        var assignment = host.RequireSession()
+            .Store.Read()
+            .State.Running.Assignments.ServingOf(RequestParser.ParseInstance(request.To));
+        if (
+            !command.Ends
+            && assignment is not null
+            && UserMoveRequest.DescribeMissingHooks(assignment) is { Length: > 0 } missing
+        )
         {
             throw Errors.Conflict($"{request.To} cannot keep a copy: {missing}");
         }
 
         var (store, target) = (host.RequireStore(), RequestParser.ParseInstance(request.To));
-        if (!command.Ends && store.Users.Get(command.Component, command.Key) is { } user && !DataResidency.Allows(store.Read().State, user.Instance, target))
+        if (
+            !command.Ends
+            && store.Users.Get(command.Component, command.Key) is { } user
+            && !DataResidency.Allows(store.Read().State, user.Instance, target)
+        )
         {
-            throw Errors.Conflict($"The data of {user.Name} must stay in its {DataResidency.KeyOf(store.Read().State, user.Component)} ('stays_in' of {user.Component}), and {target} is outside it.");
+            throw Errors.Conflict(
+                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(store.Read().State, user.Component)} ('stays_in' of {user.Component}), and {target} is outside it."
+            );
         }
 
         return writes.SendAsync<WriteReply>(request, $"{Subject(command.Component, [request.Name])} to {request.To}", context);
@@ -109,7 +161,9 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         var name = UserRequests.Name(request.Name);
         var (view, info) = await reads.GetViewAsync(new ReadMode { Stale = true }, context);
         var homes = Find(view, request.Component, name).Select(user => UserMessages.Home(view.State, user)).ToList();
-        return homes.Count > 0 ? new GetUserReply { Homes = { homes }, Info = info } : throw NotFound(request.Component, name.Text);
+        return homes.Count > 0
+            ? new GetUserReply { Homes = { homes }, Info = info }
+            : throw NotFound(request.Component, name.Text);
     }
 
     public override async Task<ListUsersReply> ListUsers(ListUsersRequest request, ServerCallContext context)
@@ -123,19 +177,36 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
             component = UserRequests.Component(view.State, "");
         }
 
-        var page = host.RequireStore().Users.ListAfter(component, Model.Users.UserName.KeyOf(request.Prefix), home, request.PageToken, limit + 1);
-        var fitting = ReplySize.TakeFitting(page.Take(limit).Select(user => UserMessages.ToProto(view.State, user)), user => user.CalculateSize());
-        var reply = new ListUsersReply { Users = { fitting }, Info = info, NextPageToken = fitting.Count < page.Count ? UserRow.Key(page[fitting.Count - 1].Component, page[fitting.Count - 1].Key) : "" };
+        var page = host.RequireStore()
+            .Users.ListAfter(component, Model.Users.UserName.KeyOf(request.Prefix), home, request.PageToken, limit + 1);
+        var fitting = ReplySize.TakeFitting(page.Take(limit).Select(user => UserMessages.ToProto(view.State, user)), user =>
+            user.CalculateSize()
+        );
+        var reply = new ListUsersReply
+        {
+            Users = { fitting },
+            Info = info,
+            NextPageToken =
+                fitting.Count < page.Count ? UserRow.Key(page[fitting.Count - 1].Component, page[fitting.Count - 1].Key) : "",
+        };
         if (request.PageToken.Length == 0)
         {
-            reply.Counts.Add(view.State.UserCounts.Where(count => (component.Length == 0 || count.Key.Component == component) && (home is null || count.Key == home))
-                .Select(count => new UserCount { Instance = count.Key.ToString(), Users = count.Value }));
+            reply.Counts.Add(
+                view.State.UserCounts.Where(count =>
+                        (component.Length == 0 || count.Key.Component == component) && (home is null || count.Key == home)
+                    )
+                    .Select(count => new UserCount { Instance = count.Key.ToString(), Users = count.Value })
+            );
         }
 
         return reply;
     }
 
-    public override Task WatchUsers(WatchUsersRequest request, IServerStreamWriter<UserChange> responseStream, ServerCallContext context) =>
+    public override Task WatchUsers(
+        WatchUsersRequest request,
+        IServerStreamWriter<UserChange> responseStream,
+        ServerCallContext context
+    ) =>
         watches.RunAsync(context, responseStream, request.Since, session => new UserFeed(session.Store.Users, request.Component));
 
     /// <summary>Runs on the leader.</summary>
@@ -146,7 +217,9 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         {
             [var only] => only,
             [] => throw NotFound(request.Component, request.Name),
-            var several => throw Errors.Invalid($"{request.Name} has data in {string.Join(" and ", several.Select(home => home.Instance))}; use --component to choose which data to move."),
+            var several => throw Errors.Invalid(
+                $"{request.Name} has data in {string.Join(" and ", several.Select(home => home.Instance))}; use --component to choose which data to move."
+            ),
         };
         if (UserMoveRequest.Start(view.State, user, request) is not { } job)
         {
@@ -163,12 +236,15 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     private List<User> Find(ReadView view, string component, Model.Users.UserName name)
     {
         var users = host.RequireStore().Users;
-        var components = component.Length > 0 ? [component] : view.State.UserCounts.Keys.Select(instance => instance.Component).Distinct();
+        var components =
+            component.Length > 0 ? [component] : view.State.UserCounts.Keys.Select(instance => instance.Component).Distinct();
         return [.. components.Select(item => users.Get(item, name.Key)).OfType<User>()];
     }
 
-    private static RpcException NotFound(string component, string name) => Errors.NotFound(
-        $"There is no user {Clip.To(name, Names.MaxName)}{(component.Length > 0 ? $" in {Clip.To(component, Names.MaxName)}" : "")}; 'pryvd user add' adds one.");
+    private static RpcException NotFound(string component, string name) =>
+        Errors.NotFound(
+            $"There is no user {Clip.To(name, Names.MaxName)}{(component.Length > 0 ? $" in {Clip.To(component, Names.MaxName)}" : "")}; 'pryvd user add' adds one."
+        );
 
     private static string Subject(string component, IReadOnlyList<string> names)
     {

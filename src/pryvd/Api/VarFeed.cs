@@ -12,11 +12,17 @@ internal sealed class VarFeed(VarScope? scope, string prefix) : Feed<VarChange>(
 
     protected override IEnumerable<VarChange> InitialItems(ReadView view)
     {
-        var items = (scope is { } one ? view.State.Vars.InScope(one) : view.State.Vars.All()).Where(item => IsWatched(item.Name)).ToList();
-        return items.Select((item, number) => new VarChange { Var = VarMessages.ToProto(item), Position = number == items.Count - 1 ? view.Now.ToString() : "" });
+        var items = (scope is { } one ? view.State.Vars.InScope(one) : view.State.Vars.All())
+            .Where(item => IsWatched(item.Name))
+            .ToList();
+        return items.Select(
+            (item, number) =>
+                new VarChange { Var = VarMessages.ToProto(item), Position = number == items.Count - 1 ? view.Now.ToString() : "" }
+        );
     }
 
-    protected override IEnumerable<VarChange> Changes(ReadView view, IReadOnlyList<Model.Event> events) => events.Select(item => Change(view, item)).OfType<VarChange>();
+    protected override IEnumerable<VarChange> Changes(ReadView view, IReadOnlyList<Model.Event> events) =>
+        events.Select(item => Change(view, item)).OfType<VarChange>();
 
     private VarChange? Change(ReadView view, Model.Event item)
     {
@@ -34,16 +40,29 @@ internal sealed class VarFeed(VarScope? scope, string prefix) : Feed<VarChange>(
 
         // Skip the variable if it changed again later, because that change has its own event.
         return current.Index == item.Position.Index
-            ? new VarChange { Var = VarMessages.ToProto(current), Deleted = current.Deleted, Position = item.Position.ToString() }
+            ? new VarChange
+            {
+                Var = VarMessages.ToProto(current),
+                Deleted = current.Deleted,
+                Position = item.Position.ToString(),
+            }
             : null;
     }
 
-    private static VarChange DeletedChange(VarName name, Model.Event item) => new()
-    {
-        Var = new Var { Key = name.Key, Scope = name.Scope.ToString(), Index = item.Position.Index.Value, TimeMs = item.TimeMs, Actor = item.Actor.ToString() },
-        Deleted = true,
-        Position = item.Position.ToString(),
-    };
+    private static VarChange DeletedChange(VarName name, Model.Event item) =>
+        new()
+        {
+            Var = new Var
+            {
+                Key = name.Key,
+                Scope = name.Scope.ToString(),
+                Index = item.Position.Index.Value,
+                TimeMs = item.TimeMs,
+                Actor = item.Actor.ToString(),
+            },
+            Deleted = true,
+            Position = item.Position.ToString(),
+        };
 
     private bool IsWatched(VarName name) =>
         (scope is null || name.Scope == scope) && name.Key.StartsWith(prefix, StringComparison.Ordinal);

@@ -6,20 +6,22 @@ namespace Pryvd.Api;
 /// <summary>Converts variables to API messages, with secrets masked.</summary>
 internal static class VarMessages
 {
-    public static Var ToProto(ExtraVar item) => new()
-    {
-        Key = item.Name.Key,
-        Scope = item.Name.Scope.ToString(),
-        Json = MaskPassword(item.Name.Key, item.DisplayValue.ToString()),
-        Version = item.Version,
-        Secret = item.IsSecret,
-        Index = item.Index.Value,
-        TimeMs = item.TimeMs,
-        Actor = item.Actor.ToString(),
-    };
+    public static Var ToProto(ExtraVar item) =>
+        new()
+        {
+            Key = item.Name.Key,
+            Scope = item.Name.Scope.ToString(),
+            Json = MaskPassword(item.Name.Key, item.DisplayValue.ToString()),
+            Version = item.Version,
+            Secret = item.IsSecret,
+            Index = item.Index.Value,
+            TimeMs = item.TimeMs,
+            Actor = item.Actor.ToString(),
+        };
 
     /// <summary>Masks a password inside the value, so that any reader may see the result.</summary>
-    public static string MaskPassword(string key, string json) => BackupSettings.HasPassword(key, json) ? BackupSettings.MaskPasswords(json) : json;
+    public static string MaskPassword(string key, string json) =>
+        BackupSettings.HasPassword(key, json) ? BackupSettings.MaskPasswords(json) : json;
 
     /// <param name="item">Must already be masked, because a password cannot be recognized in a truncated value.</param>
     /// <param name="maxLength">Maximum number of characters, or 0 for no limit.</param>
@@ -34,7 +36,8 @@ internal static class VarMessages
     }
 
     /// <summary>Returns the maximum size in bytes of the variable in a reply, with its value truncated.</summary>
-    public static int Size(ExtraVar item, int maxLength) => maxLength == 0 ? Size(item) : Truncate(ToProto(item), maxLength).CalculateSize() + item.Sealed.Length;
+    public static int Size(ExtraVar item, int maxLength) =>
+        maxLength == 0 ? Size(item) : Truncate(ToProto(item), maxLength).CalculateSize() + item.Sealed.Length;
 
     /// <summary>Returns the maximum size in bytes of the variable in a reply, assuming that a secret is revealed.</summary>
     public static int Size(ExtraVar item) => ToProto(item).CalculateSize() + item.Sealed.Length;

@@ -22,11 +22,16 @@ internal static class VarRequests
     private static readonly char[] JsonWhiteSpace = [' ', '\t', '\r', '\n'];
 
     public static VarName Name(string scope, string key) =>
-        VarWrites.CheckName(ScopeOr(scope, DefaultScope), key, out var name) is { } rejection ? throw Errors.Invalid(rejection.Message) : name;
+        VarWrites.CheckName(ScopeOr(scope, DefaultScope), key, out var name) is { } rejection
+            ? throw Errors.Invalid(rejection.Message)
+            : name;
 
-    public static VarScope Scope(string scope) => VarScope.TryParse(scope, out var parsed)
-        ? parsed
-        : throw Errors.Invalid($"'{Clip.To(scope, Names.MaxName)}' is not a valid scope; use cluster, group/G, node/N or component/C.");
+    public static VarScope Scope(string scope) =>
+        VarScope.TryParse(scope, out var parsed)
+            ? parsed
+            : throw Errors.Invalid(
+                $"'{Clip.To(scope, Names.MaxName)}' is not a valid scope; use cluster, group/G, node/N or component/C."
+            );
 
     /// <summary>Returns the unencrypted writes in request order.</summary>
     public static List<VarWrite> Writes(SetVarsRequest request)
@@ -43,7 +48,9 @@ internal static class VarRequests
 
         var writes = request.Vars.Select(item => Write(request, item)).ToList();
         return writes.GroupBy(write => (write.Scope, write.Key)).FirstOrDefault(same => same.Skip(1).Any()) is { } duplicate
-            ? throw Errors.Invalid($"{duplicate.Key.Key} in scope {duplicate.Key.Scope} is set twice in one request; give only one value.")
+            ? throw Errors.Invalid(
+                $"{duplicate.Key.Key} in scope {duplicate.Key.Scope} is set twice in one request; give only one value."
+            )
             : writes;
     }
 
@@ -56,14 +63,19 @@ internal static class VarRequests
         var write = CreateValidated(Name(ScopeOr(item.Scope, request.Scope), item.Key), item.Json);
         if (item.Secret && write.Json.Length > MaxSecretBytes)
         {
-            throw Errors.Invalid($"the value of {item.Key} has {write.Json.Length} bytes, but a secret may have at most {MaxSecretBytes}; keep large content in a file and store its path in the variable");
+            throw Errors.Invalid(
+                $"the value of {item.Key} has {write.Json.Length} bytes, but a secret may have at most {MaxSecretBytes}; keep large content in a file and store its path in the variable"
+            );
         }
 
         if (item.HasIfVersion)
         {
-            write.IfVersion = item.IfVersion >= 0
-                ? item.IfVersion
-                : throw Errors.Invalid($"{item.Key} cannot have version {item.IfVersion}; versions start at 1, and 0 means that the variable must not exist.");
+            write.IfVersion =
+                item.IfVersion >= 0
+                    ? item.IfVersion
+                    : throw Errors.Invalid(
+                        $"{item.Key} cannot have version {item.IfVersion}; versions start at 1, and 0 means that the variable must not exist."
+                    );
         }
 
         return write;
@@ -71,7 +83,12 @@ internal static class VarRequests
 
     private static VarWrite CreateValidated(VarName name, string json)
     {
-        var write = new VarWrite { Scope = name.Scope.ToString(), Key = name.Key, Json = ByteString.CopyFromUtf8(json.Trim(JsonWhiteSpace)) };
+        var write = new VarWrite
+        {
+            Scope = name.Scope.ToString(),
+            Key = name.Key,
+            Json = ByteString.CopyFromUtf8(json.Trim(JsonWhiteSpace)),
+        };
         if (VarWrites.CheckValue(name, write, CommandVersions.Known) is { } rejection)
         {
             throw Errors.Invalid(rejection.Message);
@@ -79,7 +96,9 @@ internal static class VarRequests
 
         // The schedule is fully validated only here. Its meaning depends on a library, so the replicated command checks only the
         // syntax.
-        return name == new VarName(VarScope.Cluster, BackupSettings.ScheduleKey) && CronSchedule.Validate(new ScheduleSpec(ExtraVar.Unquote(json), ScheduleSpec.Utc)) is { } error
+        return
+            name == new VarName(VarScope.Cluster, BackupSettings.ScheduleKey)
+            && CronSchedule.Validate(new ScheduleSpec(ExtraVar.Unquote(json), ScheduleSpec.Utc)) is { } error
             ? throw Errors.Invalid($"{name.Key}: {error}")
             : write;
     }

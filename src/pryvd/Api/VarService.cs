@@ -20,8 +20,18 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     public void Register()
     {
         secrets.Register();
-        writes.Register<SetVarsRequest>(SetMethod, "var set", request => request.RequestId, (request, envelope) => envelope.SetVars = Sealed(request));
-        writes.Register<DeleteVarRequest>(DeleteMethod, "var delete", request => request.RequestId, (request, envelope) => envelope.DeleteVars = Delete(request));
+        writes.Register<SetVarsRequest>(
+            SetMethod,
+            "var set",
+            request => request.RequestId,
+            (request, envelope) => envelope.SetVars = Sealed(request)
+        );
+        writes.Register<DeleteVarRequest>(
+            DeleteMethod,
+            "var delete",
+            request => request.RequestId,
+            (request, envelope) => envelope.DeleteVars = Delete(request)
+        );
     }
 
     public override async Task<WriteReply> SetVars(SetVarsRequest request, ServerCallContext context)
@@ -30,7 +40,12 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         var (before, _) = await reads.GetViewAsync(new ReadMode { Stale = true }, context);
         var names = requested.ConvertAll(write => VarRequests.Name(write.Scope, write.Key));
         var notes = KeepSecrets(request, names, before);
-        var reply = await writes.SendAsync<WriteReply>(request, requested.Count == 1 ? Subject(requested[0]) : Subjects(requested), context, SetMethod);
+        var reply = await writes.SendAsync<WriteReply>(
+            request,
+            requested.Count == 1 ? Subject(requested[0]) : Subjects(requested),
+            context,
+            SetMethod
+        );
         reply.Notes.AddRange(notes);
         return await WithUsesAsync(reply, before, names, context);
     }
@@ -61,9 +76,12 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             throw NotFound(view.State.Vars, name);
         }
 
-        var previous = FindPrevious(history, request.Version) ?? throw Errors.NotFound(request.Version > 0
-            ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is not kept, or is a deletion; 'pryvd var history {name.Key}' shows the available versions."
-            : $"There is no earlier value of {name.Key} in scope {name.Scope}; if it was set by mistake, 'pryvd var delete {name.Key}' removes it.");
+        var previous = FindPrevious(history, request.Version)
+            ?? throw Errors.NotFound(
+                request.Version > 0
+                    ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is not kept, or is a deletion; 'pryvd var history {name.Key}' shows the available versions."
+                    : $"There is no earlier value of {name.Key} in scope {name.Scope}; if it was set by mistake, 'pryvd var delete {name.Key}' removes it."
+            );
         var currentVersion = history[0].Deleted ? 0 : history[0].Version;
         var set = new VarAssignment
         {
@@ -75,7 +93,13 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             IfVersion = request.HasIfVersion ? request.IfVersion : currentVersion,
         };
         var reply = await SetVars(new SetVarsRequest { RequestId = request.RequestId, Vars = { set } }, context);
-        return new RollbackVarReply { Index = reply.Index, Version = reply.Versions[0], Former = previous.Version, Notes = { reply.Notes } };
+        return new RollbackVarReply
+        {
+            Index = reply.Index,
+            Version = reply.Versions[0],
+            Former = previous.Version,
+            Notes = { reply.Notes },
+        };
     }
 
     public override async Task<GetVarReply> GetVar(GetVarRequest request, ServerCallContext context)
@@ -93,12 +117,16 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         var limit = ReplySize.Limit(request.PageSize, DefaultPageSize, ReadView.MaxPage, "page_size");
         if (request.MostCharacters < 0)
         {
-            throw Errors.Invalid($"most_characters is {request.MostCharacters}; give a number from 1 on, or none for whole values.");
+            throw Errors.Invalid(
+                $"most_characters is {request.MostCharacters}; give a number from 1 on, or none for whole values."
+            );
         }
 
         if (request.PageToken.Length > 0 && !VarName.TryParse(request.PageToken, out _))
         {
-            throw Errors.Invalid($"'{Clip.To(request.PageToken, 80)}' is not a valid page token; use the one from the previous reply, or omit it for the first page.");
+            throw Errors.Invalid(
+                $"'{Clip.To(request.PageToken, 80)}' is not a valid page token; use the one from the previous reply, or omit it for the first page."
+            );
         }
 
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
@@ -125,26 +153,44 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
 
         var fitting = ReplySize.TakeFitting(history, VarMessages.Size);
         var versions = fitting.Select(item => new VarVersion { Var = VarMessages.ToProto(item), Deleted = item.Deleted });
-        return new GetVarHistoryReply { Versions = { versions }, Info = info, LeftOut = history.Count - fitting.Count };
+        return new GetVarHistoryReply
+        {
+            Versions = { versions },
+            Info = info,
+            LeftOut = history.Count - fitting.Count,
+        };
     }
 
     public override async Task<ResolveVarsReply> ResolveVars(ResolveVarsRequest request, ServerCallContext context)
     {
         if (!Names.IsName(request.Node) || (request.Component.Length > 0 && !Names.IsName(request.Component)))
         {
-            throw Errors.Invalid("Specify a valid node name and, optionally, a component name; names have letters, digits and ._-.");
+            throw Errors.Invalid(
+                "Specify a valid node name and, optionally, a component name; names have letters, digits and ._-."
+            );
         }
 
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var resolved = view.Resolve(KnownNode(view.State, request.Node), request.Component);
         var items = resolved.SelectMany(one => one.Shadowed.Prepend(one.Winner)).ToList();
-        ReplySize.Require(items.Sum(item => (long)VarMessages.Size(item)), $"The variable list of node {request.Node}", "list it by scope, in pages");
+        ReplySize.Require(
+            items.Sum(item => (long)VarMessages.Size(item)),
+            $"The variable list of node {request.Node}",
+            "list it by scope, in pages"
+        );
         var shown = await secrets.ShowAsync(items, request.Reveal, context);
         return Reply(resolved, shown, info);
     }
 
-    public override Task WatchVars(WatchVarsRequest request, IServerStreamWriter<VarChange> responseStream, ServerCallContext context) =>
-        watches.RunAsync(context, responseStream, request.Since, _ => new VarFeed(request.Scope.Length > 0 ? VarRequests.Scope(request.Scope) : null, request.Prefix));
+    public override Task WatchVars(
+        WatchVarsRequest request,
+        IServerStreamWriter<VarChange> responseStream,
+        ServerCallContext context
+    ) =>
+        watches.RunAsync(context, responseStream, request.Since, _ => new VarFeed(
+            request.Scope.Length > 0 ? VarRequests.Scope(request.Scope) : null,
+            request.Prefix
+        ));
 
     /// <summary>Runs on the leader. Builds the command with all secrets encrypted.</summary>
     private SetVars Sealed(SetVarsRequest request)
@@ -164,22 +210,44 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     /// <returns>Notes for the user.</returns>
     private static IReadOnlyList<string> KeepSecrets(SetVarsRequest request, List<VarName> names, ReadView view)
     {
-        var secretIndexes = Enumerable.Range(0, names.Count).Where(i => request.Vars[i] is { Secret: false, Plain: false } && view.IsSecret(names[i]) && !ReceiverSetting.IsKey(names[i].Key)).ToList();
+        var secretIndexes = Enumerable
+            .Range(0, names.Count)
+            .Where(i =>
+                request.Vars[i] is { Secret: false, Plain: false }
+                && view.IsSecret(names[i])
+                && !ReceiverSetting.IsKey(names[i].Key)
+            )
+            .ToList();
         secretIndexes.ForEach(i => request.Vars[i].Secret = true);
         return secretIndexes.Count == 0
             ? []
-            : [$"{string.Join(", ", secretIndexes.Take(MaxListed).Select(i => names[i].Key))}{(secretIndexes.Count > MaxListed ? $" and {secretIndexes.Count - MaxListed} more" : "")} {(secretIndexes.Count == 1 ? "stays a secret" : "stay secrets")}; 'pryvd var set --plain' makes a value readable for everybody."];
+            :
+            [
+                $"{string.Join(", ", secretIndexes.Take(MaxListed).Select(i => names[i].Key))}{(secretIndexes.Count > MaxListed ? $" and {secretIndexes.Count - MaxListed} more" : "")} {(secretIndexes.Count == 1 ? "stays a secret" : "stay secrets")}; 'pryvd var set --plain' makes a value readable for everybody.",
+            ];
     }
 
     /// <param name="version">The version to find, or 0 for the latest one with a different value.</param>
-    private static ExtraVar? FindPrevious(IReadOnlyList<ExtraVar> history, long version) => history.Skip(version > 0 ? 0 : 1)
-        .FirstOrDefault(item => !item.Deleted && (version > 0 ? item.Version == version : item.Json != history[0].Json || !item.Sealed.Equals(history[0].Sealed)));
+    private static ExtraVar? FindPrevious(IReadOnlyList<ExtraVar> history, long version) =>
+        history
+            .Skip(version > 0 ? 0 : 1)
+            .FirstOrDefault(item =>
+                !item.Deleted
+                && (
+                    version > 0 ? item.Version == version : item.Json != history[0].Json || !item.Sealed.Equals(history[0].Sealed)
+                )
+            );
 
     /// <summary>
     /// Adds notes about the components that use the variables. The write is already committed, so a failure here does not fail
     /// the call.
     /// </summary>
-    private async Task<WriteReply> WithUsesAsync(WriteReply reply, ReadView before, List<VarName> names, ServerCallContext context)
+    private async Task<WriteReply> WithUsesAsync(
+        WriteReply reply,
+        ReadView before,
+        List<VarName> names,
+        ServerCallContext context
+    )
     {
         if (!VarUses.Any(before.State, names))
         {
@@ -193,7 +261,9 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         }
         catch (Exception failure) when (failure is RpcException or OperationCanceledException)
         {
-            reply.Notes.Add($"Could not determine which components use the variable: {(failure as RpcException)?.Status.Detail ?? "timed out"}");
+            reply.Notes.Add(
+                $"Could not determine which components use the variable: {(failure as RpcException)?.Status.Detail ?? "timed out"}"
+            );
         }
 
         return reply;
@@ -202,7 +272,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     private static string Subject(VarWrite write) => $"var/{write.Scope}/{write.Key}";
 
     private static string Subjects(List<VarWrite> writes) =>
-        string.Join(", ", writes.Take(MaxListed).Select(Subject)) + (writes.Count > MaxListed ? $" and {writes.Count - MaxListed} more" : "");
+        string.Join(", ", writes.Take(MaxListed).Select(Subject))
+        + (writes.Count > MaxListed ? $" and {writes.Count - MaxListed} more" : "");
 
     private static DeleteVars Delete(DeleteVarRequest request)
     {
@@ -222,8 +293,14 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     private static string KnownNode(ClusterState state, string node)
     {
         var isKnown = state.Commissioned.ContainsKey(node) || state.Vars.InScope(VarScope.ForNode(node)).Any();
-        return state.Nodes.Find(node)?.Name ?? (isKnown ? node : throw Errors.NotFound(
-            $"There is no node '{node}', and no settings are stored for that name; 'pryvd node list' shows those that exist."));
+        return state.Nodes.Find(node)?.Name
+            ?? (
+                isKnown
+                    ? node
+                    : throw Errors.NotFound(
+                        $"There is no node '{node}', and no settings are stored for that name; 'pryvd node list' shows those that exist."
+                    )
+            );
     }
 
     private static ResolveVarsReply Reply(IReadOnlyList<Model.ResolvedVar> resolved, IReadOnlyList<Var> shown, ReadInfo info)
@@ -243,9 +320,15 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     private static RpcException NotFound(VarTable vars, VarName name)
     {
         const int maxListed = 5;
-        var elsewhere = vars.All().Where(item => item.Name.Key == name.Key).Take(maxListed).Select(item => item.Name.Scope).ToList();
-        return Errors.NotFound(elsewhere.Count == 0
-            ? $"There is no variable {name.Key} in scope {name.Scope}; 'pryvd var list' shows those that exist."
-            : $"There is no variable {name.Key} in scope {name.Scope}, but in {string.Join(", ", elsewhere)}; add --scope {elsewhere[0]}.");
+        var elsewhere = vars.All()
+            .Where(item => item.Name.Key == name.Key)
+            .Take(maxListed)
+            .Select(item => item.Name.Scope)
+            .ToList();
+        return Errors.NotFound(
+            elsewhere.Count == 0
+                ? $"There is no variable {name.Key} in scope {name.Scope}; 'pryvd var list' shows those that exist."
+                : $"There is no variable {name.Key} in scope {name.Scope}, but in {string.Join(", ", elsewhere)}; add --scope {elsewhere[0]}."
+        );
     }
 }

@@ -25,19 +25,33 @@ internal static class VarUses
     /// Returns whether any component references one of the variables, in any scope. Fast, because it examines no instances.
     /// </summary>
     public static bool Any(ClusterState state, IReadOnlyCollection<VarName> changed) =>
-        state.Running.Components.Values.Select(component => KeyCache.GetValue(component.Spec, KeysOf)).Any(keys => keys.Count > 0 && changed.Any(name => keys.Contains(name.Key)));
+        state
+            .Running.Components.Values.Select(component => KeyCache.GetValue(component.Spec, KeysOf))
+            .Any(keys => keys.Count > 0 && changed.Any(name => keys.Contains(name.Key)));
 
     /// <summary>Returns one sentence for each changed variable that components use.</summary>
-    public static async Task<IReadOnlyList<string>> DescribeAsync(ClusterState before, ClusterState after, IReadOnlyCollection<VarName> changed, CancellationToken cancel)
+    public static async Task<IReadOnlyList<string>> DescribeAsync(
+        ClusterState before,
+        ClusterState after,
+        IReadOnlyCollection<VarName> changed,
+        CancellationToken cancel
+    )
     {
         var notes = new List<string>();
-        var uses = changed.Select(name => (Name: name, Users: UsersOf(before, after, name))).Where(use => use.Users.Count > 0).Take(MaxListed);
+        var uses = changed
+            .Select(name => (Name: name, Users: UsersOf(before, after, name)))
+            .Where(use => use.Users.Count > 0)
+            .Take(MaxListed);
         foreach (var (name, users) in uses)
         {
             var broken = new SortedDictionary<string, string>(StringComparer.Ordinal);
             foreach (var assignment in users.SelectMany(component => component.Take(MaxInstancesChecked)))
             {
-                if (!broken.ContainsKey(assignment.Instance.Component) && await FindErrorAsync(after, assignment, cancel) is { Length: > 0 } error && await FindErrorAsync(before, assignment, cancel) == "")
+                if (
+                    !broken.ContainsKey(assignment.Instance.Component)
+                    && await FindErrorAsync(after, assignment, cancel) is { Length: > 0 } error
+                    && await FindErrorAsync(before, assignment, cancel) == ""
+                )
                 {
                     broken[assignment.Instance.Component] = error;
                 }
@@ -59,23 +73,30 @@ internal static class VarUses
     }
 
     private static string ListNames(IReadOnlyCollection<string> components) =>
-        string.Join(", ", components.Take(MaxListed)) + (components.Count > MaxListed ? $" and {components.Count - MaxListed} more" : "");
+        string.Join(", ", components.Take(MaxListed))
+        + (components.Count > MaxListed ? $" and {components.Count - MaxListed} more" : "");
 
     /// <summary>
     /// Returns the instances that see the variable or saw it before the change, grouped by component. A narrower scope can hide
     /// the variable from an instance.
     /// </summary>
     private static List<IGrouping<string, Assignment>> UsersOf(ClusterState before, ClusterState after, VarName name) =>
-    [
-        .. after.Running.Components.Values.Where(component => !component.Deleting && KeyCache.GetValue(component.Spec, KeysOf).Contains(name.Key))
-            .SelectMany(component => after.Running.Assignments.ForComponent(component.Name)).Where(assignment => Sees(before, assignment, name) || Sees(after, assignment, name))
-            .GroupBy(assignment => assignment.Instance.Component, StringComparer.Ordinal),
-    ];
+        [
+            .. after
+                .Running.Components.Values.Where(component =>
+                    !component.Deleting && KeyCache.GetValue(component.Spec, KeysOf).Contains(name.Key)
+                )
+                .SelectMany(component => after.Running.Assignments.ForComponent(component.Name))
+                .Where(assignment => Sees(before, assignment, name) || Sees(after, assignment, name))
+                .GroupBy(assignment => assignment.Instance.Component, StringComparer.Ordinal),
+        ];
 
-    private static IReadOnlySet<string> KeysOf(ComponentSpec spec) => UnsetVariables.KeysOf(spec).SelectMany(item => item.Names).ToHashSet(StringComparer.Ordinal);
+    private static IReadOnlySet<string> KeysOf(ComponentSpec spec) =>
+        UnsetVariables.KeysOf(spec).SelectMany(item => item.Names).ToHashSet(StringComparer.Ordinal);
 
     private static bool Sees(ClusterState state, Assignment assignment, VarName name) =>
-        state.Nodes.Find(assignment.Node) is { } node && VarResolution.Find(state.Vars, node.Name, node.Group, assignment.Instance.Component, name.Key)?.Name == name;
+        state.Nodes.Find(assignment.Node) is { } node
+        && VarResolution.Find(state.Vars, node.Name, node.Group, assignment.Instance.Component, name.Key)?.Name == name;
 
     /// <summary>
     /// Returns why the instance cannot be configured, or an empty string if it can. Secrets are not decrypted for this check.

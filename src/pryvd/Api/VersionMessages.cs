@@ -58,31 +58,54 @@ internal static class VersionMessages
         }
 
         return CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
-            ? string.Create(CultureInfo.InvariantCulture, $"its last version and its data stay until {DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsPerHour)):yyyy-MM-dd HH:mm} UTC. 'pryvd component rollback {command.Name}' restores both, 'pryvd component delete {command.Name} --purge' deletes them now.")
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"its last version and its data stay until {DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsPerHour)):yyyy-MM-dd HH:mm} UTC. 'pryvd component rollback {command.Name}' restores both, 'pryvd component delete {command.Name} --purge' deletes them now."
+            )
             : "its data stays on its nodes until you delete it. Once all nodes run this version of pryvd, deleted components can be restored.";
     }
 
     /// <summary>Returns the deleted components that a rollback can restore.</summary>
     public static IEnumerable<Pryv.V1.DeletedComponent> Deleted(ClusterState state) =>
-        state.Running.Deleted.Values.Where(item => state.Running.Versions.ForComponent(item.Name).Count > 0).Select(item => ToProto(state, item));
+        state
+            .Running.Deleted.Values.Where(item => state.Running.Versions.ForComponent(item.Name).Count > 0)
+            .Select(item => ToProto(state, item));
 
-    private static Pryv.V1.DeletedComponent ToProto(ClusterState state, DeletedComponent item) => new()
-    {
-        Name = item.Name,
-        Version = item.Version,
-        Data = item.DataRetention.Word(),
-        EndsMs = item.ExpiresMs,
-        Nodes = { state.Running.OrphanedHomes.Values.Where(home => home.Instance.Component == item.Name).Select(home => state.Nodes.Find(home.Node)?.Name).OfType<string>().Distinct() },
-    };
+    private static Pryv.V1.DeletedComponent ToProto(ClusterState state, DeletedComponent item) =>
+        new()
+        {
+            Name = item.Name,
+            Version = item.Version,
+            Data = item.DataRetention.Word(),
+            EndsMs = item.ExpiresMs,
+            Nodes =
+            {
+                state
+                    .Running.OrphanedHomes.Values.Where(home => home.Instance.Component == item.Name)
+                    .Select(home => state.Nodes.Find(home.Node)?.Name)
+                    .OfType<string>()
+                    .Distinct(),
+            },
+        };
 
-    private static Pryv.V1.DeletedComponent Deleting(ClusterState state, Component component) => new()
-    {
-        Name = component.Name,
-        Version = component.Version,
-        Data = component.DataRetention.Word(),
-        EndsMs = component.DataRetention == DataRetention.Expires ? state.TimeMs + (state.Settings.DeletedHours * MsPerHour) : 0,
-        Nodes = { state.Running.Assignments.ForComponent(component.Name).Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true }).Select(assignment => state.Nodes.Find(assignment.Node)?.Name).OfType<string>().Distinct() },
-    };
+    private static Pryv.V1.DeletedComponent Deleting(ClusterState state, Component component) =>
+        new()
+        {
+            Name = component.Name,
+            Version = component.Version,
+            Data = component.DataRetention.Word(),
+            EndsMs =
+                component.DataRetention == DataRetention.Expires ? state.TimeMs + (state.Settings.DeletedHours * MsPerHour) : 0,
+            Nodes =
+            {
+                state
+                    .Running.Assignments.ForComponent(component.Name)
+                    .Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true })
+                    .Select(assignment => state.Nodes.Find(assignment.Node)?.Name)
+                    .OfType<string>()
+                    .Distinct(),
+            },
+        };
 
     private static Pryv.V1.ComponentVersion ToProto(ComponentVersion item, ComponentVersion? before)
     {

@@ -23,8 +23,12 @@ internal sealed class Watches(NodeHost host, WatchLimits limits)
         {
             if (Interlocked.Increment(ref _count) > limits.MaxConcurrent)
             {
-                throw new RpcException(new Status(
-                    StatusCode.ResourceExhausted, $"This node already serves {limits.MaxConcurrent} watches; close some, or watch on another node."));
+                throw new RpcException(
+                    new Status(
+                        StatusCode.ResourceExhausted,
+                        $"This node already serves {limits.MaxConcurrent} watches; close some, or watch on another node."
+                    )
+                );
             }
 
             await watch(host.RequireSession());
@@ -40,8 +44,14 @@ internal sealed class Watches(NodeHost host, WatchLimits limits)
     }
 
     /// <param name="since">The position to resume after, or empty to start a new watch.</param>
-    public Task RunAsync<T>(ServerCallContext context, IServerStreamWriter<T> stream, string since, Func<ClusterSession, Feed<T>> feed)
+    public Task RunAsync<T>(
+        ServerCallContext context,
+        IServerStreamWriter<T> stream,
+        string since,
+        Func<ClusterSession, Feed<T>> feed
+    )
         where T : class => RunAsync(context, session => feed(session).RunAsync(session, since, Writer(stream, context), context));
 
-    public TimeoutStreamWriter<T> Writer<T>(IServerStreamWriter<T> stream, ServerCallContext context) => new(stream, limits.WriteTimeout, context);
+    public TimeoutStreamWriter<T> Writer<T>(IServerStreamWriter<T> stream, ServerCallContext context) =>
+        new(stream, limits.WriteTimeout, context);
 }

@@ -26,25 +26,41 @@ internal sealed class Writes(NodeHost host, LeaderCalls leader)
         if (request.CalculateSize() > MaxRequestBytes)
         {
             throw Errors.Invalid(
-                $"The request has {request.CalculateSize()} bytes, at most {MaxRequestBytes} are allowed; split it into several requests.");
+                $"The request has {request.CalculateSize()} bytes, at most {MaxRequestBytes} are allowed; split it into several requests."
+            );
         }
 
-        return leader.CallAsync<TReply>(method ?? context.Method, request, Caller.Identify(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken);
+        return leader.CallAsync<TReply>(
+            method ?? context.Method,
+            request,
+            Caller.Identify(context, host.RequireSession().NodeName),
+            context.Deadline,
+            context.CancellationToken
+        );
     }
 
     /// <summary>Registers the leader-side handler for a method whose requests each become one command.</summary>
-    public void Register<TRequest>(string method, string cause, Func<TRequest, string> idOf, Action<TRequest, CommandEnvelope> fill)
+    public void Register<TRequest>(
+        string method,
+        string cause,
+        Func<TRequest, string> idOf,
+        Action<TRequest, CommandEnvelope> fill
+    )
         where TRequest : IMessage<TRequest>, new() =>
-        leader.Register<TRequest>(method, async (request, actor, cancel) =>
-        {
-            var envelope = RequestIds.Envelope(idOf(request), actor, cause);
-            fill(request, envelope);
-            envelope.Cause = RequestIds.PrefixWithRemoteCaller(envelope.Cause, actor);
+        leader.Register<TRequest>(
+            method,
+            async (request, actor, cancel) =>
+            {
+                var envelope = RequestIds.Envelope(idOf(request), actor, cause);
+                fill(request, envelope);
+                envelope.Cause = RequestIds.PrefixWithRemoteCaller(envelope.Cause, actor);
 
-            // The continuation runs on the apply thread, so it must do no more than reply and write the audit entry.
-            var reply = LeaderCalls.ReplyOf(await host.RequireSession().ProposeAsync(envelope).WaitAsync(cancel));
-            return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
-        }, runsInline: true);
+                // The continuation runs on the apply thread, so it must do no more than reply and write the audit entry.
+                var reply = LeaderCalls.ReplyOf(await host.RequireSession().ProposeAsync(envelope).WaitAsync(cancel));
+                return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
+            },
+            runsInline: true
+        );
 
     /// <summary>Proposes a command on the leader and returns once it is applied locally.</summary>
     public Task<CommandReply> CommitAsync(CommandEnvelope envelope, CancellationToken cancel) =>

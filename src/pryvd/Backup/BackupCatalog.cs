@@ -26,7 +26,8 @@ public sealed class BackupCatalog(Repository repository)
     /// <returns>A readable summary with the size.</returns>
     /// <exception cref="ResticException">The backup could not be restored completely; the folder has been deleted.</exception>
     [SupportedOSPlatform("linux")]
-    public Task<string> FetchAsync(string id, string folder, Action<string> report, CancellationToken cancel) => new BackupRestorer(repository, report).RunAsync(id, folder, cancel);
+    public Task<string> FetchAsync(string id, string folder, Action<string> report, CancellationToken cancel) =>
+        new BackupRestorer(repository, report).RunAsync(id, folder, cancel);
 
     /// <summary>Returns whether the repository has been initialized.</summary>
     /// <exception cref="ResticException">The repository cannot be opened.</exception>
@@ -48,7 +49,8 @@ public sealed class BackupCatalog(Repository repository)
     /// repository.
     /// </summary>
     /// <exception cref="ResticException">The repository cannot be created.</exception>
-    public Task InitAsync(CancellationToken cancel) => new Restic(repository) { RunTimeout = OpenTimeout }.QueryAsync(["init"], cancel);
+    public Task InitAsync(CancellationToken cancel) =>
+        new Restic(repository) { RunTimeout = OpenTimeout }.QueryAsync(["init"], cancel);
 
     /// <summary>Deletes backups, then prunes unreferenced chunks, including those left by an interrupted deletion.</summary>
     /// <exception cref="ResticException">Some backups may still exist.</exception>
@@ -83,7 +85,8 @@ public sealed class BackupCatalog(Repository repository)
         {
             throw new ResticException(
                 $"{remaining} of {ids.Count} backups are still at {repository.Location} after restic deleted them. "
-                + "Check whether the server permits deletions.");
+                    + "Check whether the server permits deletions."
+            );
         }
     }
 
@@ -94,5 +97,6 @@ public sealed class BackupCatalog(Repository repository)
         return answer.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     }
 
-    private Task OpenAsync(CancellationToken cancel) => new Restic(repository) { RunTimeout = OpenTimeout }.QueryAsync(["cat", "config", "--no-lock"], cancel);
+    private Task OpenAsync(CancellationToken cancel) =>
+        new Restic(repository) { RunTimeout = OpenTimeout }.QueryAsync(["cat", "config", "--no-lock"], cancel);
 }

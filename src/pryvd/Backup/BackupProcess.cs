@@ -27,26 +27,52 @@ public static class BackupProcess
     /// <param name="report">Prints a line.</param>
     /// <param name="hooks">The component's hooks, or null if it has none.</param>
     /// <returns>The exit code.</returns>
-    public static async Task<int> RunAsync(Func<string, string?> environment, Action<string> report, IBackupHooks? hooks, CancellationToken cancel)
+    public static async Task<int> RunAsync(
+        Func<string, string?> environment,
+        Action<string> report,
+        IBackupHooks? hooks,
+        CancellationToken cancel
+    )
     {
         var started = Stopwatch.GetTimestamp();
         try
         {
             var task = BackupTaskSpec.Parse(environment(BackupTaskSpec.Variable) ?? "");
             var key = new Dictionary<string, string> { [Repository.KeyVariable] = environment(Repository.KeyVariable) ?? "" };
-            var repository = new Repository(environment(Repository.NameVariable) ?? environment(Repository.LocationVariable) ?? "", key, task.Options) { InheritsEnvironment = true };
-            report(task.Action switch
+            var repository = new Repository(
+                environment(Repository.NameVariable) ?? environment(Repository.LocationVariable) ?? "",
+                key,
+                task.Options
+            )
             {
-                BackupTaskSpec.Save => await SaveAsync(new BackupWriter(repository, report) { Now = Now }, task, Environment.CurrentDirectory, hooks, report, cancel),
-                BackupTaskSpec.Fetch => await new BackupRestorer(repository, report).RunAsync(task.Copy, task.Target, cancel),
-                BackupTaskSpec.Prune => await new BackupPruner(repository) { Subjects = task.Subjects ?? BackupSubjects.Unknown }
-                    .RunAsync(task.Subject, task.Keep, Now(), cancel),
-                BackupTaskSpec.Forget => await new UserBackupEraser(repository, report).RunAsync(task, Now(), cancel),
-                _ => throw new JsonException($"This version does not support the backup action '{task.Action}'."),
-            });
+                InheritsEnvironment = true,
+            };
+            report(
+                task.Action switch
+                {
+                    BackupTaskSpec.Save => await SaveAsync(
+                        new BackupWriter(repository, report) { Now = Now },
+                        task,
+                        Environment.CurrentDirectory,
+                        hooks,
+                        report,
+                        cancel
+                    ),
+                    BackupTaskSpec.Fetch => await new BackupRestorer(repository, report).RunAsync(task.Copy, task.Target, cancel),
+                    BackupTaskSpec.Prune => await new BackupPruner(repository)
+                    {
+                        Subjects = task.Subjects ?? BackupSubjects.Unknown,
+                    }.RunAsync(task.Subject, task.Keep, Now(), cancel),
+                    BackupTaskSpec.Forget => await new UserBackupEraser(repository, report).RunAsync(task, Now(), cancel),
+                    _ => throw new JsonException($"This version does not support the backup action '{task.Action}'."),
+                }
+            );
             return 0;
 
-            DateTimeOffset Now() => task.TimeMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(task.TimeMs) + Stopwatch.GetElapsedTime(started) : DateTimeOffset.UtcNow;
+            DateTimeOffset Now() =>
+                task.TimeMs > 0
+                    ? DateTimeOffset.FromUnixTimeMilliseconds(task.TimeMs) + Stopwatch.GetElapsedTime(started)
+                    : DateTimeOffset.UtcNow;
         }
         catch (Exception failure) when (failure is ResticException or IOException or UnauthorizedAccessException or JsonException)
         {
@@ -63,7 +89,14 @@ public static class BackupProcess
     /// <summary>
     /// Waits for other users of the repository first, so that the component's writes are not blocked during that wait.
     /// </summary>
-    internal static async Task<string> SaveAsync(BackupWriter writer, BackupTaskSpec task, string folder, IBackupHooks? hooks, Action<string> report, CancellationToken cancel)
+    internal static async Task<string> SaveAsync(
+        BackupWriter writer,
+        BackupTaskSpec task,
+        string folder,
+        IBackupHooks? hooks,
+        Action<string> report,
+        CancellationToken cancel
+    )
     {
         await writer.WaitAsync(cancel);
         var reason = "";
@@ -83,7 +116,13 @@ public static class BackupProcess
         return task.IsWritten ? $"{summary}; {BackupSettings.Torn}: {reason}" : summary;
     }
 
-    private static async Task<string> SaveInPlaceAsync(BackupWriter writer, BackupTaskSpec task, string folder, IBackupHooks? hooks, CancellationToken cancel)
+    private static async Task<string> SaveInPlaceAsync(
+        BackupWriter writer,
+        BackupTaskSpec task,
+        string folder,
+        IBackupHooks? hooks,
+        CancellationToken cancel
+    )
     {
         var unseen = new UnseenWrites(folder, task.Paths, DateTimeOffset.UtcNow);
         try

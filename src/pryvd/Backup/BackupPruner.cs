@@ -22,6 +22,8 @@ internal sealed class BackupPruner(Repository repository)
         await copies.DeleteAsync(expired, _ => { }, cancel);
         var remaining = own.Except(expired).Select(copy => copy.Subject);
         var ended = expired.Select(copy => copy.Subject).Except(remaining).ToList();
-        return ended.Count == 0 ? $"kept {keep}" : $"deleted the last backups of {Model.Clip.To(string.Join(", ", ended), 200)} (no longer in the cluster)";
+        return ended.Count == 0
+            ? $"kept {keep}"
+            : $"deleted the last backups of {Model.Clip.To(string.Join(", ", ended), 200)} (no longer in the cluster)";
     }
 }

@@ -27,10 +27,18 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
         {
             if (free < size + FreeSpaceGuard.MinFreeBytes)
             {
-                throw new ResticException($"Not enough space for {Quantities.FormatApproximateSize(size)} on the disk of {target}: {Quantities.FormatApproximateSize(free)} are free, of which {Quantities.FormatApproximateSize(FreeSpaceGuard.MinFreeBytes)} are reserved for this node. Free some space there.");
+                throw new ResticException(
+                    $"Not enough space for {Quantities.FormatApproximateSize(size)} on the disk of {target}: {Quantities.FormatApproximateSize(free)} are free, of which {Quantities.FormatApproximateSize(FreeSpaceGuard.MinFreeBytes)} are reserved for this node. Free some space there."
+                );
             }
 
-            var restic = new Restic(repository) { OnPoll = process => report($"{Math.Min(0.99, (new ProcessTraffic(process).Written() ?? 0) / (double)Math.Max(1, size)):P0} of {Quantities.FormatApproximateSize(size)}") };
+            var restic = new Restic(repository)
+            {
+                OnPoll = process =>
+                    report(
+                        $"{Math.Min(0.99, (new ProcessTraffic(process).Written() ?? 0) / (double)Math.Max(1, size)):P0} of {Quantities.FormatApproximateSize(size)}"
+                    ),
+            };
             string[] options = isSparse ? ["--verify", "--sparse"] : ["--verify"];
             using var freeSpace = new FreeSpaceGuard(target, cancel);
             try
@@ -39,10 +47,15 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
             }
             catch (OperationCanceledException) when (freeSpace.AbortReason is not null)
             {
-                throw new ResticException($"The backup could not be restored completely: {freeSpace.AbortReason}. Free some space there.");
+                throw new ResticException(
+                    $"The backup could not be restored completely: {freeSpace.AbortReason}. Free some space there."
+                );
             }
 
-            return string.Create(CultureInfo.InvariantCulture, $"{Quantities.FormatApproximateSize(size)} in {Stopwatch.GetElapsedTime(started).TotalSeconds:0.#} s");
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"{Quantities.FormatApproximateSize(size)} in {Stopwatch.GetElapsedTime(started).TotalSeconds:0.#} s"
+            );
         }
         catch
         {
@@ -53,7 +66,10 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
 
     /// <summary>Returns the disk usage that was recorded when the backup was created.</summary>
     private async Task<long?> RecordedSizeAsync(string copy, CancellationToken cancel) =>
-        StoredBackup.ReadAll(await new Restic(repository).QueryAsync(["snapshots", "--json", "--no-lock", copy], cancel)) is [{ Size: { } size }] ? size : null;
+        StoredBackup.ReadAll(await new Restic(repository).QueryAsync(["snapshots", "--json", "--no-lock", copy], cancel))
+            is [{ Size: { } size }]
+            ? size
+            : null;
 
     private async Task<long> FullSizeAsync(string copy, CancellationToken cancel)
     {

@@ -31,8 +31,11 @@ public static class BackupSchedule
         }
 
         // One missed backup may still be running, or the next one will show the error. Report a problem only after the second.
-        var missing = subjects.Where(subject => Next(settings, Next(settings, Since(state, settings, subject))) <= state.TimeMs).ToList();
-        return missing.Count == 0 ? null
+        var missing = subjects
+            .Where(subject => Next(settings, Next(settings, Since(state, settings, subject))) <= state.TimeMs)
+            .ToList();
+        return missing.Count == 0
+            ? null
             : $"There is no recent backup of {ListNames(missing)}. 'pryvd job list' shows why; 'pryvd backup create' makes one now";
     }
 
@@ -49,13 +52,18 @@ public static class BackupSchedule
     /// <summary>Enumerates all future backup times.</summary>
     public static IEnumerable<DateTimeOffset> After(BackupSettings settings, DateTimeOffset now)
     {
-        for (var next = settings.Schedule.Length == 0 ? long.MaxValue : Next(settings, now.ToUnixTimeMilliseconds()); next < MaxTimeMs; next = Next(settings, next))
+        for (
+            var next = settings.Schedule.Length == 0 ? long.MaxValue : Next(settings, now.ToUnixTimeMilliseconds());
+            next < MaxTimeMs;
+            next = Next(settings, next)
+        )
         {
             yield return DateTimeOffset.FromUnixTimeMilliseconds(next);
         }
     }
 
-    private static string ListNames(IReadOnlyList<string> subjects) => $"{string.Join(", ", subjects.Take(MaxListed))}{(subjects.Count > MaxListed ? $" and {subjects.Count - MaxListed} more" : "")}";
+    private static string ListNames(IReadOnlyList<string> subjects) =>
+        $"{string.Join(", ", subjects.Take(MaxListed))}{(subjects.Count > MaxListed ? $" and {subjects.Count - MaxListed} more" : "")}";
 
     private static long Since(ClusterState state, BackupSettings settings, string subject) =>
         Math.Max(state.PastMs(settings.ScheduleSetMs), state.PastMs(state.Backups.GetValueOrDefault(subject)));

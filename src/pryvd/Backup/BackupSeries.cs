@@ -12,7 +12,10 @@ internal sealed class BackupSeries
     /// <param name="copies">At least one backup.</param>
     /// <param name="successors">Times of other backups. Those after the newest copy count as backups of this series.</param>
     public BackupSeries(
-        IReadOnlyList<(string Age, int Count)> rules, IEnumerable<StoredBackup> copies, IEnumerable<DateTimeOffset> successors)
+        IReadOnlyList<(string Age, int Count)> rules,
+        IEnumerable<StoredBackup> copies,
+        IEnumerable<DateTimeOffset> successors
+    )
     {
         _rules = rules;
 
@@ -72,7 +75,8 @@ internal sealed class BackupSeries
         }
 
         // Backups of other series may displace the newest backup. It is the most useful one, so it goes last.
-        var keepsNewest = now - Newest.Time < MinAgeOfNewest
+        var keepsNewest =
+            now - Newest.Time < MinAgeOfNewest
             || (AgesWithOthers && _entries.Where((entry, index) => isKept[index] && entry.Copy is not null).Any());
         var expired = new List<StoredBackup>();
         var kept = new List<(DateTimeOffset, StoredBackup?)>(_entries.Count + 1);
@@ -95,13 +99,14 @@ internal sealed class BackupSeries
     /// <summary>
     /// Null for the rule <c>last</c>, for which each backup counts. Tick 0 is a Monday, so weeks are ISO weeks.
     /// </summary>
-    private static long? PeriodOf(string age, DateTimeOffset time) => age switch
-    {
-        "hourly" => time.UtcTicks / TimeSpan.TicksPerHour,
-        "daily" => time.UtcTicks / TimeSpan.TicksPerDay,
-        "weekly" => time.UtcTicks / (7 * TimeSpan.TicksPerDay),
-        "monthly" => (time.UtcDateTime.Year * 12) + time.UtcDateTime.Month,
-        "yearly" => time.UtcDateTime.Year,
-        _ => null,
-    };
+    private static long? PeriodOf(string age, DateTimeOffset time) =>
+        age switch
+        {
+            "hourly" => time.UtcTicks / TimeSpan.TicksPerHour,
+            "daily" => time.UtcTicks / TimeSpan.TicksPerDay,
+            "weekly" => time.UtcTicks / (7 * TimeSpan.TicksPerDay),
+            "monthly" => (time.UtcDateTime.Year * 12) + time.UtcDateTime.Month,
+            "yearly" => time.UtcDateTime.Year,
+            _ => null,
+        };
 }

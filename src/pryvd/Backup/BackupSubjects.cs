@@ -59,10 +59,11 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
     private bool HasComponent(string component) =>
         Scheduled.Concat(Unscheduled).Any(range => range.StartsWith($"{component}/", StringComparison.Ordinal));
 
-    private static bool Contains(IEnumerable<string> ranges, InstanceId instance) => ranges
-        .Where(range => range.StartsWith($"{instance.Component}/", StringComparison.Ordinal))
-        .Select(range => range[(instance.Component.Length + 1)..].Split('-'))
-        .Any(bounds => Parse(bounds[0]) <= instance.Ordinal && instance.Ordinal <= Parse(bounds[1]));
+    private static bool Contains(IEnumerable<string> ranges, InstanceId instance) =>
+        ranges
+            .Where(range => range.StartsWith($"{instance.Component}/", StringComparison.Ordinal))
+            .Select(range => range[(instance.Component.Length + 1)..].Split('-'))
+            .Any(bounds => Parse(bounds[0]) <= instance.Ordinal && instance.Ordinal <= Parse(bounds[1]));
 
     private static int Parse(string ordinal) => int.Parse(ordinal, CultureInfo.InvariantCulture);
 
@@ -73,8 +74,9 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
         {
             // Consecutive ordinals have the same distance from their index.
             var runs = component.Distinct().Order().Index().GroupBy(item => item.Item - item.Index, item => item.Item);
-            ranges.AddRange(runs.Select(
-                run => string.Create(CultureInfo.InvariantCulture, $"{component.Key}/{run.First()}-{run.Last()}")));
+            ranges.AddRange(
+                runs.Select(run => string.Create(CultureInfo.InvariantCulture, $"{component.Key}/{run.First()}-{run.Last()}"))
+            );
         }
 
         return ranges;

@@ -71,7 +71,9 @@ public sealed partial record BackupTaskSpec
     public string ToJson() => JsonSerializer.Serialize(this, SpecJsonContext.Default.BackupTaskSpec);
 
     /// <exception cref="JsonException">The text is not a valid backup task.</exception>
-    public static BackupTaskSpec Parse(string json) => JsonSerializer.Deserialize(json, SpecJsonContext.Default.BackupTaskSpec) ?? throw new JsonException("The backup task is empty.");
+    public static BackupTaskSpec Parse(string json) =>
+        JsonSerializer.Deserialize(json, SpecJsonContext.Default.BackupTaskSpec)
+        ?? throw new JsonException("The backup task is empty.");
 
     [JsonSerializable(typeof(BackupTaskSpec))]
     private sealed partial class SpecJsonContext : JsonSerializerContext;

@@ -22,7 +22,8 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
 
     /// <summary>Waits until the repository can accept a backup.</summary>
     /// <exception cref="ResticException">The repository is not available.</exception>
-    public Task WaitAsync(CancellationToken cancel) => new Restic(repository) { ReportWaiting = report, RunTimeout = Restic.OpenTimeout }.WaitAsync(cancel);
+    public Task WaitAsync(CancellationToken cancel) =>
+        new Restic(repository) { ReportWaiting = report, RunTimeout = Restic.OpenTimeout }.WaitAsync(cancel);
 
     /// <param name="folder">The directory to which the task's paths are relative.</param>
     /// <param name="parentId">Id of a parent backup against which files are compared by inode, size and mtime. If null, the
@@ -31,7 +32,10 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     public async Task<SavedResult> RunAsync(BackupTaskSpec task, string folder, string? parentId, CancellationToken cancel)
     {
         var host = StoredBackup.HostOf(task.Subject, repository.Environment[Repository.KeyVariable]);
-        var tags = string.Join(',', task.Tags.Append(StoredBackup.SizeTagOf(task.Paths.Sum(path => DirectoryTree.Size(Path.Combine(folder, path))))));
+        var tags = string.Join(
+            ',',
+            task.Tags.Append(StoredBackup.SizeTagOf(task.Paths.Sum(path => DirectoryTree.Size(Path.Combine(folder, path)))))
+        );
         var (time, parentOptions) = (Restic.FormatTime(Now()), await ParentOptionsAsync(parentId, cancel));
         if (await SaveAsync(host, parentOptions, requireComplete: true) is { Length: > 0 } readErrors)
         {
@@ -39,25 +43,47 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
             // all that a failing disk can provide.
             var last = await ForgetAbortedAsync(task, time);
             report("some files cannot be read; backing up all other files");
-            var all = await SaveAsync(StoredBackup.IncompletePrefix + host, parentOptions.Length == 0 && last is not null ? ["--parent", last.Id] : parentOptions, requireComplete: false);
-            throw new ResticException($"Some files could not be read. Backup {Result().Copy[..8]} has all others and is marked as incomplete: {ResticOutput.Tail(all.Length > 0 ? all : readErrors)}");
+            var all = await SaveAsync(
+                StoredBackup.IncompletePrefix + host,
+                parentOptions.Length == 0 && last is not null ? ["--parent", last.Id] : parentOptions,
+                requireComplete: false
+            );
+            throw new ResticException(
+                $"Some files could not be read. Backup {Result().Copy[..8]} has all others and is marked as incomplete: {ResticOutput.Tail(all.Length > 0 ? all : readErrors)}"
+            );
         }
 
         var result = Result();
-        if (!(await new BackupCatalog(repository).ListIdsAsync(cancel)).Any(id => id.StartsWith(result.Copy, StringComparison.Ordinal)))
+        if (
+            !(await new BackupCatalog(repository).ListIdsAsync(cancel)).Any(id =>
+                id.StartsWith(result.Copy, StringComparison.Ordinal)
+            )
+        )
         {
-            throw new ResticException($"restic reported backup {result.Copy[..8]} as saved, but {repository.Location} does not have it.");
+            throw new ResticException(
+                $"restic reported backup {result.Copy[..8]} as saved, but {repository.Location} does not have it."
+            );
         }
 
         return result;
 
         Task<string> SaveAsync(string name, string[] parent, bool requireComplete) =>
-            new Restic(repository) { ReportWaiting = report, Input = string.Concat(task.Paths.Select(path => path + '\0')), AbortsOnUnreadable = requireComplete }
-                .RunAsync(["backup", "--json", "--host", name, "--tag", tags, "--time", time, .. parent, "--files-from-raw", "-"], folder, OnOutput, cancel);
+            new Restic(repository)
+            {
+                ReportWaiting = report,
+                Input = string.Concat(task.Paths.Select(path => path + '\0')),
+                AbortsOnUnreadable = requireComplete,
+            }.RunAsync(
+                ["backup", "--json", "--host", name, "--tag", tags, "--time", time, .. parent, "--files-from-raw", "-"],
+                folder,
+                OnOutput,
+                cancel
+            );
     }
 
     /// <summary>Removes a backup without pruning, so that the next backup can reuse its data.</summary>
-    public Task ForgetAsync(string copy, CancellationToken cancel) => new BackupCatalog(repository).ForgetAsync([copy], report, cancel);
+    public Task ForgetAsync(string copy, CancellationToken cancel) =>
+        new BackupCatalog(repository).ForgetAsync([copy], report, cancel);
 
     /// <summary>
     /// Removes the backup that restic may have stored just before it was aborted. This cleanup cannot be cancelled.
@@ -67,7 +93,10 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     private async Task<StoredBackup?> ForgetAbortedAsync(BackupTaskSpec task, string time)
     {
         var copies = (await new BackupCatalog(repository).ListAsync(CancellationToken.None))
-            .Where(copy => copy.Subject == task.Subject && task.Tags.Contains(StoredBackup.TagOf(copy.Cluster)) && !copy.IsIncomplete).ToLookup(copy => Restic.FormatTime(copy.Time) == time);
+            .Where(copy =>
+                copy.Subject == task.Subject && task.Tags.Contains(StoredBackup.TagOf(copy.Cluster)) && !copy.IsIncomplete
+            )
+            .ToLookup(copy => Restic.FormatTime(copy.Time) == time);
         foreach (var aborted in copies[true])
         {
             await ForgetAsync(aborted.Id, CancellationToken.None);
@@ -78,30 +107,45 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
 
     private SavedResult Result()
     {
-        var summary = _summary ?? throw new ResticException("restic exited without reporting what it saved; check the repository with 'pryvd backup list'.");
+        var summary = _summary
+            ?? throw new ResticException(
+                "restic exited without reporting what it saved; check the repository with 'pryvd backup list'."
+            );
         var copy = summary.GetProperty("snapshot_id").GetString()!;
-        return new SavedResult(copy, $"{Quantities.FormatApproximateSize((long)summary.Number("total_bytes_processed"))}, {Quantities.FormatApproximateSize((long)summary.Number("data_added"))} of it new, as backup {copy[..8]}");
+        return new SavedResult(
+            copy,
+            $"{Quantities.FormatApproximateSize((long)summary.Number("total_bytes_processed"))}, {Quantities.FormatApproximateSize((long)summary.Number("data_added"))} of it new, as backup {copy[..8]}"
+        );
     }
 
     /// <summary>
     /// Returns restic's options for the parent backup. If the parent has been deleted, all files are read again.
     /// </summary>
-    private async Task<string[]> ParentOptionsAsync(string? parentId, CancellationToken cancel) => parentId is null ? []
+    private async Task<string[]> ParentOptionsAsync(string? parentId, CancellationToken cancel) =>
+        parentId is null ? []
         : ResticOutput.CanIgnoreChanges(await new Restic(repository).QueryAsync(["version"], cancel))
-            && (await new BackupCatalog(repository).ListAsync(cancel)).Any(copy => copy.Id.StartsWith(parentId, StringComparison.Ordinal)) ? ["--parent", parentId, "--ignore-ctime"]
+        && (await new BackupCatalog(repository).ListAsync(cancel)).Any(copy =>
+            copy.Id.StartsWith(parentId, StringComparison.Ordinal)
+        )
+            ? ["--parent", parentId, "--ignore-ctime"]
         : ["--force"];
 
     private void OnOutput(string line)
     {
         _summary = ResticOutput.Message(line, "summary") ?? _summary;
-        if (Environment.TickCount64 - _lastReportMs < ProgressInterval.TotalMilliseconds || ResticOutput.Message(line, "status") is not { } status)
+        if (
+            Environment.TickCount64 - _lastReportMs < ProgressInterval.TotalMilliseconds
+            || ResticOutput.Message(line, "status") is not { } status
+        )
         {
             return;
         }
 
         _lastReportMs = Environment.TickCount64;
         var remaining = (long)status.Number("seconds_remaining") is > 0 and var seconds ? $", {seconds} s left" : "";
-        report($"{status.Number("percent_done"):P0} of {Quantities.FormatApproximateSize((long)status.Number("total_bytes"))}{remaining}");
+        report(
+            $"{status.Number("percent_done"):P0} of {Quantities.FormatApproximateSize((long)status.Number("total_bytes"))}{remaining}"
+        );
     }
 }
 

@@ -31,8 +31,11 @@ internal sealed class ProcessTraffic(int process)
     {
         try
         {
-            var line = File.ReadLines($"/proc/{process}/io").FirstOrDefault(line => line.StartsWith(name, StringComparison.Ordinal));
-            return line is null ? null : long.Parse(line.AsSpan(name.Length), NumberStyles.AllowLeadingWhite, CultureInfo.InvariantCulture);
+            var line = File.ReadLines($"/proc/{process}/io")
+                .FirstOrDefault(line => line.StartsWith(name, StringComparison.Ordinal));
+            return line is null
+                ? null
+                : long.Parse(line.AsSpan(name.Length), NumberStyles.AllowLeadingWhite, CultureInfo.InvariantCulture);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -60,7 +60,12 @@ internal sealed class Restic(Repository repository)
     /// <param name="onOutput">Receives each line of standard output.</param>
     /// <returns>Restic's errors about unreadable files that the backup lacks, or an empty string.</returns>
     /// <exception cref="ResticException">Restic failed.</exception>
-    public async Task<string> RunAsync(IReadOnlyList<string> arguments, string folder, Action<string> onOutput, CancellationToken cancel)
+    public async Task<string> RunAsync(
+        IReadOnlyList<string> arguments,
+        string folder,
+        Action<string> onOutput,
+        CancellationToken cancel
+    )
     {
         for (var (started, tries) = (Stopwatch.GetTimestamp(), 0); ; tries++)
         {
@@ -87,9 +92,15 @@ internal sealed class Restic(Repository repository)
         }
     }
 
-    private static bool OnlyReads(IReadOnlyList<string> arguments) => arguments[0] is "cat" or "restore" or "snapshots" or "stats" && !arguments.Contains("--no-lock");
+    private static bool OnlyReads(IReadOnlyList<string> arguments) =>
+        arguments[0] is "cat" or "restore" or "snapshots" or "stats" && !arguments.Contains("--no-lock");
 
-    private async Task<string> RunOnceAsync(IReadOnlyList<string> arguments, string folder, Action<string> onOutput, CancellationToken callerToken)
+    private async Task<string> RunOnceAsync(
+        IReadOnlyList<string> arguments,
+        string folder,
+        Action<string> onOutput,
+        CancellationToken callerToken
+    )
     {
         using var abort = CancellationTokenSource.CreateLinkedTokenSource(callerToken);
         abort.CancelAfter(RunTimeout);
@@ -98,23 +109,27 @@ internal sealed class Restic(Repository repository)
         var (errors, isReadOnly, isUnreadable, timeout) = (new StringBuilder(), false, false, RunTimeout);
         var isDeletionRefused = false;
         var listening = Task.WhenAll(ReadAsync(process.StandardOutput, onOutput), ReadAsync(process.StandardError, line =>
-        {
-            AppendError(errors, line);
-            isDeletionRefused |= arguments[0] is "forget" or "prune" && ResticOutput.IsDeletionRefused(line);
-
-            // Stop early, because restic would retry the write for 15 minutes.
-            isReadOnly |= ResticOutput.IsReadOnly(line);
-            isUnreadable |= AbortsOnUnreadable && ResticOutput.IsUnreadableFile(line);
-            if (isReadOnly || isUnreadable)
             {
-                abort.Cancel();
-            }
-        }));
+                AppendError(errors, line);
+                isDeletionRefused |= arguments[0] is "forget" or "prune" && ResticOutput.IsDeletionRefused(line);
+
+                // Stop early, because restic would retry the write for 15 minutes.
+                isReadOnly |= ResticOutput.IsReadOnly(line);
+                isUnreadable |= AbortsOnUnreadable && ResticOutput.IsUnreadableFile(line);
+                if (isReadOnly || isUnreadable)
+                {
+                    abort.Cancel();
+                }
+            }));
         try
         {
             await WriteInputAsync(process.StandardInput);
             var traffic = new ProcessTraffic(process.Id);
-            for (var ended = process.WaitForExitAsync(cancel); await Task.WhenAny(ended, Task.Delay(PollInterval, cancel)) != ended && !cancel.IsCancellationRequested;)
+            for (
+                var ended = process.WaitForExitAsync(cancel);
+                await Task.WhenAny(ended, Task.Delay(PollInterval, cancel)) != ended && !cancel.IsCancellationRequested;
+
+            )
             {
                 OnPoll(process.Id);
                 if (traffic.IdleTime() > IdleTimeout)
@@ -138,7 +153,10 @@ internal sealed class Restic(Repository repository)
 
             if (isReadOnly)
             {
-                throw new ResticException($"{repository.Location} is read-only, so nothing can be saved or deleted there.") { IsReadOnly = true };
+                throw new ResticException($"{repository.Location} is read-only, so nothing can be saved or deleted there.")
+                {
+                    IsReadOnly = true,
+                };
             }
 
             throw new ResticException(ResticOutput.ExplainTimeout(errors.ToString(), repository.Location, timeout));
@@ -150,15 +168,21 @@ internal sealed class Restic(Repository repository)
             // Restic ignores some failed deletions, and has exit code 3 for others.
             _ when isDeletionRefused => throw new ResticException(
                 $"Deleting data at {repository.Location} failed, so it is still there. Check whether the server permits deletions. "
-                + $"restic said: {Model.BackupSettings.MaskPasswords(ResticOutput.Tail(errors.ToString()))}"),
+                    + $"restic said: {Model.BackupSettings.MaskPasswords(ResticOutput.Tail(errors.ToString()))}"
+            ),
             0 => "",
             IncompleteExitCode when arguments[0] == "backup" => errors.ToString(),
-            _ => throw new ResticException(ResticOutput.Explain(errors.ToString(), repository.Location)) { IsMissing = ResticOutput.IsMissing(errors.ToString()), IsLocked = ResticOutput.IsLocked(errors.ToString()) },
+            _ => throw new ResticException(ResticOutput.Explain(errors.ToString(), repository.Location))
+            {
+                IsMissing = ResticOutput.IsMissing(errors.ToString()),
+                IsLocked = ResticOutput.IsLocked(errors.ToString()),
+            },
         };
     }
 
     /// <summary>Formats a time for restic's arguments. Restic reads it as local time, and always runs with TZ=UTC.</summary>
-    public static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+    public static string FormatTime(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 
     /// <summary>Waits until no other process holds an exclusive lock on the repository.</summary>
     /// <exception cref="ResticException">The repository cannot be opened, or stays locked for too long.</exception>
@@ -174,7 +198,14 @@ internal sealed class Restic(Repository repository)
 
     private Process Start(IEnumerable<string> arguments, string folder)
     {
-        var start = new ProcessStartInfo("restic", arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = folder, StandardInputEncoding = new UTF8Encoding(false) };
+        var start = new ProcessStartInfo("restic", arguments)
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = folder,
+            StandardInputEncoding = new UTF8Encoding(false),
+        };
         foreach (var name in start.Environment.Keys.Where(IsForeign).ToList())
         {
             start.Environment.Remove(name);
@@ -193,7 +224,9 @@ internal sealed class Restic(Repository repository)
         }
         catch (Win32Exception)
         {
-            throw new ResticException($"Backups need restic, which is not installed on {Environment.MachineName}: run 'apt-get install restic' or 'dnf install restic' there, and try again.");
+            throw new ResticException(
+                $"Backups need restic, which is not installed on {Environment.MachineName}: run 'apt-get install restic' or 'dnf install restic' there, and try again."
+            );
         }
     }
 
@@ -201,9 +234,10 @@ internal sealed class Restic(Repository repository)
     /// Returns whether a variable must be removed from restic's environment. Some forms override ours: RESTIC_PASSWORD_FILE takes
     /// precedence over RESTIC_PASSWORD.
     /// </summary>
-    private bool IsForeign(string variable) => repository.InheritsEnvironment
-        ? repository.Environment.Keys.Any(name => variable == $"{name}_FILE" || variable == $"{name}_COMMAND")
-        : !InheritedVariables.Contains(variable);
+    private bool IsForeign(string variable) =>
+        repository.InheritsEnvironment
+            ? repository.Environment.Keys.Any(name => variable == $"{name}_FILE" || variable == $"{name}_COMMAND")
+            : !InheritedVariables.Contains(variable);
 
     private async Task WriteInputAsync(StreamWriter input)
     {

@@ -20,7 +20,15 @@ internal static partial class ResticOutput
     private const string Locked = "already locked";
 
     /// <summary>The errors with which folders, SFTP servers and buckets deny a write.</summary>
-    private static readonly string[] AccessErrors = ["read-only file system", "operation not permitted", "permission denied", "access denied", "accessdenied", "403 forbidden"];
+    private static readonly string[] AccessErrors =
+    [
+        "read-only file system",
+        "operation not permitted",
+        "permission denied",
+        "access denied",
+        "accessdenied",
+        "403 forbidden",
+    ];
 
     /// <summary>Prefix of the line that restic prints when a signal stops it.</summary>
     private const string SignalPrefix = "signal ";
@@ -37,8 +45,12 @@ internal static partial class ResticOutput
 
     private static readonly (string Said, Func<string, string> Meaning)[] KnownErrors =
     [
-        ("wrong password", location => $"The key does not open the backups at {location}. Use the key that 'pryvd backup setup' printed."),
-        (Locked, location => $"Another process is using {location}. Try again later; 'restic unlock' removes the lock of a process that no longer runs."),
+        ("wrong password", location =>
+            $"The key does not open the backups at {location}. Use the key that 'pryvd backup setup' printed."
+        ),
+        (Locked, location =>
+            $"Another process is using {location}. Try again later; 'restic unlock' removes the lock of a process that no longer runs."
+        ),
         ("no space left on device", location => $"The disk is full. Free some space at {location}, or on this machine."),
         ("Insufficient Storage", location => $"The server of {location} is full. Free some space there."),
         ("StorageFull", location => $"The server of {location} is full. Free some space there."),
@@ -63,7 +75,9 @@ internal static partial class ResticOutput
             return Unreachable(location, reason);
         }
 
-        return last.Length == 0 ? $"restic was terminated before it finished with {location}." : $"restic failed at {location}: {BackupSettings.MaskPasswords(last)}";
+        return last.Length == 0
+            ? $"restic was terminated before it finished with {location}."
+            : $"restic failed at {location}: {BackupSettings.MaskPasswords(last)}";
     }
 
     private static string? Explained(string errors, string location) =>
@@ -72,13 +86,19 @@ internal static partial class ResticOutput
     /// <summary>
     /// Returns whether a line shows that the repository is read-only: even the lock file, which restic writes first, was denied.
     /// </summary>
-    public static bool IsReadOnly(string line) => line.Contains("<lock/", StringComparison.Ordinal) && Array.Exists(AccessErrors, pattern => line.Contains(pattern, StringComparison.OrdinalIgnoreCase));
+    public static bool IsReadOnly(string line) =>
+        line.Contains("<lock/", StringComparison.Ordinal)
+        && Array.Exists(AccessErrors, pattern => line.Contains(pattern, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>
     /// Returns whether a line shows that the backup will lack a file. Errors of the scan phase do not count, because the scan
     /// only counts files for the progress display.
     /// </summary>
-    public static bool IsUnreadableFile(string line) => Message(line, "error") is { } message && message.TryGetProperty("during", out var during) && during.ValueEquals("archival") && !IsVanished(line);
+    public static bool IsUnreadableFile(string line) =>
+        Message(line, "error") is { } message
+        && message.TryGetProperty("during", out var during)
+        && during.ValueEquals("archival")
+        && !IsVanished(line);
 
     /// <summary>Whether a line says that a file of the repository could not be deleted.</summary>
     public static bool IsDeletionRefused(string line) => line.StartsWith("unable to remove ", StringComparison.Ordinal);
@@ -94,29 +114,48 @@ internal static partial class ResticOutput
 
     /// <summary>Returns the message for a repository that timed out.</summary>
     public static string ExplainTimeout(string errors, string location, TimeSpan timeout) =>
-        Explained(errors, location) ?? Unreachable(location, $"no answer within {timeout.TotalSeconds:0.#} s{(Tail(errors) is { Length: > 0 } last ? $" ({last})" : "")}");
+        Explained(errors, location)
+        ?? Unreachable(
+            location,
+            $"no answer within {timeout.TotalSeconds:0.#} s{(Tail(errors) is { Length: > 0 } last ? $" ({last})" : "")}"
+        );
 
-    private static string? OpenError(string errors) => After(NoConfig, errors) ?? (errors.Contains(NoRepository, StringComparison.Ordinal) ? Tail(errors) : null);
+    private static string? OpenError(string errors) =>
+        After(NoConfig, errors) ?? (errors.Contains(NoRepository, StringComparison.Ordinal) ? Tail(errors) : null);
 
     /// <summary>Returns the rest of the line after the given text, or null if the text does not occur.</summary>
     private static string? After(string prefix, string errors) =>
-        errors.IndexOf(prefix, StringComparison.Ordinal) is >= 0 and var at ? errors[(at + prefix.Length)..].Split('\n')[0].Trim() : null;
+        errors.IndexOf(prefix, StringComparison.Ordinal) is >= 0 and var at
+            ? errors[(at + prefix.Length)..].Split('\n')[0].Trim()
+            : null;
 
     /// <summary>Each storage backend reports a missing file in different words.</summary>
-    [GeneratedRegex(@"no such (file|key|bucket|container)|not exist|doesn't exist|not found|(\(|: )404\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"no such (file|key|bucket|container)|not exist|doesn't exist|not found|(\(|: )404\b",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
+    )]
     private static partial Regex NotFoundPattern();
 
     /// <summary>Returns the end of the error output as one line.</summary>
     public static string Tail(string errors)
     {
-        var line = string.Join(" | ", errors.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal));
+        var line = string.Join(
+            " | ",
+            errors
+                .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .Distinct(StringComparer.Ordinal)
+        );
         return line[Math.Max(0, line.Length - MaxTailLength)..];
     }
 
     /// <summary>Extracts the readable message from a line of error output. Returns null if the line should be ignored.</summary>
     public static string? ErrorText(string line)
     {
-        if (line.Contains(SomeUnreadable, StringComparison.Ordinal) || line.StartsWith(SignalPrefix, StringComparison.Ordinal) || IsVanished(line))
+        if (
+            line.Contains(SomeUnreadable, StringComparison.Ordinal)
+            || line.StartsWith(SignalPrefix, StringComparison.Ordinal)
+            || IsVanished(line)
+        )
         {
             return null;
         }
@@ -126,7 +165,11 @@ internal static partial class ResticOutput
             return last.GetString();
         }
 
-        if (Message(line, "error") is not { } message || !message.TryGetProperty("error", out var error) || error.ValueKind != JsonValueKind.Object)
+        if (
+            Message(line, "error") is not { } message
+            || !message.TryGetProperty("error", out var error)
+            || error.ValueKind != JsonValueKind.Object
+        )
         {
             return line;
         }
@@ -137,7 +180,9 @@ internal static partial class ResticOutput
         }
 
         var code = error.Number("Err");
-        return code > 0 && message.TryGetProperty("item", out var item) ? $"{item.GetString()}: {Marshal.GetPInvokeErrorMessage((int)code)}" : line;
+        return code > 0 && message.TryGetProperty("item", out var item)
+            ? $"{item.GetString()}: {Marshal.GetPInvokeErrorMessage((int)code)}"
+            : line;
     }
 
     /// <summary>
@@ -146,10 +191,23 @@ internal static partial class ResticOutput
     /// error text.
     /// </summary>
     private static bool IsVanished(string line) =>
-        Message(line, "error") is { } message && message.TryGetProperty("error", out var error) && error.ValueKind == JsonValueKind.Object
-        && (error.Number("Err") == NotFoundErrno
-            || (error.TryGetProperty("message", out var text) && text.GetString()!.EndsWith(NotFoundText, StringComparison.Ordinal))
-            || (!error.EnumerateObject().Any() && message.TryGetProperty("item", out var item) && item.GetString() is { } path && !path.Contains(ReplacementCharacter, StringComparison.Ordinal) && !Path.Exists(path)));
+        Message(line, "error") is { } message
+        && message.TryGetProperty("error", out var error)
+        && error.ValueKind == JsonValueKind.Object
+        && (
+            error.Number("Err") == NotFoundErrno
+            || (
+                error.TryGetProperty("message", out var text)
+                && text.GetString()!.EndsWith(NotFoundText, StringComparison.Ordinal)
+            )
+            || (
+                !error.EnumerateObject().Any()
+                && message.TryGetProperty("item", out var item)
+                && item.GetString() is { } path
+                && !path.Contains(ReplacementCharacter, StringComparison.Ordinal)
+                && !Path.Exists(path)
+            )
+        );
 
     /// <summary>The first restic version that can restore sparse files.</summary>
     private static readonly Version Sparse = new(0, 15);
@@ -162,7 +220,8 @@ internal static partial class ResticOutput
     /// <summary>Returns whether this restic version can ignore a file's ctime.</summary>
     public static bool CanIgnoreChanges(string version) => IsAtLeast(IgnoringChanges, version);
 
-    private static bool IsAtLeast(Version first, string version) => version.Split(' ') is [_, var number, ..] && Version.TryParse(number.Split('-', '+')[0], out var known) && known >= first;
+    private static bool IsAtLeast(Version first, string version) =>
+        version.Split(' ') is [_, var number, ..] && Version.TryParse(number.Split('-', '+')[0], out var known) && known >= first;
 
     /// <summary>Parses a JSON line with the given message type. Returns null for any other line.</summary>
     public static JsonElement? Message(string line, string type)
@@ -170,7 +229,12 @@ internal static partial class ResticOutput
         try
         {
             using var document = JsonDocument.Parse(line);
-            return document.RootElement is { ValueKind: JsonValueKind.Object } root && root.TryGetProperty("message_type", out var found) && found.ValueEquals(type) ? root.Clone() : null;
+            return
+                document.RootElement is { ValueKind: JsonValueKind.Object } root
+                && root.TryGetProperty("message_type", out var found)
+                && found.ValueEquals(type)
+                ? root.Clone()
+                : null;
         }
         catch (JsonException)
         {
@@ -179,5 +243,6 @@ internal static partial class ResticOutput
     }
 
     /// <summary>Reads a numeric property. Returns 0 if it is missing, because restic omits zeros.</summary>
-    public static double Number(this JsonElement message, string name) => message.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Number ? value.GetDouble() : 0;
+    public static double Number(this JsonElement message, string name) =>
+        message.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Number ? value.GetDouble() : 0;
 }

@@ -16,8 +16,12 @@ public static class Retention
     /// <param name="copies">All backups of one cluster.</param>
     /// <param name="subjects">The instances that the cluster has.</param>
     /// <param name="now">The cluster's time.</param>
-    public static IReadOnlyList<StoredBackup> Expired(string keep, IReadOnlyList<StoredBackup> copies, BackupSubjects subjects, DateTimeOffset now) =>
-        keep.Length == 0 ? [] : [.. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now))];
+    public static IReadOnlyList<StoredBackup> Expired(
+        string keep,
+        IReadOnlyList<StoredBackup> copies,
+        BackupSubjects subjects,
+        DateTimeOffset now
+    ) => keep.Length == 0 ? [] : [.. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now))];
 
     /// <summary>Predicts when each backup is deleted, by applying the policy after each scheduled backup.</summary>
     /// <param name="settings">The policy and the schedule.</param>
@@ -26,7 +30,11 @@ public static class Retention
     /// <param name="now">The cluster's time.</param>
     /// <returns>The times by backup id. Backups that the schedule never deletes are absent.</returns>
     public static IReadOnlyDictionary<string, DateTimeOffset> ExpiryTimes(
-        BackupSettings settings, IReadOnlyList<StoredBackup> copies, BackupSubjects subjects, DateTimeOffset now)
+        BackupSettings settings,
+        IReadOnlyList<StoredBackup> copies,
+        BackupSubjects subjects,
+        DateTimeOffset now
+    )
     {
         var times = new Dictionary<string, DateTimeOffset>(StringComparer.Ordinal);
         var open = settings.Keep.Length == 0 ? [] : AllSeries(settings.Keep, copies, subjects);
@@ -70,12 +78,14 @@ public static class Retention
                 successors = complete[group.Key.Subject];
             }
 
-            all.Add(new BackupSeries(rules, group, successors)
-            {
-                IsScheduled = status != SubjectStatus.Unscheduled,
-                AgesWithOthers = isGone || group.Key.IsIncomplete,
-                MinAgeOfNewest = status == SubjectStatus.Deleted || group.Key.IsIncomplete ? MinAgeOfLast : TimeSpan.Zero,
-            });
+            all.Add(
+                new BackupSeries(rules, group, successors)
+                {
+                    IsScheduled = status != SubjectStatus.Unscheduled,
+                    AgesWithOthers = isGone || group.Key.IsIncomplete,
+                    MinAgeOfNewest = status == SubjectStatus.Deleted || group.Key.IsIncomplete ? MinAgeOfLast : TimeSpan.Zero,
+                }
+            );
         }
 
         return all;

@@ -33,5 +33,6 @@ public static class SharedFolder
     }
 
     /// <summary>Only regular files are read, because reading something like a named pipe could block.</summary>
-    private static bool IsFile(string path) => OperatingSystem.IsLinux() ? FileStat.FromPath(path) is { IsFile: true } : File.Exists(path);
+    private static bool IsFile(string path) =>
+        OperatingSystem.IsLinux() ? FileStat.FromPath(path) is { IsFile: true } : File.Exists(path);
 }

@@ -13,7 +13,15 @@ namespace Pryvd.Backup;
 /// <param name="Cluster">Name and id of the cluster that created the backup.</param>
 /// <param name="Generation">The instance's generation at the time of the backup.</param>
 /// <param name="Size">Disk usage in bytes, excluding the holes of sparse files, or null if not recorded.</param>
-public sealed record StoredBackup(string Id, string Subject, string Cluster, string Node, long Generation, DateTimeOffset Time, long? Size)
+public sealed record StoredBackup(
+    string Id,
+    string Subject,
+    string Cluster,
+    string Node,
+    long Generation,
+    DateTimeOffset Time,
+    long? Size
+)
 {
     /// <summary>The subject of backups of the cluster's state and artifacts.</summary>
     public const string ClusterSubject = "cluster";
@@ -57,8 +65,13 @@ public sealed record StoredBackup(string Id, string Subject, string Cluster, str
     /// users while restic runs, so a user's subject is replaced by an HMAC under the backup key. The subject itself is the end of
     /// the saved path, which is encrypted.
     /// </summary>
-    public static string HostOf(string subject, string key) => !IsUser(subject) ? subject
-        : UserEvent.Subject + Convert.ToHexStringLower(HMACSHA256.HashData(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(subject)).AsSpan(0, 16));
+    public static string HostOf(string subject, string key) =>
+        !IsUser(subject)
+            ? subject
+            : UserEvent.Subject
+                + Convert.ToHexStringLower(
+                    HMACSHA256.HashData(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(subject)).AsSpan(0, 16)
+                );
 
     /// <summary>Returns the tags that restic stores with a backup.</summary>
     public static IReadOnlyList<string> TagsOf(string cluster, string node, long generation) =>
@@ -79,9 +92,13 @@ public sealed record StoredBackup(string Id, string Subject, string Cluster, str
         try
         {
             using var document = JsonDocument.Parse(json);
-            return [.. document.RootElement.EnumerateArray().Select(Read).OfType<StoredBackup>().OrderByDescending(copy => copy.Time)];
+            return
+            [
+                .. document.RootElement.EnumerateArray().Select(Read).OfType<StoredBackup>().OrderByDescending(copy => copy.Time),
+            ];
         }
-        catch (Exception failure) when (failure is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
+        catch (Exception failure)
+            when (failure is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
         {
             throw new ResticException($"restic did not return a valid list of backups: {failure.Message}");
         }
@@ -89,22 +106,40 @@ public sealed record StoredBackup(string Id, string Subject, string Cluster, str
 
     private static StoredBackup? Read(JsonElement item)
     {
-        var tags = item.TryGetProperty("tags", out var found) && found.ValueKind == JsonValueKind.Array ? found.EnumerateArray().Select(tag => tag.GetString()!).ToList() : [];
-        return Tag(tags, ClusterTag) is not { } cluster ? null : new StoredBackup(
-            item.GetProperty("id").GetString()!, SubjectOf(item), cluster, Tag(tags, NodeTag) ?? "",
-            Number(tags, GenerationTag) ?? 0, item.GetProperty("time").GetDateTimeOffset(), Number(tags, SizeTag))
-        {
-            IsIncomplete = item.GetProperty("hostname").GetString()!.StartsWith(IncompletePrefix, StringComparison.Ordinal),
-            IsPointInTime = Tag(tags, ConsistencyTag) is { } consistency ? ConsistencyTag + consistency == PointInTimeTag : null,
-        };
+        var tags =
+            item.TryGetProperty("tags", out var found) && found.ValueKind == JsonValueKind.Array
+                ? found.EnumerateArray().Select(tag => tag.GetString()!).ToList()
+                : [];
+        return Tag(tags, ClusterTag) is not { } cluster
+            ? null
+            : new StoredBackup(
+                item.GetProperty("id").GetString()!,
+                SubjectOf(item),
+                cluster,
+                Tag(tags, NodeTag) ?? "",
+                Number(tags, GenerationTag) ?? 0,
+                item.GetProperty("time").GetDateTimeOffset(),
+                Number(tags, SizeTag)
+            )
+            {
+                IsIncomplete = item.GetProperty("hostname").GetString()!.StartsWith(IncompletePrefix, StringComparison.Ordinal),
+                IsPointInTime = Tag(tags, ConsistencyTag) is { } consistency
+                    ? ConsistencyTag + consistency == PointInTimeTag
+                    : null,
+            };
     }
 
-    private static string SubjectOf(JsonElement item) => item.GetProperty("hostname").GetString()!.Replace(IncompletePrefix, "", StringComparison.Ordinal) is var host && !IsUser(host) ? host
-        : string.Join('/', item.GetProperty("paths")[0].GetString()!.Split('/').TakeLast(UserPathSegments));
+    private static string SubjectOf(JsonElement item) =>
+        item.GetProperty("hostname").GetString()!.Replace(IncompletePrefix, "", StringComparison.Ordinal) is var host
+        && !IsUser(host)
+            ? host
+            : string.Join('/', item.GetProperty("paths")[0].GetString()!.Split('/').TakeLast(UserPathSegments));
 
     private static bool IsUser(string subject) => subject.StartsWith(UserEvent.Subject, StringComparison.Ordinal);
 
-    private static long? Number(IEnumerable<string> tags, string name) => long.TryParse(Tag(tags, name), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static long? Number(IEnumerable<string> tags, string name) =>
+        long.TryParse(Tag(tags, name), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static string? Tag(IEnumerable<string> tags, string name) => tags.FirstOrDefault(tag => tag.StartsWith(name, StringComparison.Ordinal))?[name.Length..];
+    private static string? Tag(IEnumerable<string> tags, string name) =>
+        tags.FirstOrDefault(tag => tag.StartsWith(name, StringComparison.Ordinal))?[name.Length..];
 }

@@ -43,8 +43,25 @@ internal sealed class UnseenWrites
             return;
         }
 
-        string[] command = [.. _paths.Select(path => $"./{path}"), "-ignore_readdir_race", "-type", "f", "-newerct", _since, "-exec", "touch", "-a", "-c", "-h", "{}", "+"];
-        using var find = Process.Start(new ProcessStartInfo("find", command) { WorkingDirectory = _folder, RedirectStandardError = true })!;
+        string[] command =
+        [
+            .. _paths.Select(path => $"./{path}"),
+            "-ignore_readdir_race",
+            "-type",
+            "f",
+            "-newerct",
+            _since,
+            "-exec",
+            "touch",
+            "-a",
+            "-c",
+            "-h",
+            "{}",
+            "+",
+        ];
+        using var find = Process.Start(
+            new ProcessStartInfo("find", command) { WorkingDirectory = _folder, RedirectStandardError = true }
+        )!;
         find.StandardError.ReadToEnd();
         find.WaitForExit();
     }

@@ -18,16 +18,31 @@ internal sealed class UserBackupEraser(Repository repository, Action<string> rep
         var all = (await copies.ListAsync(cancel)).Where(copy => task.Tags.Contains(StoredBackup.TagOf(copy.Cluster))).ToList();
         var own = all.Where(copy => copy.Subject == task.Subject).ToList();
         await copies.DeleteAsync(own, report, cancel);
-        var settings = new BackupSettings { To = "", Schedule = task.Schedule, ScheduleSetMs = 0, Keep = task.Keep, Rate = 0 };
+        var settings = new BackupSettings
+        {
+            To = "",
+            Schedule = task.Schedule,
+            ScheduleSetMs = 0,
+            Keep = task.Keep,
+            Rate = 0,
+        };
         var left = all.Where(copy => task.Paths.Contains(copy.Subject)).ToList();
         var expiry = Retention.ExpiryTimes(settings, left, task.Subjects ?? BackupSubjects.Unknown, now);
-        var lines = task.Paths.Select(name => left.FindAll(copy => copy.Subject == name))
+        var lines = task
+            .Paths.Select(name => left.FindAll(copy => copy.Subject == name))
             .Where(backups => backups.Count > 0)
-            .Select(backups => Describe(backups, backups.TrueForAll(copy => expiry.ContainsKey(copy.Id)) ? backups.Max(copy => expiry[copy.Id]) : null));
+            .Select(backups =>
+                Describe(
+                    backups,
+                    backups.TrueForAll(copy => expiry.ContainsKey(copy.Id)) ? backups.Max(copy => expiry[copy.Id]) : null
+                )
+            );
         return string.Join(Separator, lines.Prepend(own.Count.ToString(CultureInfo.InvariantCulture)));
     }
 
-    private static string Describe(List<StoredBackup> backups, DateTimeOffset? end) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{end?.ToUnixTimeMilliseconds() ?? 0} {backups.Count} {(backups.Count == 1 ? "backup" : "backups")} of {(backups[0].Subject == StoredBackup.ClusterSubject ? "the cluster's state, which has the name" : backups[0].Subject)}");
+    private static string Describe(List<StoredBackup> backups, DateTimeOffset? end) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{end?.ToUnixTimeMilliseconds() ?? 0} {backups.Count} {(backups.Count == 1 ? "backup" : "backups")} of {(backups[0].Subject == StoredBackup.ClusterSubject ? "the cluster's state, which has the name" : backups[0].Subject)}"
+        );
 }

@@ -24,7 +24,12 @@ public static class CommandLine
 
     /// <summary>Runs a command with the given streams.</summary>
     /// <param name="entryPoints">Null for the client-only build, on platforms that cannot run a daemon.</param>
-    public static async Task<int> Run(IReadOnlyList<string> args, Terminal terminal, DaemonEntryPoints? entryPoints, CancellationToken stop)
+    public static async Task<int> Run(
+        IReadOnlyList<string> args,
+        Terminal terminal,
+        DaemonEntryPoints? entryPoints,
+        CancellationToken stop
+    )
     {
         try
         {

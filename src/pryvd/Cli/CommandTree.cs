@@ -47,16 +47,44 @@ internal static class CommandTree
         ("version", VersionVerb.Create),
         ("stream", StreamVerb.Create),
         (SshPipe.Verb, ConnectVerb.Create),
-        (BackupTaskSpec.Verb, globals => globals.HasDaemon ? BackupWorkVerb.Create(globals) : Verb.LinuxOnly(BackupTaskSpec.Verb)),
-        (TakeOverRecovery.Verb, globals => globals.HasDaemon ? TakeOverEndVerb.Create(globals) : Verb.LinuxOnly(TakeOverRecovery.Verb)),
+        (BackupTaskSpec.Verb, globals =>
+            globals.HasDaemon ? BackupWorkVerb.Create(globals) : Verb.LinuxOnly(BackupTaskSpec.Verb)
+        ),
+        (TakeOverRecovery.Verb, globals =>
+            globals.HasDaemon ? TakeOverEndVerb.Create(globals) : Verb.LinuxOnly(TakeOverRecovery.Verb)
+        ),
         (HotSource.Verb, globals => globals.HasDaemon ? ChangedBlocksVerb.Create(globals) : Verb.LinuxOnly(HotSource.Verb)),
     ];
 
     /// <summary>Read-only verbs, and verbs that run until they are stopped.</summary>
     private static readonly HashSet<string> ReadOnlyVerbs =
     [
-        "check-config", "completion", "dev", "diff", "digest", "explain", "export", "get", "guard", "history", "inspect", "list", "logs", "man", "peers", "plan", "render", "resolve", "run",
-        "show", "status", "top", "traffic", "ui", "version", "watch",
+        "check-config",
+        "completion",
+        "dev",
+        "diff",
+        "digest",
+        "explain",
+        "export",
+        "get",
+        "guard",
+        "history",
+        "inspect",
+        "list",
+        "logs",
+        "man",
+        "peers",
+        "plan",
+        "render",
+        "resolve",
+        "run",
+        "show",
+        "status",
+        "top",
+        "traffic",
+        "ui",
+        "version",
+        "watch",
     ];
 
     /// <summary>
@@ -67,7 +95,13 @@ internal static class CommandTree
     public static RootCommand Create(Terminal terminal, DaemonEntryPoints? entryPoints, string? first = null)
     {
         var globals = new GlobalOptions(terminal, entryPoints);
-        var root = new RootCommand("A cluster that remembers.") { globals.Output, globals.Socket, globals.Context, globals.Timeout };
+        var root = new RootCommand("A cluster that remembers.")
+        {
+            globals.Output,
+            globals.Socket,
+            globals.Context,
+            globals.Timeout,
+        };
         var isNoun = Verbs.Any(verb => verb.Name == first);
         foreach (var verb in Verbs.Where(verb => !isNoun || verb.Name == first))
         {
@@ -86,7 +120,11 @@ internal static class CommandTree
     private static Verb WithYes(Verb verb)
     {
         verb.Subcommands.OfType<Verb>().ToList().ForEach(child => WithYes(child));
-        if (verb is { Subcommands.Count: 0, Hidden: false } && !ReadOnlyVerbs.Contains(verb.Name) && verb.Options.All(option => option.Name != "--yes"))
+        if (
+            verb is { Subcommands.Count: 0, Hidden: false }
+            && !ReadOnlyVerbs.Contains(verb.Name)
+            && verb.Options.All(option => option.Name != "--yes")
+        )
         {
             var yes = Flags.Yes();
             yes.Hidden = true;
@@ -96,57 +134,173 @@ internal static class CommandTree
         return verb;
     }
 
-    private static Verb Tokens(GlobalOptions globals) => Noun(
-        "token", "Tokens that admit one node each", TokenCreate.Create(globals), TokenList.Create(globals), TokenRevoke.Create(globals));
+    private static Verb Tokens(GlobalOptions globals) =>
+        Noun(
+            "token",
+            "Tokens that admit one node each",
+            TokenCreate.Create(globals),
+            TokenList.Create(globals),
+            TokenRevoke.Create(globals)
+        );
 
-    private static Verb Contexts(GlobalOptions globals) => Noun(
-        "context", "Clusters that commands can go to, also over ssh", ContextAdd.Create(globals), ContextUse.Create(globals), ContextList.Create(globals), ContextRemove.Create(globals));
+    private static Verb Contexts(GlobalOptions globals) =>
+        Noun(
+            "context",
+            "Clusters that commands can go to, also over ssh",
+            ContextAdd.Create(globals),
+            ContextUse.Create(globals),
+            ContextList.Create(globals),
+            ContextRemove.Create(globals)
+        );
 
-    private static Verb Routes(GlobalOptions globals) => Noun(
-        "route", "Which healthy instance answers for a host name", RouteList.Create(globals), RouteWatch.Create(globals));
+    private static Verb Routes(GlobalOptions globals) =>
+        Noun("route", "Which healthy instance answers for a host name", RouteList.Create(globals), RouteWatch.Create(globals));
 
-    private static Verb Events(GlobalOptions globals) => Noun(
-        "event", "What changed, when, by whom and why", EventList.Create(globals), EventWatch.Create(globals));
+    private static Verb Events(GlobalOptions globals) =>
+        Noun("event", "What changed, when, by whom and why", EventList.Create(globals), EventWatch.Create(globals));
 
-    private static Verb Notifications(GlobalOptions globals) => Noun(
-        "notify", "Who is notified of alerts", NotifyList.Create(globals), NotifyTest.Create(globals), NotifySilence.Create(globals));
+    private static Verb Notifications(GlobalOptions globals) =>
+        Noun(
+            "notify",
+            "Who is notified of alerts",
+            NotifyList.Create(globals),
+            NotifyTest.Create(globals),
+            NotifySilence.Create(globals)
+        );
 
-    private static Verb Snapshots(GlobalOptions globals) => Noun(
-        "snapshot", "Copies of the cluster's state", SnapshotSave.Create(globals), globals.HasDaemon ? SnapshotInspect.Create(globals) : Verb.LinuxOnly("inspect"), globals.HasDaemon ? SnapshotRestore.Create(globals) : Verb.LinuxOnly("restore"));
+    private static Verb Snapshots(GlobalOptions globals) =>
+        Noun(
+            "snapshot",
+            "Copies of the cluster's state",
+            SnapshotSave.Create(globals),
+            globals.HasDaemon ? SnapshotInspect.Create(globals) : Verb.LinuxOnly("inspect"),
+            globals.HasDaemon ? SnapshotRestore.Create(globals) : Verb.LinuxOnly("restore")
+        );
 
-    private static Verb Data(GlobalOptions globals) => Noun(
-        "data", "All copies of instances' data", DataList.Create(globals), DataRestore.Create(globals), DataDelete.Create(globals));
+    private static Verb Data(GlobalOptions globals) =>
+        Noun(
+            "data",
+            "All copies of instances' data",
+            DataList.Create(globals),
+            DataRestore.Create(globals),
+            DataDelete.Create(globals)
+        );
 
-    private static Verb Backups(GlobalOptions globals) => Noun(
-        "backup", "Copies of instances' data and of the cluster's state", BackupSetup.Create(globals), BackupCreate.Create(globals), BackupList.Create(globals), BackupVerify.Create(globals), BackupRestore.Create(globals), BackupForget.Create(globals));
+    private static Verb Backups(GlobalOptions globals) =>
+        Noun(
+            "backup",
+            "Copies of instances' data and of the cluster's state",
+            BackupSetup.Create(globals),
+            BackupCreate.Create(globals),
+            BackupList.Create(globals),
+            BackupVerify.Create(globals),
+            BackupRestore.Create(globals),
+            BackupForget.Create(globals)
+        );
 
-    private static Verb Nodes(GlobalOptions globals) => Noun(
-        "node", "The machines of the cluster",
-        NodeList.Create(globals), NodeShow.Create(globals), NodeCommission.Create(globals), NodeDecommission.Create(globals), NodeCordon.Create(globals),
-        NodeDrain.Create(globals), NodeMaintenance.Create(globals), NodeRestore.Create(globals), NodeRoll.Create(globals), NodePlan.Create(globals), NodeTag.Create(globals), NodeWatch.Create(globals));
+    private static Verb Nodes(GlobalOptions globals) =>
+        Noun(
+            "node",
+            "The machines of the cluster",
+            NodeList.Create(globals),
+            NodeShow.Create(globals),
+            NodeCommission.Create(globals),
+            NodeDecommission.Create(globals),
+            NodeCordon.Create(globals),
+            NodeDrain.Create(globals),
+            NodeMaintenance.Create(globals),
+            NodeRestore.Create(globals),
+            NodeRoll.Create(globals),
+            NodePlan.Create(globals),
+            NodeTag.Create(globals),
+            NodeWatch.Create(globals)
+        );
 
-    private static Verb Jobs(GlobalOptions globals) => Noun(
-        "job", "Long operations, which survive a change of leader",
-        JobList.Create(globals), JobShow.Create(globals), JobWatch.Create(globals), JobCancel.Create(globals), JobApprove.Create(globals));
+    private static Verb Jobs(GlobalOptions globals) =>
+        Noun(
+            "job",
+            "Long operations, which survive a change of leader",
+            JobList.Create(globals),
+            JobShow.Create(globals),
+            JobWatch.Create(globals),
+            JobCancel.Create(globals),
+            JobApprove.Create(globals)
+        );
 
-    private static Verb Vars(GlobalOptions globals) => Noun(
-        "var", "Extra-vars of the cluster, its groups, nodes and components",
-        VarSet.Create(globals), VarGet.Create(globals), VarList.Create(globals), VarHistory.Create(globals), VarDelete.Create(globals), VarRollback.Create(globals), VarResolve.Create(globals),
-        VarWatch.Create(globals), VarImport.Create(globals), VarExport.Create(globals), VarGenerate.Create(globals));
+    private static Verb Vars(GlobalOptions globals) =>
+        Noun(
+            "var",
+            "Extra-vars of the cluster, its groups, nodes and components",
+            VarSet.Create(globals),
+            VarGet.Create(globals),
+            VarList.Create(globals),
+            VarHistory.Create(globals),
+            VarDelete.Create(globals),
+            VarRollback.Create(globals),
+            VarResolve.Create(globals),
+            VarWatch.Create(globals),
+            VarImport.Create(globals),
+            VarExport.Create(globals),
+            VarGenerate.Create(globals)
+        );
 
-    private static Verb Components(GlobalOptions globals) => Noun(
-        "component", "What runs on the cluster",
-        ComponentPlan.Create(globals), ComponentApply.Create(globals), ComponentList.Create(globals), ComponentShow.Create(globals), ComponentScale.Create(globals), ComponentStop.Create(globals),
-        ComponentStart.Create(globals), ComponentRestart.Create(globals), ComponentTrigger.Create(globals), ComponentDelete.Create(globals), ComponentExplain.Create(globals), ComponentRender.Create(globals), ComponentHistory.Create(globals), ComponentDiff.Create(globals), ComponentRollback.Create(globals),
-        ComponentPause.Create(globals), ComponentResume.Create(globals), ComponentPromote.Create(globals), ComponentMove.Create(globals), ComponentFailover.Create(globals), ComponentSwitchover.Create(globals),
-        ComponentAdopt.Create(globals), ComponentForgetData.Create(globals), ComponentImport.Create(globals), globals.HasDaemon ? ComponentTakeOver.Create(globals) : Verb.LinuxOnly("take-over"), ComponentExport.Create(globals));
+    private static Verb Components(GlobalOptions globals) =>
+        Noun(
+            "component",
+            "What runs on the cluster",
+            ComponentPlan.Create(globals),
+            ComponentApply.Create(globals),
+            ComponentList.Create(globals),
+            ComponentShow.Create(globals),
+            ComponentScale.Create(globals),
+            ComponentStop.Create(globals),
+            ComponentStart.Create(globals),
+            ComponentRestart.Create(globals),
+            ComponentTrigger.Create(globals),
+            ComponentDelete.Create(globals),
+            ComponentExplain.Create(globals),
+            ComponentRender.Create(globals),
+            ComponentHistory.Create(globals),
+            ComponentDiff.Create(globals),
+            ComponentRollback.Create(globals),
+            ComponentPause.Create(globals),
+            ComponentResume.Create(globals),
+            ComponentPromote.Create(globals),
+            ComponentMove.Create(globals),
+            ComponentFailover.Create(globals),
+            ComponentSwitchover.Create(globals),
+            ComponentAdopt.Create(globals),
+            ComponentForgetData.Create(globals),
+            ComponentImport.Create(globals),
+            globals.HasDaemon ? ComponentTakeOver.Create(globals) : Verb.LinuxOnly("take-over"),
+            ComponentExport.Create(globals)
+        );
 
-    private static Verb Users(GlobalOptions globals) => Noun(
-        "user", "Which instance holds each user's data", UserAdd.Create(globals), UserList.Create(globals), UserShow.Create(globals), UserMove.Create(globals), UserReplicate.Create(globals), UserPlan.Create(globals), UserExport.Create(globals), UserRemove.Create(globals), UserErase.Create(globals));
+    private static Verb Users(GlobalOptions globals) =>
+        Noun(
+            "user",
+            "Which instance holds each user's data",
+            UserAdd.Create(globals),
+            UserList.Create(globals),
+            UserShow.Create(globals),
+            UserMove.Create(globals),
+            UserReplicate.Create(globals),
+            UserPlan.Create(globals),
+            UserExport.Create(globals),
+            UserRemove.Create(globals),
+            UserErase.Create(globals)
+        );
 
-    private static Verb Rafts(GlobalOptions globals) => Noun(
-        "raft", "The consensus group beneath the cluster",
-        RaftPeers.Create(globals), RaftTransfer.Create(globals), RaftRemove.Create(globals), RaftDigest.Create(globals), RaftRecover.Create(globals));
+    private static Verb Rafts(GlobalOptions globals) =>
+        Noun(
+            "raft",
+            "The consensus group beneath the cluster",
+            RaftPeers.Create(globals),
+            RaftTransfer.Create(globals),
+            RaftRemove.Create(globals),
+            RaftDigest.Create(globals),
+            RaftRecover.Create(globals)
+        );
 
     private static Verb Noun(string name, string description, params Verb[] verbs)
     {

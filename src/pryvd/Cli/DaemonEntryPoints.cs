@@ -13,4 +13,7 @@ namespace Pryvd.Cli;
 /// <param name="Guard">Runs the guard until it is stopped, and returns the exit code.</param>
 /// <param name="Snapshots">Operations on snapshots while the daemon is stopped.</param>
 public sealed record DaemonEntryPoints(
-    Func<DaemonOptions, Func<ConfigResult>, CancellationToken, Task<int>> Run, Func<GuardOptions, int> Guard, IOfflineSnapshots Snapshots);
+    Func<DaemonOptions, Func<ConfigResult>, CancellationToken, Task<int>> Run,
+    Func<GuardOptions, int> Guard,
+    IOfflineSnapshots Snapshots
+);

@@ -19,12 +19,13 @@ internal static class ErrorCodes
     public const string VersionMismatch = "version_mismatch";
     public const string Internal = "internal";
 
-    public static string FromExitCode(int exitCode) => exitCode switch
-    {
-        ExitCode.WrongUsage => Usage,
-        ExitCode.NoLeader => NoLeader,
-        ExitCode.NotFound => NotFound,
-        ExitCode.Conflict => Conflict,
-        _ => Failed,
-    };
+    public static string FromExitCode(int exitCode) =>
+        exitCode switch
+        {
+            ExitCode.WrongUsage => Usage,
+            ExitCode.NoLeader => NoLeader,
+            ExitCode.NotFound => NotFound,
+            ExitCode.Conflict => Conflict,
+            _ => Failed,
+        };
 }

@@ -38,7 +38,10 @@ internal sealed class WindowsConsole : IDisposable
                     resized();
                 }
             },
-            null, ResizePollInterval, ResizePollInterval);
+            null,
+            ResizePollInterval,
+            ResizePollInterval
+        );
     }
 
     /// <summary>Enables UTF-8 output and escape sequences for colours and cursor movement.</summary>

@@ -48,7 +48,9 @@ internal static class AdmitCommand
         var node = transaction.State.Nodes.Find(token.UsedBy);
         return sameKey && node is { IsRemoved: false } && node.Certificate.KeyHash.Equals(token.UsedKeyHash)
             ? Reply.Ok(node)
-            : Reply.Conflict($"token {token.Id} was already used, by node {token.UsedByName}; a token admits one node once. Make a new one with pryvd token create");
+            : Reply.Conflict(
+                $"token {token.Id} was already used, by node {token.UsedByName}; a token admits one node once. Make a new one with pryvd token create"
+            );
     }
 
     private static CommandReply? CheckAdmission(StateTransaction transaction, NodeRecord record)
@@ -56,7 +58,9 @@ internal static class AdmitCommand
         var cluster = transaction.State.Cluster!;
         if (record.CommandVersion < cluster.ClusterVersion)
         {
-            return Reply.Conflict($"node {record.Name} knows command set {record.CommandVersion}, the cluster uses {cluster.ClusterVersion}; install the cluster's version on it first");
+            return Reply.Conflict(
+                $"node {record.Name} knows command set {record.CommandVersion}, the cluster uses {cluster.ClusterVersion}; install the cluster's version on it first"
+            );
         }
 
         if (transaction.State.Revoked.ContainsKey(record.Certificate.Serial.ToLowerInvariant()))
@@ -79,7 +83,9 @@ internal static class AdmitCommand
         {
             return known.Id.Value == record.Id
                 ? null
-                : Reply.Conflict($"node {record.Name} is known with id {known.Id}, but the certificate was made for {record.Id}; sign one for the known id and propose again");
+                : Reply.Conflict(
+                    $"node {record.Name} is known with id {known.Id}, but the certificate was made for {record.Id}; sign one for the known id and propose again"
+                );
         }
 
         if (transaction.State.Nodes.Find(new NodeId(record.Id)) is { } other)
@@ -115,7 +121,8 @@ internal static class AdmitCommand
     /// <summary>Keeps the settings from commissioning, and stores the group if the join specifies one (M4).</summary>
     private static Commissioned Remember(StateTransaction transaction, NodeRecord record)
     {
-        var before = transaction.State.Commissioned.GetValueOrDefault(record.Name) ?? new Commissioned(record.Name, "", TagSet.Empty);
+        var before = transaction.State.Commissioned.GetValueOrDefault(record.Name)
+            ?? new Commissioned(record.Name, "", TagSet.Empty);
         var now = before with { Group = record.Group.Length > 0 ? record.Group : before.Group };
         transaction.Put(Tables.Commissioned, now);
         return now;
@@ -131,5 +138,10 @@ internal static class AdmitCommand
         };
 
     private static Token Use(Token token, Node node) =>
-        token with { UsedBy = node.Id, UsedByName = node.Name, UsedKeyHash = node.Certificate.KeyHash };
+        token with
+        {
+            UsedBy = node.Id,
+            UsedByName = node.Name,
+            UsedKeyHash = node.Certificate.KeyHash,
+        };
 }

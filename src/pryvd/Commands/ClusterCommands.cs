@@ -15,7 +15,9 @@ internal static class ClusterCommands
     {
         if (transaction.State.Cluster is { } existing)
         {
-            return Reply.Conflict($"the cluster '{existing.Name}' exists already; a second one needs nodes and data folders of its own");
+            return Reply.Conflict(
+                $"the cluster '{existing.Name}' exists already; a second one needs nodes and data folders of its own"
+            );
         }
 
         if (Validate(command) is { } error)
@@ -23,19 +25,26 @@ internal static class ClusterCommands
             return Reply.Invalid(error);
         }
 
-        transaction.Put(Tables.Cluster, new ClusterInfo
-        {
-            Id = command.ClusterId,
-            Name = command.Name,
-            Epoch = Epoch.First,
-            ClusterVersion = Math.Max(command.ClusterVersion, 1),
-            AuthorityCertificate = command.AuthorityCertificate,
-            WrappedKeys = command.WrappedKeys,
-            RecoveryPublicKey = command.RecoveryPublicKey,
-        });
+        transaction.Put(
+            Tables.Cluster,
+            new ClusterInfo
+            {
+                Id = command.ClusterId,
+                Name = command.Name,
+                Epoch = Epoch.First,
+                ClusterVersion = Math.Max(command.ClusterVersion, 1),
+                AuthorityCertificate = command.AuthorityCertificate,
+                WrappedKeys = command.WrappedKeys,
+                RecoveryPublicKey = command.RecoveryPublicKey,
+            }
+        );
         transaction.Emit("cluster.created", Subject, "", Show(transaction.State.Cluster!));
         transaction.Put(Tables.Commissioned, new Commissioned(command.Node.Name, command.Node.Group, TagSet.Empty));
-        var node = transaction.Change(null, NodeRecords.NodeOf(command.Node, NodeState.Ready, transaction.Index), "node.admitted");
+        var node = transaction.Change(
+            null,
+            NodeRecords.NodeOf(command.Node, NodeState.Ready, transaction.Index),
+            "node.admitted"
+        );
         var writes = VarWrites.ForNode(command.Vars, node.Name);
         return VarWrites.Check(transaction, writes) ?? VarWrites.ApplyWithNode(transaction, writes, node);
     }
@@ -45,12 +54,16 @@ internal static class ClusterCommands
         var cluster = transaction.State.Cluster!;
         if (command.Version <= cluster.ClusterVersion)
         {
-            return Reply.Conflict($"the cluster's version is {cluster.ClusterVersion} and only goes up; {command.Version} is not above it");
+            return Reply.Conflict(
+                $"the cluster's version is {cluster.ClusterVersion} and only goes up; {command.Version} is not above it"
+            );
         }
 
         if (CommandVersions.FindNodeBehind(transaction.State, command.Version) is { } behind)
         {
-            return Reply.Conflict($"node {behind.Name} knows command set {behind.CommandVersion} only, not {command.Version}; upgrade it first");
+            return Reply.Conflict(
+                $"node {behind.Name} knows command set {behind.CommandVersion} only, not {command.Version}; upgrade it first"
+            );
         }
 
         transaction.Put(Tables.Cluster, cluster with { ClusterVersion = command.Version });
@@ -63,7 +76,9 @@ internal static class ClusterCommands
         var cluster = transaction.State.Cluster!;
         if (command.Epoch <= cluster.Epoch.Value)
         {
-            return Reply.Conflict($"the cluster is in epoch {cluster.Epoch} and epochs only go up; {command.Epoch} is not above it");
+            return Reply.Conflict(
+                $"the cluster is in epoch {cluster.Epoch} and epochs only go up; {command.Epoch} is not above it"
+            );
         }
 
         transaction.Put(Tables.Cluster, cluster with { Epoch = new Epoch(command.Epoch) });
@@ -86,13 +101,20 @@ internal static class ClusterCommands
         var cluster = transaction.State.Cluster!;
         if (cluster.PreviousDeadTimeoutMs != command.FormerMs)
         {
-            return Reply.Conflict($"the former dead timeout is {cluster.PreviousDeadTimeoutMs} ms, decided was from {command.FormerMs} ms; nothing was changed");
+            return Reply.Conflict(
+                $"the former dead timeout is {cluster.PreviousDeadTimeoutMs} ms, decided was from {command.FormerMs} ms; nothing was changed"
+            );
         }
 
         if (command.FormerMs != 0)
         {
             transaction.Put(Tables.Cluster, cluster with { PreviousDeadTimeoutMs = 0 });
-            transaction.Emit("cluster.dead_timeout", Subject, Text(command.FormerMs), Text(transaction.State.Settings.DeadTimeoutMs));
+            transaction.Emit(
+                "cluster.dead_timeout",
+                Subject,
+                Text(command.FormerMs),
+                Text(transaction.State.Settings.DeadTimeoutMs)
+            );
         }
 
         return Reply.Ok();
@@ -104,7 +126,9 @@ internal static class ClusterCommands
         var (cluster, before) = (transaction.State.Cluster!, transaction.TimeMs);
         if (cluster.ClusterVersion < CommandVersions.Second || command.TimeMs <= 0 || command.TimeMs >= before)
         {
-            return Reply.Conflict($"the cluster's time is {before} and its version {cluster.ClusterVersion}; it is set back to an earlier time only, from version {CommandVersions.Second} on");
+            return Reply.Conflict(
+                $"the cluster's time is {before} and its version {cluster.ClusterVersion}; it is set back to an earlier time only, from version {CommandVersions.Second} on"
+            );
         }
 
         TokenCommands.SetTimeBack(transaction, before, command.TimeMs);
@@ -122,21 +146,29 @@ internal static class ClusterCommands
             return $"'{Clip.To(command.Name, Names.MaxName)}' is no name for a cluster; it has letters, digits and ._- (at most {Names.MaxName})";
         }
 
-        if (command.AuthorityCertificate.Length > Limits.BlobBytes || command.WrappedKeys.Length > Limits.BlobBytes
-            || command.RecoveryPublicKey.Length > Limits.BlobBytes)
+        if (
+            command.AuthorityCertificate.Length > Limits.BlobBytes
+            || command.WrappedKeys.Length > Limits.BlobBytes
+            || command.RecoveryPublicKey.Length > Limits.BlobBytes
+        )
         {
             return $"the authority's certificate, the wrapped keys and the recovery key have at most {Limits.BlobBytes} bytes each";
         }
 
         return NodeRecords.Validate(command.Node)
-            ?? (command.Node.Member.Length == 0 ? $"node {command.Node.Name} cannot begin a cluster as an observer: a member id is needed" : null);
+            ?? (
+                command.Node.Member.Length == 0
+                    ? $"node {command.Node.Name} cannot begin a cluster as an observer: a member id is needed"
+                    : null
+            );
     }
 
-    private static string Show(ClusterInfo cluster) => new CanonicalJson()
-        .Text("id", cluster.Id)
-        .Text("name", cluster.Name)
-        .Number("cluster_version", cluster.ClusterVersion)
-        .EndText();
+    private static string Show(ClusterInfo cluster) =>
+        new CanonicalJson()
+            .Text("id", cluster.Id)
+            .Text("name", cluster.Name)
+            .Number("cluster_version", cluster.ClusterVersion)
+            .EndText();
 
     private static string Text(long value) => value.ToString(CultureInfo.InvariantCulture);
 }

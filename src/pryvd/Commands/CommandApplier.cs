@@ -23,14 +23,24 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     {
         if (command.Envelope is not { } envelope)
         {
-            return Unchanged(before, command.Index, Reply.Invalid(
-                $"the entry at index {command.Index} is no command, or is longer than {Limits.CommandBytes} bytes; nothing was changed. Propose a valid one."));
+            return Unchanged(
+                before,
+                command.Index,
+                Reply.Invalid(
+                    $"the entry at index {command.Index} is no command, or is longer than {Limits.CommandBytes} bytes; nothing was changed. Propose a valid one."
+                )
+            );
         }
 
         if (envelope.TimeMs is < 0 or > Limits.MaxTimeMs)
         {
-            return Unchanged(before, command.Index, Reply.Invalid(
-                $"the command's time {envelope.TimeMs} is not in milliseconds since 1970; nothing was changed. Set the clock of the leader's machine."));
+            return Unchanged(
+                before,
+                command.Index,
+                Reply.Invalid(
+                    $"the command's time {envelope.TimeMs} is not in milliseconds since 1970; nothing was changed. Set the clock of the leader's machine."
+                )
+            );
         }
 
         // Cluster time never decreases, even when the leader changes (invariant 4). Only SetTimeBack can lower it.
@@ -39,19 +49,32 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         if (!id.IsNone && FindEarlyReply(id, records, command.Index) is { } earlyReply)
         {
             // Advancing the time without Deletions.Pass would make deleted components expire too early.
-            return Unchanged(before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state, command.Index, earlyReply);
+            return Unchanged(
+                before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state,
+                command.Index,
+                earlyReply
+            );
         }
 
         return Decide(state, envelope.TimeMs - before.TimeMs, records, command.Index, envelope, id);
     }
 
-    private Outcome Decide(ClusterState state, long passedMs, IRecords records, LogIndex index, CommandEnvelope envelope, RequestId id)
+    private Outcome Decide(
+        ClusterState state,
+        long passedMs,
+        IRecords records,
+        LogIndex index,
+        CommandEnvelope envelope,
+        RequestId id
+    )
     {
         var actor = _actor = ActorOf(envelope, _actor);
         var cause = _cause = envelope.Cause == _cause ? _cause : envelope.Cause;
         var transaction = BeginTransaction();
         Exception? fault = null;
-        var reply = Validate(state, envelope) is { } error ? Reply.Invalid(error) : TryDispatch(transaction, records, envelope, out fault);
+        var reply = Validate(state, envelope) is { } error
+            ? Reply.Invalid(error)
+            : TryDispatch(transaction, records, envelope, out fault);
         if (reply.Code != ReplyCodes.Ok)
         {
             transaction = BeginTransaction();
@@ -78,13 +101,16 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     {
         if (!id.IsValid)
         {
-            return Reply.Invalid($"a request id is {RequestId.Length} hexadecimal digits with the applied index at its making; ask the daemon for one, or send none");
+            return Reply.Invalid(
+                $"a request id is {RequestId.Length} hexadecimal digits with the applied index at its making; ask the daemon for one, or send none"
+            );
         }
 
         if (index - id.CreatedAt > replyRetention || id.CreatedAt > index)
         {
             return Reply.OutcomeUnknown(
-                $"the request was made at index {id.CreatedAt}, now is {index}, and replies are kept for {replyRetention} entries, so whether it was applied before is not known. Look at the state, then ask again with a new request id.");
+                $"the request was made at index {id.CreatedAt}, now is {index}, and replies are kept for {replyRetention} entries, so whether it was applied before is not known. Look at the state, then ask again with a new request id."
+            );
         }
 
         return records.FindReply(id);
@@ -128,58 +154,76 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     /// after every restart, and stop the cluster. Errors from reading a row are not caught, because they are specific to this
     /// node.
     /// </summary>
-    private static CommandReply TryDispatch(StateTransaction transaction, IRecords records, CommandEnvelope envelope, out Exception? fault)
+    private static CommandReply TryDispatch(
+        StateTransaction transaction,
+        IRecords records,
+        CommandEnvelope envelope,
+        out Exception? fault
+    )
     {
         try
         {
             fault = null;
             return Dispatch(transaction, records, envelope);
         }
-        catch (Exception failure) when (failure is ArgumentException or ArithmeticException or FormatException or IndexOutOfRangeException or InvalidCastException or KeyNotFoundException or NotSupportedException or NullReferenceException
-            || failure is InvalidOperationException and not ObjectDisposedException)
+        catch (Exception failure)
+            when (failure
+                    is ArgumentException
+                        or ArithmeticException
+                        or FormatException
+                        or IndexOutOfRangeException
+                        or InvalidCastException
+                        or KeyNotFoundException
+                        or NotSupportedException
+                        or NullReferenceException
+                || failure is InvalidOperationException and not ObjectDisposedException
+            )
         {
             fault = failure;
-            return Reply.Invalid("a fault in pryvd keeps this from being done; nothing was changed. The log of the daemon has the details: please report them");
+            return Reply.Invalid(
+                "a fault in pryvd keeps this from being done; nothing was changed. The log of the daemon has the details: please report them"
+            );
         }
     }
 
-    private static CommandReply Dispatch(StateTransaction transaction, IRecords records, CommandEnvelope envelope) => envelope.CommandCase switch
-    {
-        Case.BootstrapCluster => ClusterCommands.Apply(transaction, envelope.BootstrapCluster),
-        Case.RaiseClusterVersion => ClusterCommands.Apply(transaction, envelope.RaiseClusterVersion),
-        Case.BeginEpoch => ClusterCommands.Apply(transaction, envelope.BeginEpoch),
-        Case.SettleDeadTimeout => ClusterCommands.Apply(transaction, envelope.SettleDeadTimeout),
-        Case.SetTimeBack => ClusterCommands.Apply(transaction, envelope.SetTimeBack),
-        Case.PassTime => Reply.Ok(),
-        Case.SetVars => VarCommands.Apply(transaction, envelope.SetVars),
-        Case.DeleteVars => VarCommands.Apply(transaction, envelope.DeleteVars),
-        Case.CreateToken => TokenCommands.Apply(transaction, envelope.CreateToken),
-        Case.RevokeToken => TokenCommands.Apply(transaction, envelope.RevokeToken),
-        Case.AdmitNode => AdmitCommand.Apply(transaction, envelope.AdmitNode),
-        Case.RejoinNode => MemberCommands.Apply(transaction, envelope.RejoinNode),
-        Case.RecordOldDisk => OldDisks.Apply(transaction, envelope.RecordOldDisk),
-        Case.RenewCertificate => MemberCommands.Apply(transaction, envelope.RenewCertificate),
-        Case.DismissNode => MemberCommands.Apply(transaction, envelope.DismissNode),
-        Case.CommissionNode => NodeCommands.Apply(transaction, envelope.CommissionNode),
-        Case.ChangeNodeState => NodeCommands.Apply(transaction, envelope.ChangeNodeState),
-        Case.ChangeNodeTags => NodeCommands.Apply(transaction, envelope.ChangeNodeTags),
-        Case.RecordSource => MachineCommands.Apply(transaction, envelope.RecordSource),
-        Case.RecordTold => NotificationCommand.Apply(transaction, envelope.RecordTold),
-        Case.KeepNode => MachineCommands.Apply(transaction, envelope.KeepNode),
-        Case.OperateNode => OperateCommand.Apply(transaction, envelope.OperateNode),
-        Case.ReportNode => NodeCommands.Apply(transaction, envelope.ReportNode),
-        Case.PutComponent => ComponentCommands.Apply(transaction, envelope.PutComponent),
-        Case.ChangeComponent => ComponentCommands.Apply(transaction, envelope.ChangeComponent),
-        Case.DeleteComponent => ComponentCommands.Apply(transaction, envelope.DeleteComponent),
-        Case.Decide => DecideCommand.Apply(transaction, envelope.Decide),
-        Case.RecordStatuses => StatusCommands.Apply(transaction, envelope.RecordStatuses),
-        Case.SetGrace => StatusCommands.Apply(transaction, envelope.SetGrace),
-        Case.PutJob => JobCommand.Apply(transaction, records, envelope.PutJob),
-        Case.AddUsers => UserCommands.Apply(transaction, records, envelope.AddUsers),
-        Case.RemoveUsers => UserCommands.Apply(transaction, records, envelope.RemoveUsers),
-        Case.ReplicateUser => UserReplicaCommand.Apply(transaction, records, envelope.ReplicateUser),
-        _ => Reply.Invalid("the entry holds no command that this version knows; nothing was changed"),
-    };
+    private static CommandReply Dispatch(StateTransaction transaction, IRecords records, CommandEnvelope envelope) =>
+        envelope.CommandCase switch
+        {
+            Case.BootstrapCluster => ClusterCommands.Apply(transaction, envelope.BootstrapCluster),
+            Case.RaiseClusterVersion => ClusterCommands.Apply(transaction, envelope.RaiseClusterVersion),
+            Case.BeginEpoch => ClusterCommands.Apply(transaction, envelope.BeginEpoch),
+            Case.SettleDeadTimeout => ClusterCommands.Apply(transaction, envelope.SettleDeadTimeout),
+            Case.SetTimeBack => ClusterCommands.Apply(transaction, envelope.SetTimeBack),
+            Case.PassTime => Reply.Ok(),
+            Case.SetVars => VarCommands.Apply(transaction, envelope.SetVars),
+            Case.DeleteVars => VarCommands.Apply(transaction, envelope.DeleteVars),
+            Case.CreateToken => TokenCommands.Apply(transaction, envelope.CreateToken),
+            Case.RevokeToken => TokenCommands.Apply(transaction, envelope.RevokeToken),
+            Case.AdmitNode => AdmitCommand.Apply(transaction, envelope.AdmitNode),
+            Case.RejoinNode => MemberCommands.Apply(transaction, envelope.RejoinNode),
+            Case.RecordOldDisk => OldDisks.Apply(transaction, envelope.RecordOldDisk),
+            Case.RenewCertificate => MemberCommands.Apply(transaction, envelope.RenewCertificate),
+            Case.DismissNode => MemberCommands.Apply(transaction, envelope.DismissNode),
+            Case.CommissionNode => NodeCommands.Apply(transaction, envelope.CommissionNode),
+            Case.ChangeNodeState => NodeCommands.Apply(transaction, envelope.ChangeNodeState),
+            Case.ChangeNodeTags => NodeCommands.Apply(transaction, envelope.ChangeNodeTags),
+            Case.RecordSource => MachineCommands.Apply(transaction, envelope.RecordSource),
+            Case.RecordTold => NotificationCommand.Apply(transaction, envelope.RecordTold),
+            Case.KeepNode => MachineCommands.Apply(transaction, envelope.KeepNode),
+            Case.OperateNode => OperateCommand.Apply(transaction, envelope.OperateNode),
+            Case.ReportNode => NodeCommands.Apply(transaction, envelope.ReportNode),
+            Case.PutComponent => ComponentCommands.Apply(transaction, envelope.PutComponent),
+            Case.ChangeComponent => ComponentCommands.Apply(transaction, envelope.ChangeComponent),
+            Case.DeleteComponent => ComponentCommands.Apply(transaction, envelope.DeleteComponent),
+            Case.Decide => DecideCommand.Apply(transaction, envelope.Decide),
+            Case.RecordStatuses => StatusCommands.Apply(transaction, envelope.RecordStatuses),
+            Case.SetGrace => StatusCommands.Apply(transaction, envelope.SetGrace),
+            Case.PutJob => JobCommand.Apply(transaction, records, envelope.PutJob),
+            Case.AddUsers => UserCommands.Apply(transaction, records, envelope.AddUsers),
+            Case.RemoveUsers => UserCommands.Apply(transaction, records, envelope.RemoveUsers),
+            Case.ReplicateUser => UserReplicaCommand.Apply(transaction, records, envelope.ReplicateUser),
+            _ => Reply.Invalid("the entry holds no command that this version knows; nothing was changed"),
+        };
 
     /// <summary>
     /// Every variable and event refers to the actor of its change. Consecutive commands usually have the same actor, so the
@@ -208,4 +252,10 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
 /// <param name="Changes">Valid until the next command is applied.</param>
 /// <param name="Remembered">The request whose reply is stored with the changes.</param>
 /// <param name="Fault">The internal error (a bug) that caused the command to be rejected, if any.</param>
-public readonly record struct Outcome(CommandReply Reply, ClusterState After, RowChanges Changes, RequestId? Remembered, Exception? Fault = null);
+public readonly record struct Outcome(
+    CommandReply Reply,
+    ClusterState After,
+    RowChanges Changes,
+    RequestId? Remembered,
+    Exception? Fault = null
+);

@@ -31,12 +31,20 @@ public static class CommandVersions
     /// Returns the version that a node must support to apply the command: that of the newest field, value, setting or component
     /// key that it uses.
     /// </summary>
-    public static uint RequiredBy(CommandEnvelope command) => Math.Max(FieldVersions.RequiredBy(command), command.CommandCase switch
-    {
-        Case.SetVars => command.SetVars.Writes.Aggregate(First, (needs, write) => Math.Max(needs, SettingRule.SinceOf(write.Key))),
-        Case.PutComponent => command.PutComponent.Writes.Aggregate(First, (needs, write) => Math.Max(needs, SpecVersions.RequiredVersion(write.SpecJson, Known))),
-        _ => First,
-    });
+    public static uint RequiredBy(CommandEnvelope command) =>
+        Math.Max(
+            FieldVersions.RequiredBy(command),
+            command.CommandCase switch
+            {
+                Case.SetVars => command.SetVars.Writes.Aggregate(First, (needs, write) =>
+                    Math.Max(needs, SettingRule.SinceOf(write.Key))
+                ),
+                Case.PutComponent => command.PutComponent.Writes.Aggregate(First, (needs, write) =>
+                    Math.Max(needs, SpecVersions.RequiredVersion(write.SpecJson, Known))
+                ),
+                _ => First,
+            }
+        );
 
     /// <summary>
     /// The oldest version that can run in the same cluster as this one. Older clusters must upgrade to the intermediate release
@@ -48,14 +56,20 @@ public static class CommandVersions
     /// Returns the version at which the command has its full effect: putting a component keeps earlier versions for automatic
     /// rollback, and users removed from an instance leave a tombstone.
     /// </summary>
-    public static uint PreferredBy(CommandEnvelope command) => command.CommandCase is Case.PutComponent or Case.RemoveUsers || command.PutJob is { Users.Count: > 0 } || ChangesHistory(command) ? Math.Max(Fifth, RequiredBy(command)) : RequiredBy(command);
+    public static uint PreferredBy(CommandEnvelope command) =>
+        command.CommandCase is Case.PutComponent or Case.RemoveUsers
+        || command.PutJob is { Users.Count: > 0 }
+        || ChangesHistory(command)
+            ? Math.Max(Fifth, RequiredBy(command))
+            : RequiredBy(command);
 
     /// <summary>These decisions record which copies of an instance's data exist, from version 5 on.</summary>
     private static bool ChangesHistory(CommandEnvelope command) =>
         command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;
 
     /// <summary>Returns a node that does not support the version, or null if all do.</summary>
-    public static Node? FindNodeBehind(ClusterState state, uint version) => state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < version);
+    public static Node? FindNodeBehind(ClusterState state, uint version) =>
+        state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < version);
 
     /// <summary>
     /// Checked by the leader before it appends a command to the log. A node stops at a command or version raise that it does not
@@ -66,7 +80,10 @@ public static class CommandVersions
     public static CommandReply? CheckBeforePropose(ClusterState state, CommandEnvelope command, out uint raise)
     {
         var (needed, wanted) = (RequiredBy(command), PreferredBy(command));
-        var version = Math.Max(needed, Math.Min(wanted, state.Nodes.Active.Select(node => node.CommandVersion).DefaultIfEmpty(wanted).Min()));
+        var version = Math.Max(
+            needed,
+            Math.Min(wanted, state.Nodes.Active.Select(node => node.CommandVersion).DefaultIfEmpty(wanted).Min())
+        );
         raise = version > state.Cluster?.ClusterVersion ? version : 0;
         return raise == 0 ? null : RejectIfNodesBehind(state, needed);
     }
@@ -74,10 +91,16 @@ public static class CommandVersions
     /// <summary>Returns a rejection that lists the nodes that do not support the version, or null if all do.</summary>
     private static CommandReply? RejectIfNodesBehind(ClusterState state, uint version)
     {
-        var older = state.Nodes.Active.Where(node => node.CommandVersion < version).Select(node => $"{node.Name} (pryvd {ReleaseOf(node)})").ToList();
-        return older.Count == 0 ? null : Reply.Conflict(
-            $"this needs pryvd {ReleaseOf(version)} on all nodes, and {older.Count} {(older.Count == 1 ? "has" : "have")} an older one: {string.Join(", ", older.Take(5))}{(older.Count > 5 ? " ..." : "")}. "
-            + "Nothing was changed. Upgrade them first, or decommission those that are permanently gone");
+        var older = state
+            .Nodes.Active.Where(node => node.CommandVersion < version)
+            .Select(node => $"{node.Name} (pryvd {ReleaseOf(node)})")
+            .ToList();
+        return older.Count == 0
+            ? null
+            : Reply.Conflict(
+                $"this needs pryvd {ReleaseOf(version)} on all nodes, and {older.Count} {(older.Count == 1 ? "has" : "have")} an older one: {string.Join(", ", older.Take(5))}{(older.Count > 5 ? " ..." : "")}. "
+                    + "Nothing was changed. Upgrade them first, or decommission those that are permanently gone"
+            );
     }
 
     /// <summary>What people call the version that a node runs. Until 0.6: both releases before 0.3 say that they are 0.1.0.</summary>

@@ -16,7 +16,9 @@ internal static class ComponentCommands
     {
         if (command.Writes.Count is 0 or > Limits.WritesInCommand || HasRepeatedName(command))
         {
-            return Reply.Invalid($"a command puts from 1 to {Limits.WritesInCommand} components, each once, not {command.Writes.Count}");
+            return Reply.Invalid(
+                $"a command puts from 1 to {Limits.WritesInCommand} components, each once, not {command.Writes.Count}"
+            );
         }
 
         var versions = new List<long>(command.Writes.Count);
@@ -53,14 +55,24 @@ internal static class ComponentCommands
                 transaction.MarkAsRun(component);
             }
 
-            component = Change(transaction, component, component with { Stopped = command.Stopped }, command.Stopped ? "component.stopped" : "component.started");
+            component = Change(
+                transaction,
+                component,
+                component with
+                {
+                    Stopped = command.Stopped,
+                },
+                command.Stopped ? "component.stopped" : "component.started"
+            );
             if (!command.Stopped)
             {
                 ScheduledRuns.Resume(transaction, component);
             }
         }
 
-        return UpdateSteps.Apply(transaction, component, command) ?? Restart(transaction, component, command) ?? Reply.Ok([component.Version]);
+        return UpdateSteps.Apply(transaction, component, command)
+            ?? Restart(transaction, component, command)
+            ?? Reply.Ok([component.Version]);
     }
 
     public static CommandReply Apply(StateTransaction transaction, DeleteComponent command)
@@ -78,7 +90,16 @@ internal static class ComponentCommands
         var data = Deletions.DataPolicyOf(command);
         if (!component.Deleting || (data != DataRetention.Stays && data != component.DataRetention))
         {
-            component = Change(transaction, component, component with { Deleting = true, DataRetention = data }, "component.deleting");
+            component = Change(
+                transaction,
+                component,
+                component with
+                {
+                    Deleting = true,
+                    DataRetention = data,
+                },
+                "component.deleting"
+            );
         }
 
         Deletions.RemoveIfEmpty(transaction, component);
@@ -107,12 +128,16 @@ internal static class ComponentCommands
         var isRollback = write.Returns && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth;
         if (old is { Deleting: true } && !isRollback)
         {
-            return Reply.Conflict($"component {write.Name} is being deleted; apply it again when pryvd component list no longer shows it");
+            return Reply.Conflict(
+                $"component {write.Name} is being deleted; apply it again when pryvd component list no longer shows it"
+            );
         }
 
         if (old is not null && WouldOrphanData(transaction, old.Spec, spec))
         {
-            return Reply.Conflict($"component {write.Name} has data that it would not find again, because {(spec.Parts.Count > 0 ? "parts keep theirs in folders of their own" : "parts kept it in folders of their own")}. Apply it under another name, stop both, and copy the data to where the new one has it; 'pryvd component render' names the folders");
+            return Reply.Conflict(
+                $"component {write.Name} has data that it would not find again, because {(spec.Parts.Count > 0 ? "parts keep theirs in folders of their own" : "parts kept it in folders of their own")}. Apply it under another name, stop both, and copy the data to where the new one has it; 'pryvd component render' names the folders"
+            );
         }
 
         if (write.DataOfVersion > 0)
@@ -128,7 +153,10 @@ internal static class ComponentCommands
             return null;
         }
 
-        var component = old is { Deleting: false } && old.SpecJson == write.SpecJson ? old : PutNew(transaction, old, spec, write.SpecJson, write.Returns);
+        var component =
+            old is { Deleting: false } && old.SpecJson == write.SpecJson
+                ? old
+                : PutNew(transaction, old, spec, write.SpecJson, write.Returns);
         if (write.Returns && old is { Deleting: false })
         {
             DataRollbackDrafts.WaiveReturn(transaction, component);
@@ -143,7 +171,9 @@ internal static class ComponentCommands
     /// between them would orphan the data.
     /// </summary>
     private static bool WouldOrphanData(StateTransaction transaction, ComponentSpec old, ComponentSpec spec) =>
-        (old.Parts.Count > 0) != (spec.Parts.Count > 0) && old.KeepsData && transaction.State.Running.Assignments.ForComponent(old.Name).Any(assignment => assignment.HomeMade);
+        (old.Parts.Count > 0) != (spec.Parts.Count > 0)
+        && old.KeepsData
+        && transaction.State.Running.Assignments.ForComponent(old.Name).Any(assignment => assignment.HomeMade);
 
     private static string? Read(ComponentWrite write, uint clusterVersion, out ComponentSpec spec)
     {
@@ -157,16 +187,28 @@ internal static class ComponentCommands
             return $"the spec of component '{Clip.To(write.Name, Names.MaxName)}' cannot be read: {Clip.To(damage.Message, Limits.ReasonCharacters)}";
         }
 
-        if (spec.Name != write.Name || SpecJson.Write(spec) != write.SpecJson || (clusterVersion < CommandVersions.Second && spec.Files.Count > 0))
+        if (
+            spec.Name != write.Name
+            || SpecJson.Write(spec) != write.SpecJson
+            || (clusterVersion < CommandVersions.Second && spec.Files.Count > 0)
+        )
         {
             return $"the spec of component '{Clip.To(write.Name, Names.MaxName)}' is that of '{Clip.To(spec.Name, Names.MaxName)}', or not in canonical form; apply it with this version of pryvd";
         }
 
-        return SpecRules.Validate(spec, clusterVersion >= CommandVersions.Second) is [var first, ..] ? $"component {spec.Name}, {first.Path}: {first.Message}" : null;
+        return SpecRules.Validate(spec, clusterVersion >= CommandVersions.Second) is [var first, ..]
+            ? $"component {spec.Name}, {first.Path}: {first.Message}"
+            : null;
     }
 
     /// <param name="isRollback">Whether this is a rollback to a previous version.</param>
-    public static Component PutNew(StateTransaction transaction, Component? old, ComponentSpec spec, string specJson, bool isRollback)
+    public static Component PutNew(
+        StateTransaction transaction,
+        Component? old,
+        ComponentSpec spec,
+        string specJson,
+        bool isRollback
+    )
     {
         var deleted = transaction.State.Running.Deleted.GetValueOrDefault(spec.Name);
         var lastVersion = old?.Version ?? deleted?.Version ?? 0;
@@ -175,7 +217,13 @@ internal static class ComponentCommands
             Spec = spec,
             SpecJson = specJson,
             Version = lastVersion + 1,
-            RunVersion = RuntimeSpec.VersionOf(spec, lastVersion + 1, old, transaction.State.Running.Assignments, transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }),
+            RunVersion = RuntimeSpec.VersionOf(
+                spec,
+                lastVersion + 1,
+                old,
+                transaction.State.Running.Assignments,
+                transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }
+            ),
             Stopped = old?.Stopped ?? (isRollback && deleted is { Stopped: true }),
             Deleting = false,
             RestartFrom = old?.RestartFrom ?? 0,
@@ -190,7 +238,15 @@ internal static class ComponentCommands
         }
 
         item = item with { Released = released };
-        item = item with { Update = UpdateState.Start(old, item, isRollback, transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth) };
+        item = item with
+        {
+            Update = UpdateState.Start(
+                old,
+                item,
+                isRollback,
+                transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+            ),
+        };
         transaction.AddVersion(old, item);
         return Change(transaction, old, item, "component.put");
     }
@@ -208,7 +264,9 @@ internal static class ComponentCommands
         var components = transaction.State.Running.Components;
         var instances = components.Values.Sum(component => (long)component.Spec.Copies);
         return components.Count > Limits.Components || instances > Limits.Instances
-            ? Reply.Invalid($"the cluster would have {components.Count} components with {instances} instances; at most {Limits.Components} and {Limits.Instances} are allowed")
+            ? Reply.Invalid(
+                $"the cluster would have {components.Count} components with {instances} instances; at most {Limits.Components} and {Limits.Instances} are allowed"
+            )
             : null;
     }
 
@@ -223,7 +281,9 @@ internal static class ComponentCommands
         {
             if (transaction.State.Running.Assignments.Find(instance) is not { } found || !CanRestart(component, found))
             {
-                return Reply.Conflict($"instance {instance} does not run, so it cannot be restarted; pryvd component show {command.Name} shows those that do");
+                return Reply.Conflict(
+                    $"instance {instance} does not run, so it cannot be restarted; pryvd component show {command.Name} shows those that do"
+                );
             }
 
             Restart(transaction, found);
@@ -231,7 +291,11 @@ internal static class ComponentCommands
 
         if (command.RestartAll)
         {
-            transaction.State.Running.Assignments.ForComponent(command.Name).Where(item => CanRestart(component, item)).ToList().ForEach(item => Restart(transaction, item));
+            transaction
+                .State.Running.Assignments.ForComponent(command.Name)
+                .Where(item => CanRestart(component, item))
+                .ToList()
+                .ForEach(item => Restart(transaction, item));
         }
 
         if (command.RestartInTurn)
@@ -243,14 +307,23 @@ internal static class ComponentCommands
     }
 
     /// <summary>Restarting a scheduled instance between two runs starts a run now.</summary>
-    private static bool CanRestart(Component component, Assignment item) => item.Wanted || (item.Spec.Schedule is not null && !component.Stopped && !item.Rollback.BlocksStart);
+    private static bool CanRestart(Component component, Assignment item) =>
+        item.Wanted || (item.Spec.Schedule is not null && !component.Stopped && !item.Rollback.BlocksStart);
 
     private static void Restart(StateTransaction transaction, Assignment item)
     {
         if (item.Restart != transaction.Index.Value)
         {
             transaction.MarkAsRun(transaction.State.Running.Components[item.Instance.Component]);
-            transaction.Change(item, ScheduledRuns.Started(transaction, item) with { Restart = transaction.Index.Value, RestartsChanged = false }, "instance.restart");
+            transaction.Change(
+                item,
+                ScheduledRuns.Started(transaction, item) with
+                {
+                    Restart = transaction.Index.Value,
+                    RestartsChanged = false,
+                },
+                "instance.restart"
+            );
         }
     }
 
@@ -259,10 +332,14 @@ internal static class ComponentCommands
         var found = transaction.State.Running.Components.GetValueOrDefault(name);
         component = found!;
         return found is null
-            ? Reply.NotFound($"there is no component '{Clip.To(name, Names.MaxName)}'; pryvd component list shows those that exist")
+            ? Reply.NotFound(
+                $"there is no component '{Clip.To(name, Names.MaxName)}'; pryvd component list shows those that exist"
+            )
             : null;
     }
 
     public static CommandReply WrongVersion(string name, long version, long ifVersion) =>
-        Reply.Conflict($"component {name} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Look at it again and decide anew.");
+        Reply.Conflict(
+            $"component {name} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Look at it again and decide anew."
+        );
 }

@@ -13,17 +13,19 @@ public static class DataHistories
     public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
     /// <summary>The decision that starts a new lineage, because a person replaces the instance's data.</summary>
-    public static Decision Replacement(ClusterState state, Assignment held, string reason) => new()
-    {
-        Component = held.Instance.Component,
-        Ordinal = held.Instance.Number,
-        Action = JobDecision.Replace,
-        Reason = reason,
-        ComponentVersion = state.Running.Components[held.Instance.Component].Version,
-        AssignmentChanged = held.Changed.Value,
-    };
+    public static Decision Replacement(ClusterState state, Assignment held, string reason) =>
+        new()
+        {
+            Component = held.Instance.Component,
+            Ordinal = held.Instance.Number,
+            Action = JobDecision.Replace,
+            Reason = reason,
+            ComponentVersion = state.Running.Components[held.Instance.Component].Version,
+            AssignmentChanged = held.Changed.Value,
+        };
 
-    internal static bool AreRecorded(StateTransaction draft) => draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
+    internal static bool AreRecorded(StateTransaction draft) =>
+        draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
 
     /// <summary>The history after another node, or none, was chosen for the standby.</summary>
     internal static DataHistory AfterStandbyChange(StateTransaction draft, Assignment old, NodeId? keeper)
@@ -50,7 +52,10 @@ public static class DataHistories
             history = history with { FormerStandby = former.Id, FormerStandbyTerm = history.StandbyTerm };
         }
 
-        return history with { StandbyTerm = draft.Index.Value };
+        return history with
+        {
+            StandbyTerm = draft.Index.Value,
+        };
     }
 
     /// <summary>The history after the home has moved. The node of the home keeps no standby.</summary>
@@ -84,7 +89,11 @@ public static class DataHistories
     {
         var state = draft.State;
         var keepsOwnData = placed is { Spec: { KeepsData: true, OnEachNode: false }, Role: not InstanceRole.Follower };
-        if (!AreRecorded(draft) || !keepsOwnData || state.Running.OrphanedHomes.GetValueOrDefault(placed.Instance) is not { } left)
+        if (
+            !AreRecorded(draft)
+            || !keepsOwnData
+            || state.Running.OrphanedHomes.GetValueOrDefault(placed.Instance) is not { } left
+        )
         {
             return placed;
         }

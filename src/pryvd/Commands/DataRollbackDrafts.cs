@@ -16,10 +16,24 @@ internal static class DataRollbackDrafts
             return $"{old.Instance} is not waiting for a pre-update copy on that node";
         }
 
-        var copy = new PreUpdateCopy(old.Standby!.Value, decision.CopyMomentMs, old.Rollback.DataVersion, old.SpecVersion, old.RunVersion);
+        var copy = new PreUpdateCopy(
+            old.Standby!.Value,
+            decision.CopyMomentMs,
+            old.Rollback.DataVersion,
+            old.SpecVersion,
+            old.RunVersion
+        );
 
         // The deadline of the update starts again, so the copy takes no time from the new version.
-        draft.Change(old, old with { Rollback = new RollbackData(0, copy, 0), VersionAssignedMs = draft.TimeMs }, "instance.copy_kept");
+        draft.Change(
+            old,
+            old with
+            {
+                Rollback = new RollbackData(0, copy, 0),
+                VersionAssignedMs = draft.TimeMs,
+            },
+            "instance.copy_kept"
+        );
         return null;
     }
 
@@ -94,7 +108,12 @@ internal static class DataRollbackDrafts
     /// <summary>A person has rolled back without the data, so the instances start on the data that they have.</summary>
     public static void WaiveReturn(StateTransaction draft, Component component)
     {
-        foreach (var assignment in draft.State.Running.Assignments.ForComponent(component.Name).Where(item => item.Rollback.BlocksStart).ToList())
+        foreach (
+            var assignment in draft
+                .State.Running.Assignments.ForComponent(component.Name)
+                .Where(item => item.Rollback.BlocksStart)
+                .ToList()
+        )
         {
             // An instance with an older version must still be updated before it starts.
             var dataVersion = assignment.SpecVersion == component.Version ? 0 : assignment.Rollback.DataVersion;

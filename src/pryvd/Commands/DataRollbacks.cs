@@ -99,16 +99,21 @@ public static class DataRollbacks
     /// <summary>Decides whether the present version may start on the data at once, or needs a new copy first.</summary>
     private static RollbackData Admit(ClusterState state, Component component, RollbackData data)
     {
-        if (!component.Spec.EffectiveUpdatePolicy.RollsBackData
+        if (
+            !component.Spec.EffectiveUpdatePolicy.RollsBackData
             || component.Update.Stage == UpdateStage.Returning
-            || RunsPresentVersion(state, component, data.DataVersion))
+            || RunsPresentVersion(state, component, data.DataVersion)
+        )
         {
             return data with { DataVersion = 0 };
         }
 
         // A second update follows one that never ran well. A rollback skips both, so it needs the earlier copy.
-        if (data.Copy is { ReturnedMs: 0 } copy && copy.LastRunVersion == data.DataVersion
-            && state.Running.Versions.LastThatRan(component)?.Version < copy.FirstVersion)
+        if (
+            data.Copy is { ReturnedMs: 0 } copy
+            && copy.LastRunVersion == data.DataVersion
+            && state.Running.Versions.LastThatRan(component)?.Version < copy.FirstVersion
+        )
         {
             return new RollbackData(0, copy with { LastRunVersion = component.RunVersion }, 0);
         }

@@ -20,7 +20,17 @@ internal static partial class DecideCommand
     private static string? Move(StateTransaction transaction, Decision decision, Component component, Assignment old, long job)
     {
         var id = new NodeId(decision.NodeId);
-        if ((component.Deleting ? $"component {component.Name} is being deleted" : CheckInCount(component, old.Instance) ?? NotTakingHome(transaction, old, id, decision.NodeChanged) ?? CheckNoOtherCopy(transaction, id, old.Instance) ?? CheckPorts(transaction, decision.Ports, old.Spec, id, old.Instance)) is { } error)
+        if (
+            (
+                component.Deleting
+                    ? $"component {component.Name} is being deleted"
+                    : CheckInCount(component, old.Instance)
+                        ?? NotTakingHome(transaction, old, id, decision.NodeChanged)
+                        ?? CheckNoOtherCopy(transaction, id, old.Instance)
+                        ?? CheckPorts(transaction, decision.Ports, old.Spec, id, old.Instance)
+            ) is
+            { } error
+        )
         {
             return error;
         }
@@ -56,8 +66,12 @@ internal static partial class DecideCommand
     /// <summary>A failover goes to the node with the standby even if that node is cordoned or being drained.</summary>
     private static string? NotTakingHome(StateTransaction transaction, Assignment old, NodeId id, long decidedFrom)
     {
-        var isKeeper = DataHistories.AreRecorded(transaction) && id == old.Standby
-            && transaction.State.Nodes.Find(id) is { } node && CopyPolicy.AcceptsFailover(node) && node.Changed.Value == decidedFrom;
+        var isKeeper =
+            DataHistories.AreRecorded(transaction)
+            && id == old.Standby
+            && transaction.State.Nodes.Find(id) is { } node
+            && CopyPolicy.AcceptsFailover(node)
+            && node.Changed.Value == decidedFrom;
         return isKeeper ? null : CheckNodeAccepts(transaction, id, decidedFrom);
     }
 
@@ -67,7 +81,11 @@ internal static partial class DecideCommand
 
         // Data that a person adopts or forgets is not overwritten by a pending rollback. A restore job reports that itself.
         var rollback = job == 0 ? old.Rollback with { ReturnTo = 0 } : old.Rollback;
-        transaction.Change(old, WithReason(old with { History = history, Rollback = rollback }, decision), "instance.data_replaced");
+        transaction.Change(
+            old,
+            WithReason(old with { History = history, Rollback = rollback }, decision),
+            "instance.data_replaced"
+        );
         return null;
     }
 
@@ -80,7 +98,12 @@ internal static partial class DecideCommand
 
         var next = old with { History = old.History.WithoutFormerStandby() };
         transaction.Put(next);
-        transaction.Emit("instance.standby", InstanceTransactionExtensions.Subject(old.Instance), transaction.Show(old), transaction.Show(WithReason(next, decision)));
+        transaction.Emit(
+            "instance.standby",
+            InstanceTransactionExtensions.Subject(old.Instance),
+            transaction.Show(old),
+            transaction.Show(WithReason(next, decision))
+        );
         return null;
     }
 
@@ -96,14 +119,23 @@ internal static partial class DecideCommand
             return $"{old.Instance} has its home on that node, or nothing that could be copied";
         }
 
-        if (standbyNode is { } node && node != old.History.FormerStandby && CheckNodeAccepts(transaction, node, decision.NodeChanged) is { } error)
+        if (
+            standbyNode is { } node
+            && node != old.History.FormerStandby
+            && CheckNodeAccepts(transaction, node, decision.NodeChanged) is { } error
+        )
         {
             return error;
         }
 
         var next = old with { Standby = standbyNode, History = DataHistories.AfterStandbyChange(transaction, old, standbyNode) };
         transaction.Put(next);
-        transaction.Emit("instance.standby", InstanceTransactionExtensions.Subject(old.Instance), transaction.Show(old), transaction.Show(WithReason(next, decision)));
+        transaction.Emit(
+            "instance.standby",
+            InstanceTransactionExtensions.Subject(old.Instance),
+            transaction.Show(old),
+            transaction.Show(WithReason(next, decision))
+        );
         return null;
     }
 
@@ -124,12 +156,23 @@ internal static partial class DecideCommand
         if (primary is not null)
         {
             transaction.RemoveStatus(primary.Instance);
-            transaction.Change(primary, WithReason(primary.WithRole(InstanceRole.Follower, transaction.Index.Value) with { Wanted = true }, decision), "instance.demoted");
+            transaction.Change(
+                primary,
+                WithReason(primary.WithRole(InstanceRole.Follower, transaction.Index.Value) with { Wanted = true }, decision),
+                "instance.demoted"
+            );
         }
 
         MarkOutOfSync(transaction, transaction.State.Running.Assignments.CopiesOf(old.Instance));
         transaction.RemoveStatus(old.Instance);
-        transaction.Change(old, WithReason(old.WithRole(component.Spec.IsReplicated ? InstanceRole.Primary : InstanceRole.Alone, transaction.Index.Value), decision), "instance.promoted");
+        transaction.Change(
+            old,
+            WithReason(
+                old.WithRole(component.Spec.IsReplicated ? InstanceRole.Primary : InstanceRole.Alone, transaction.Index.Value),
+                decision
+            ),
+            "instance.promoted"
+        );
         return null;
     }
 }

@@ -26,7 +26,12 @@ internal static partial class DecideCommand
     {
         var next = old with { AwaitingMs = transaction.TimeMs };
         transaction.Put(next);
-        transaction.Emit("instance.waits", InstanceTransactionExtensions.Subject(old.Instance), transaction.Show(old), transaction.Show(WithReason(next, decision)));
+        transaction.Emit(
+            "instance.waits",
+            InstanceTransactionExtensions.Subject(old.Instance),
+            transaction.Show(old),
+            transaction.Show(WithReason(next, decision))
+        );
         return null;
     }
 
@@ -49,7 +54,12 @@ internal static partial class DecideCommand
         {
             var next = old with { InSync = isInSync, SyncMs = transaction.TimeMs };
             transaction.Put(next);
-            transaction.Emit(isInSync ? "instance.in_sync" : "instance.out_of_sync", InstanceTransactionExtensions.Subject(old.Instance), transaction.Show(old), transaction.Show(WithReason(next, decision)));
+            transaction.Emit(
+                isInSync ? "instance.in_sync" : "instance.out_of_sync",
+                InstanceTransactionExtensions.Subject(old.Instance),
+                transaction.Show(old),
+                transaction.Show(WithReason(next, decision))
+            );
         }
     }
 }

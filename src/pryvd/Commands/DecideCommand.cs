@@ -29,7 +29,9 @@ internal static partial class DecideCommand
     {
         if (command.Decisions.Count + command.Steps.Count is 0 or > Limits.DecisionsInCommand)
         {
-            return Reply.Invalid($"a command holds from 1 to {Limits.DecisionsInCommand} decisions, not {command.Decisions.Count + command.Steps.Count}");
+            return Reply.Invalid(
+                $"a command holds from 1 to {Limits.DecisionsInCommand} decisions, not {command.Decisions.Count + command.Steps.Count}"
+            );
         }
 
         var reply = Reply.Ok();
@@ -53,7 +55,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>Applies a decision made by a job. Only jobs can transfer a home to another node.</summary>
-    public static string? ApplyForJob(StateTransaction transaction, Decision decision, long job) => Apply(transaction, decision, job);
+    public static string? ApplyForJob(StateTransaction transaction, Decision decision, long job) =>
+        Apply(transaction, decision, job);
 
     /// <summary>Applies the decision and returns null, or returns the reason for rejecting it.</summary>
     /// <param name="job">The job that made the decision, or 0 for the planner.</param>
@@ -77,21 +80,61 @@ internal static partial class DecideCommand
             ("start", { } current, { } assignment) => Start(transaction, decision, current, assignment),
             ("stop", _, { } assignment) => Stop(transaction, decision, assignment),
             ("remove", { } current, { } assignment) => Remove(transaction, decision, current, assignment),
-            (RestartAction, { } current, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Second => Restart(transaction, decision, current, assignment),
-            (VerifyAction, { } current, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Second => Verify(transaction, decision, current, assignment),
+            (RestartAction, { } current, { } assignment)
+                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Second => Restart(
+                transaction,
+                decision,
+                current,
+                assignment
+            ),
+            (VerifyAction, { } current, { } assignment)
+                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Second => Verify(
+                transaction,
+                decision,
+                current,
+                assignment
+            ),
             (JobDecision.Move, { } current, { } assignment) when job > 0 => Move(transaction, decision, current, assignment, job),
-            (JobDecision.MakePrimary, { } current, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Second => MakePrimary(transaction, decision, current, assignment),
-            (InSyncAction or OutOfSyncAction, _, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Third => Sync(transaction, decision, assignment),
-            (AwaitAction, _, { Role: InstanceRole.Primary } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Third => RecordFailoverWait(transaction, decision, assignment),
-            (PortsAction, { } current, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth => ReassignPorts(transaction, decision, current, assignment),
-            (StandbyAction, _, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth => SetStandby(transaction, decision, assignment),
+            (JobDecision.MakePrimary, { } current, { } assignment)
+                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Second => MakePrimary(
+                transaction,
+                decision,
+                current,
+                assignment
+            ),
+            (InSyncAction or OutOfSyncAction, _, { } assignment)
+                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Third => Sync(
+                transaction,
+                decision,
+                assignment
+            ),
+            (AwaitAction, _, { Role: InstanceRole.Primary } assignment)
+                when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Third => RecordFailoverWait(
+                transaction,
+                decision,
+                assignment
+            ),
+            (PortsAction, { } current, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth =>
+                ReassignPorts(transaction, decision, current, assignment),
+            (StandbyAction, _, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth =>
+                SetStandby(transaction, decision, assignment),
             (CopyKeptAction, { } wanted, { } assignment) when DataRollbacks.AreRecorded(transaction.State) =>
                 DataRollbackDrafts.RecordCopy(transaction, decision, wanted, assignment),
             (JobDecision.DataReturned, { } wanted, { } assignment) when job > 0 && DataRollbacks.AreRecorded(transaction.State) =>
                 DataRollbackDrafts.RecordReturn(transaction, wanted, assignment),
-            (StandbyReadyAction, _, { } assignment) when DataHistories.AreRecorded(transaction) => FinishHandover(transaction, decision, assignment),
-            (JobDecision.Replace, _, { } assignment) when DataHistories.AreRecorded(transaction) => Replace(transaction, decision, assignment, job),
-            ("place" or "update" or "start" or "stop" or "remove", _, _) => $"{instance} has no assignment, or its component is gone",
+            (StandbyReadyAction, _, { } assignment) when DataHistories.AreRecorded(transaction) => FinishHandover(
+                transaction,
+                decision,
+                assignment
+            ),
+            (JobDecision.Replace, _, { } assignment) when DataHistories.AreRecorded(transaction) => Replace(
+                transaction,
+                decision,
+                assignment,
+                job
+            ),
+            ("place" or "update" or "start" or "stop" or "remove", _, _) =>
+                $"{instance} has no assignment, or its component is gone",
             _ => $"'{Clip.To(decision.Action, 32)}' is no action; it is place, update, stop, start or remove",
         };
     }
@@ -110,10 +153,24 @@ internal static partial class DecideCommand
             : $"the assignment was changed at index {changed}, decided was from {decision.AssignmentChanged}";
     }
 
-    private static string? Place(StateTransaction transaction, Decision decision, Component component, InstanceId instance, Assignment? old)
+    private static string? Place(
+        StateTransaction transaction,
+        Decision decision,
+        Component component,
+        InstanceId instance,
+        Assignment? old
+    )
     {
         var id = new NodeId(decision.NodeId);
-        if ((CheckShouldRun(component, instance) ?? CheckNodeAccepts(transaction, id, decision.NodeChanged) ?? CheckNoOtherCopy(transaction, id, instance) ?? CheckPorts(transaction, decision.Ports, component.Spec, id, instance)) is { } error)
+        if (
+            (
+                CheckShouldRun(component, instance)
+                ?? CheckNodeAccepts(transaction, id, decision.NodeChanged)
+                ?? CheckNoOtherCopy(transaction, id, instance)
+                ?? CheckPorts(transaction, decision.Ports, component.Spec, id, instance)
+            ) is
+            { } error
+        )
         {
             return error;
         }
@@ -123,12 +180,26 @@ internal static partial class DecideCommand
             return $"the cluster has {Limits.Instances} instances, which is the most it may have";
         }
 
-        var placed = ScheduledRuns.Placed(transaction, DataHistories.Resume(transaction, Placed(transaction, decision, component, old)), old);
+        var placed = ScheduledRuns.Placed(
+            transaction,
+            DataHistories.Resume(transaction, Placed(transaction, decision, component, old)),
+            old
+        );
 
         if (transaction.State.Running.OrphanedHomes.GetValueOrDefault(instance) is { } leftHome && leftHome.Node == id)
         {
             var data = DataRollbacks.AfterPlacement(transaction.State, component, leftHome.Rollback);
-            placed = data.BlocksStart ? placed with { Rollback = data, Wanted = false, HomeMade = true } : placed with { Rollback = data };
+            placed = data.BlocksStart
+                ? placed with
+                {
+                    Rollback = data,
+                    Wanted = false,
+                    HomeMade = true,
+                }
+                : placed with
+                {
+                    Rollback = data,
+                };
         }
 
         // The old status belongs to another generation.
@@ -176,7 +247,9 @@ internal static partial class DecideCommand
             return (old.HomeMade, old.HomeJob, old.HomeFrom);
         }
 
-        var orphaned = transaction.State.Running.OrphanedHomes.GetValueOrDefault(InstanceId.FromNumber(decision.Component, decision.Ordinal));
+        var orphaned = transaction.State.Running.OrphanedHomes.GetValueOrDefault(
+            InstanceId.FromNumber(decision.Component, decision.Ordinal)
+        );
         if (orphaned is not null && orphaned.Node.Value == decision.NodeId)
         {
             return (orphaned.From > 0, orphaned.Job, orphaned.From);
@@ -187,14 +260,28 @@ internal static partial class DecideCommand
 
     /// <summary>The first instance that starts with a new version runs that version's release hook.</summary>
     private static long Release(StateTransaction transaction, Component component, InstanceId instance) =>
-        component.IsReleasePending && !transaction.State.Running.Assignments.ForComponent(component.Name).Any(assignment => assignment.Release == component.RunVersion && assignment.Instance != instance) ? component.RunVersion : 0;
+        component.IsReleasePending
+        && !transaction
+            .State.Running.Assignments.ForComponent(component.Name)
+            .Any(assignment => assignment.Release == component.RunVersion && assignment.Instance != instance)
+            ? component.RunVersion
+            : 0;
 
     /// <summary>The time from which the timeouts of an update are measured.</summary>
-    private static long AssignedAtMs(StateTransaction transaction, Component component) => component.Spec.Update is null && transaction.State.Cluster!.ClusterVersion < CommandVersions.Fourth ? 0 : transaction.TimeMs;
+    private static long AssignedAtMs(StateTransaction transaction, Component component) =>
+        component.Spec.Update is null && transaction.State.Cluster!.ClusterVersion < CommandVersions.Fourth
+            ? 0
+            : transaction.TimeMs;
 
     private static string? Update(StateTransaction transaction, Decision decision, Component component, Assignment old)
     {
-        if ((CheckInCount(component, old.Instance) ?? CheckPorts(transaction, decision.Ports, component.Spec, old.Node, old.Instance)) is { } error)
+        if (
+            (
+                CheckInCount(component, old.Instance)
+                ?? CheckPorts(transaction, decision.Ports, component.Spec, old.Node, old.Instance)
+            ) is
+            { } error
+        )
         {
             return error;
         }
@@ -219,17 +306,23 @@ internal static partial class DecideCommand
             Rollback = DataRollbacks.AfterUpdate(transaction.State, component, old),
             SpecVersion = component.Version,
             RunVersion = component.RunVersion,
-            Unchanged = component.RunVersion == old.RunVersion ? old.Unchanged
+            Unchanged =
+                component.RunVersion == old.RunVersion ? old.Unchanged
                 : transaction.State.Cluster!.ClusterVersion < CommandVersions.Fourth ? Assignment.NoParts
                 : RuntimeSpec.UnchangedParts(old, component.Spec, component.RunVersion, withFiles: true),
             Spec = component.Spec,
             Role = Roles.For(transaction.State.Running, component.Spec, old.Instance, old.Node, old),
-            VersionAssignedMs = component.RunVersion == old.RunVersion ? old.VersionAssignedMs : AssignedAtMs(transaction, component),
+            VersionAssignedMs =
+                component.RunVersion == old.RunVersion ? old.VersionAssignedMs : AssignedAtMs(transaction, component),
             Verify = component.RunVersion == old.RunVersion ? old.Verify : 0,
-            Release = component.RunVersion == old.RunVersion ? old.Release : old.Wanted ? Release(transaction, component, old.Instance) : 0,
+            Release =
+                component.RunVersion == old.RunVersion ? old.Release
+                : old.Wanted ? Release(transaction, component, old.Instance)
+                : 0,
             // A new run version also satisfies a pending restart.
             Restart = component.RunVersion == old.RunVersion ? old.Restart : Math.Max(old.Restart, component.RestartFrom),
-            RestartsChanged = old.RestartsChanged && (component.RunVersion == old.RunVersion || old.Restart >= component.RestartFrom),
+            RestartsChanged =
+                old.RestartsChanged && (component.RunVersion == old.RunVersion || old.Restart >= component.RestartFrom),
             Ports = Numbers(decision.Ports),
         };
         if (next.Rollback.BlocksStart)
@@ -265,7 +358,17 @@ internal static partial class DecideCommand
             return $"the data of {old.Instance} must be copied or brought back first";
         }
 
-        transaction.Change(old, WithReason(ScheduledRuns.Started(transaction, old) with { Release = old.RunVersion == component.RunVersion ? Release(transaction, component, old.Instance) : 0 }, decision), "instance.started");
+        transaction.Change(
+            old,
+            WithReason(
+                ScheduledRuns.Started(transaction, old) with
+                {
+                    Release = old.RunVersion == component.RunVersion ? Release(transaction, component, old.Instance) : 0,
+                },
+                decision
+            ),
+            "instance.started"
+        );
         return null;
     }
 
@@ -277,20 +380,45 @@ internal static partial class DecideCommand
         }
 
         transaction.MarkAsRun(component);
-        var isChanged = transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth && !old.IsRestartPending(component) && transaction.State.Running.StatusOf(old)?.Reason == StatusReason.RestartAwaited;
-        transaction.Change(old, WithReason(old with { Restart = transaction.Index.Value, RestartsChanged = isChanged }, decision), "instance.restart");
+        var isChanged =
+            transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+            && !old.IsRestartPending(component)
+            && transaction.State.Running.StatusOf(old)?.Reason == StatusReason.RestartAwaited;
+        transaction.Change(
+            old,
+            WithReason(old with { Restart = transaction.Index.Value, RestartsChanged = isChanged }, decision),
+            "instance.restart"
+        );
         return null;
     }
 
     /// <summary>Also restarts the instance, in case it has already started, so that it listens on the new ports.</summary>
     private static string? ReassignPorts(StateTransaction transaction, Decision decision, Component component, Assignment old)
     {
-        if ((CheckShouldRun(component, old.Instance) ?? CheckPorts(transaction, decision.Ports, old.Spec, old.Node, old.Instance)) is { } error)
+        if (
+            (
+                CheckShouldRun(component, old.Instance)
+                ?? CheckPorts(transaction, decision.Ports, old.Spec, old.Node, old.Instance)
+            ) is
+            { } error
+        )
         {
             return error;
         }
 
-        transaction.Change(old, WithReason(old with { Ports = Numbers(decision.Ports), Restart = transaction.Index.Value, RestartsChanged = false }, decision), "instance.ports");
+        transaction.Change(
+            old,
+            WithReason(
+                old with
+                {
+                    Ports = Numbers(decision.Ports),
+                    Restart = transaction.Index.Value,
+                    RestartsChanged = false,
+                },
+                decision
+            ),
+            "instance.ports"
+        );
         return null;
     }
 
@@ -310,19 +438,34 @@ internal static partial class DecideCommand
         transaction.RemoveStatus(old.Instance);
         transaction.Remove(old);
         RecordOrphanedHome(transaction, old);
-        transaction.Emit("instance.removed", InstanceTransactionExtensions.Subject(old.Instance), transaction.Show(old), transaction.Show(WithReason(old with { Wanted = false }, decision)));
+        transaction.Emit(
+            "instance.removed",
+            InstanceTransactionExtensions.Subject(old.Instance),
+            transaction.Show(old),
+            transaction.Show(WithReason(old with { Wanted = false }, decision))
+        );
         Deletions.RemoveIfEmpty(transaction, component);
         return null;
     }
 
     private static void RecordOrphanedHome(StateTransaction transaction, Assignment old)
     {
-        if (old is not { HomeMade: true, Spec.KeepsData: true } || transaction.State.Cluster!.ClusterVersion < CommandVersions.Second)
+        if (
+            old is not { HomeMade: true, Spec.KeepsData: true }
+            || transaction.State.Cluster!.ClusterVersion < CommandVersions.Second
+        )
         {
             return;
         }
 
-        var home = new OrphanedHome(old.Instance, old.Node, transaction.Index, old.HomeJob, old.Role == InstanceRole.Primary, old.HomeFrom);
+        var home = new OrphanedHome(
+            old.Instance,
+            old.Node,
+            transaction.Index,
+            old.HomeJob,
+            old.Role == InstanceRole.Primary,
+            old.HomeFrom
+        );
         if (DataRollbacks.AreRecorded(transaction.State))
         {
             home = home with { Rollback = old.Rollback with { DataVersion = DataRollbacks.DataVersionOf(old) } };
@@ -331,12 +474,18 @@ internal static partial class DecideCommand
         transaction.Put(Tables.OrphanedHomes, DataHistories.Remember(transaction, old, home));
         if (transaction.State.Running.OrphanedHomes.Count > Limits.OrphanedHomes)
         {
-            transaction.Remove(Tables.OrphanedHomes, transaction.State.Running.OrphanedHomes.Values.MinBy(orphaned => orphaned.Since));
+            transaction.Remove(
+                Tables.OrphanedHomes,
+                transaction.State.Running.OrphanedHomes.Values.MinBy(orphaned => orphaned.Since)
+            );
         }
     }
 
     private static Assignment WithReason(Assignment item, Decision decision) =>
-        item with { Reason = Clip.To(decision.Reason, Limits.ReasonCharacters) };
+        item with
+        {
+            Reason = Clip.To(decision.Reason, Limits.ReasonCharacters),
+        };
 
     private static string? CheckShouldRun(Component component, InstanceId instance) =>
         component.Deleting || component.Stopped
@@ -350,7 +499,10 @@ internal static partial class DecideCommand
 
     /// <summary>Two copies on one node would be lost together.</summary>
     private static string? CheckNoOtherCopy(StateTransaction transaction, NodeId node, InstanceId instance) =>
-        transaction.State.Running.Assignments.CopiesOf(instance).FirstOrDefault(item => item.Instance != instance && item.Node == node) is { } other
+        transaction
+            .State.Running.Assignments.CopiesOf(instance)
+            .FirstOrDefault(item => item.Instance != instance && item.Node == node)
+            is { } other
             ? $"{other.Instance}, another copy of it, is on that node"
             : null;
 
@@ -379,7 +531,13 @@ internal static partial class DecideCommand
     /// <summary>
     /// Every port of the spec needs a number, a fixed port must get its own number, and no other instance on the node may use it.
     /// </summary>
-    private static string? CheckPorts(StateTransaction transaction, MapField<string, int> ports, ComponentSpec spec, NodeId node, InstanceId instance)
+    private static string? CheckPorts(
+        StateTransaction transaction,
+        MapField<string, int> ports,
+        ComponentSpec spec,
+        NodeId node,
+        InstanceId instance
+    )
     {
         if (ports.Count != spec.Ports.Count || ports.Values.Distinct().Count() < ports.Count)
         {
@@ -394,7 +552,9 @@ internal static partial class DecideCommand
             }
         }
 
-        var other = transaction.State.Running.Assignments.On(node).FirstOrDefault(item => item.Instance != instance && item.Ports.Values.Any(ports.Values.Contains));
+        var other = transaction
+            .State.Running.Assignments.On(node)
+            .FirstOrDefault(item => item.Instance != instance && item.Ports.Values.Any(ports.Values.Contains));
         return ports.Count > 0 && other is not null ? $"a port for {instance} is taken by {other.Instance} on that node" : null;
     }
 

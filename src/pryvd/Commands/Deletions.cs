@@ -20,7 +20,8 @@ internal static class Deletions
     /// <summary>Twice the write interval, to allow for a leader change.</summary>
     private const long MaxWriteGapMs = 2 * WriteIntervalMs;
 
-    public static DataRetention DataPolicyOf(DeleteComponent command) => ComponentEnumNames.TryParse<DataRetention>(command.Data, out var data) ? data : DataRetention.Stays;
+    public static DataRetention DataPolicyOf(DeleteComponent command) =>
+        ComponentEnumNames.TryParse<DataRetention>(command.Data, out var data) ? data : DataRetention.Stays;
 
     /// <summary>Removes a component that is being deleted, together with its last assignment.</summary>
     public static void RemoveIfEmpty(StateTransaction transaction, Component component)
@@ -32,12 +33,20 @@ internal static class Deletions
 
         var deleted = new DeletedComponent(component.Name, component.Version, transaction.Index);
         var isRetained = transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth };
-        transaction.Remove(component, !isRetained ? deleted : deleted with
-        {
-            Stopped = component.Stopped,
-            ExpiresMs = component.DataRetention == DataRetention.Expires ? transaction.TimeMs + (transaction.State.Settings.DeletedHours * MsPerHour) : 0,
-            EmptyFrom = component.EmptyFrom,
-        });
+        transaction.Remove(
+            component,
+            !isRetained
+                ? deleted
+                : deleted with
+                {
+                    Stopped = component.Stopped,
+                    ExpiresMs =
+                        component.DataRetention == DataRetention.Expires
+                            ? transaction.TimeMs + (transaction.State.Settings.DeletedHours * MsPerHour)
+                            : 0,
+                    EmptyFrom = component.EmptyFrom,
+                }
+        );
         transaction.Emit("component.removed", ComponentCommands.Subject(component.Name), ComponentRow.Show(component), "");
         if (!isRetained)
         {
@@ -74,7 +83,8 @@ internal static class Deletions
     /// <summary>
     /// Shifts all expiry times when the clock jumps in either direction, so that the remaining time stays the same.
     /// </summary>
-    public static void ShiftExpiries(StateTransaction transaction, long byMs) => ChangeExpiries(transaction, endsMs => Math.Max(1, endsMs + byMs));
+    public static void ShiftExpiries(StateTransaction transaction, long byMs) =>
+        ChangeExpiries(transaction, endsMs => Math.Max(1, endsMs + byMs));
 
     /// <summary>
     /// Cancels all expiries. A recovered or restored state may not know that a deleted component was brought back, so its data
@@ -86,7 +96,10 @@ internal static class Deletions
     {
         if (transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth })
         {
-            transaction.State.Running.Deleted.Values.Where(item => item.ExpiresMs > 0).ToList().ForEach(item => transaction.Put(Tables.DeletedComponents, item with { ExpiresMs = change(item.ExpiresMs) }));
+            transaction
+                .State.Running.Deleted.Values.Where(item => item.ExpiresMs > 0)
+                .ToList()
+                .ForEach(item => transaction.Put(Tables.DeletedComponents, item with { ExpiresMs = change(item.ExpiresMs) }));
         }
     }
 
@@ -94,7 +107,10 @@ internal static class Deletions
     /// <returns>Null if the command is not a purge, or no such deleted component exists.</returns>
     public static CommandReply? Purge(StateTransaction transaction, DeleteComponent command)
     {
-        if (DataPolicyOf(command) != DataRetention.Purged || transaction.State.Running.Deleted.GetValueOrDefault(command.Name) is not { } deleted)
+        if (
+            DataPolicyOf(command) != DataRetention.Purged
+            || transaction.State.Running.Deleted.GetValueOrDefault(command.Name) is not { } deleted
+        )
         {
             return null;
         }
@@ -116,7 +132,10 @@ internal static class Deletions
     {
         transaction.Put(Tables.DeletedComponents, deleted with { ExpiresMs = 0, EmptyFrom = transaction.Index.Value });
         transaction.RemoveVersions(deleted.Name);
-        transaction.State.Running.OrphanedHomes.Values.Where(home => home.Instance.Component == deleted.Name).ToList().ForEach(home => transaction.Remove(Tables.OrphanedHomes, home));
+        transaction
+            .State.Running.OrphanedHomes.Values.Where(home => home.Instance.Component == deleted.Name)
+            .ToList()
+            .ForEach(home => transaction.Remove(Tables.OrphanedHomes, home));
         transaction.Emit("component.purged", ComponentCommands.Subject(deleted.Name), "", "");
     }
 }

@@ -10,7 +10,9 @@ namespace Pryvd.Commands;
 internal static class EventValue
 {
     public static Utf8Text From(Utf8Text json) =>
-        json.Bytes.Length <= Limits.EventValueCharacters || json.CharCount <= Limits.EventValueCharacters ? json : Summary(json.Bytes);
+        json.Bytes.Length <= Limits.EventValueCharacters || json.CharCount <= Limits.EventValueCharacters
+            ? json
+            : Summary(json.Bytes);
 
     /// <summary>
     /// Reads the old and new values of an event from the variable's history. If a version has been pruned, only its number is
@@ -27,13 +29,17 @@ internal static class EventValue
             : throw new FormatException($"'{key}' is not a valid history key");
 
         // A variable that was pruned and created again restarts at version 1, so ignore versions written after the event.
-        Utf8Text Shown(long number) => find($"{number}{key[colon..]}") is { } found && found.Index <= at
-            ? From(found.DisplayValue)
-            : new(new CanonicalJson().Number("version", number).End());
+        Utf8Text Shown(long number) =>
+            find($"{number}{key[colon..]}") is { } found && found.Index <= at
+                ? From(found.DisplayValue)
+                : new(new CanonicalJson().Number("version", number).End());
     }
 
-    private static Utf8Text Summary(ReadOnlySpan<byte> value) => new(new CanonicalJson()
-        .Number("bytes", value.Length)
-        .Text("sha256", Convert.ToHexStringLower(SHA256.HashData(value)))
-        .End());
+    private static Utf8Text Summary(ReadOnlySpan<byte> value) =>
+        new(
+            new CanonicalJson()
+                .Number("bytes", value.Length)
+                .Text("sha256", Convert.ToHexStringLower(SHA256.HashData(value)))
+                .End()
+        );
 }

@@ -13,12 +13,19 @@ namespace Pryvd.Commands;
 internal static class FieldVersions
 {
     /// <summary>Keyed by the field number in the envelope. Most commands have no nested fields to inspect.</summary>
-    private static readonly Dictionary<int, FieldRule> Commands = CommandEnvelope.Descriptor.Oneofs.Single().Fields.ToDictionary(field => field.FieldNumber, RuleOf);
+    private static readonly Dictionary<int, FieldRule> Commands = CommandEnvelope
+        .Descriptor.Oneofs.Single()
+        .Fields.ToDictionary(field => field.FieldNumber, RuleOf);
 
     /// <param name="ValueVersions">The allowed values of the field, each with the version that introduced it. Null for free text and
     /// numbers.</param>
     /// <param name="Children">The nested fields that can affect the version.</param>
-    private sealed record FieldRule(FieldDescriptor Field, uint Since, Dictionary<string, uint>? ValueVersions, FieldRule[] Children)
+    private sealed record FieldRule(
+        FieldDescriptor Field,
+        uint Since,
+        Dictionary<string, uint>? ValueVersions,
+        FieldRule[] Children
+    )
     {
         public bool AffectsVersion => Since > CommandVersions.First || ValueVersions is not null || Children.Length > 0;
     }
@@ -49,7 +56,8 @@ internal static class FieldVersions
 
         return value switch
         {
-            IList list => list.OfType<IMessage>().Aggregate(rule.Since, (needs, item) => Math.Max(needs, RequiredByChildren(rule, item))),
+            IList list => list.OfType<IMessage>()
+                .Aggregate(rule.Since, (needs, item) => Math.Max(needs, RequiredByChildren(rule, item))),
             IMessage part => Math.Max(rule.Since, RequiredByChildren(rule, part)),
             _ => rule.Since,
         };
@@ -67,14 +75,15 @@ internal static class FieldVersions
     }
 
     /// <summary>Whether a field without explicit presence is serialized, which means that it has a non-default value.</summary>
-    private static bool IsSet(object value) => value switch
-    {
-        "" or false => false,
-        string or true => true,
-        ICollection items => items.Count > 0,
-        ByteString bytes => !bytes.IsEmpty,
-        _ => Convert.ToDouble(value, CultureInfo.InvariantCulture) != 0,
-    };
+    private static bool IsSet(object value) =>
+        value switch
+        {
+            "" or false => false,
+            string or true => true,
+            ICollection items => items.Count > 0,
+            ByteString bytes => !bytes.IsEmpty,
+            _ => Convert.ToDouble(value, CultureInfo.InvariantCulture) != 0,
+        };
 
     private static FieldRule RuleOf(FieldDescriptor field)
     {
@@ -83,7 +92,14 @@ internal static class FieldVersions
         return new FieldRule(
             field,
             Math.Max(options?.GetExtension(CommandExtensions.Since) ?? 0, CommandVersions.First),
-            values is not { Count: > 0 } ? null : values.SelectMany(some => some.List.Split(' '), (some, word) => (word, some.Since)).ToDictionary(StringComparer.Ordinal),
-            field.FieldType != FieldType.Message || field.IsMap ? [] : [.. field.MessageType.Fields.InFieldNumberOrder().Select(RuleOf).Where(rule => rule.AffectsVersion)]);
+            values is not { Count: > 0 }
+                ? null
+                : values
+                    .SelectMany(some => some.List.Split(' '), (some, word) => (word, some.Since))
+                    .ToDictionary(StringComparer.Ordinal),
+            field.FieldType != FieldType.Message || field.IsMap
+                ? []
+                : [.. field.MessageType.Fields.InFieldNumberOrder().Select(RuleOf).Where(rule => rule.AffectsVersion)]
+        );
     }
 }

@@ -23,13 +23,22 @@ internal static class JobCommand
             return Reply.Invalid(error);
         }
 
-        if (command is { Id: 0, Repeatable: true } && transaction.State.Jobs.Values.FirstOrDefault(job => IsSame(job, command.Job)) is { } same)
+        if (
+            command is { Id: 0, Repeatable: true }
+            && transaction.State.Jobs.Values.FirstOrDefault(job => IsSame(job, command.Job)) is { } same
+        )
         {
             return Reply.Ok([same.Id]);
         }
 
         var before = transaction.State.Jobs.GetValueOrDefault(command.Id);
-        if (((command.Id == 0 ? CheckCanStart(transaction) : CheckCanChange(command, before)) ?? CheckSubjectsFree(transaction, command)) is { } rejection)
+        if (
+            (
+                (command.Id == 0 ? CheckCanStart(transaction) : CheckCanChange(command, before))
+                ?? CheckSubjectsFree(transaction, command)
+            ) is
+            { } rejection
+        )
         {
             return rejection;
         }
@@ -67,24 +76,33 @@ internal static class JobCommand
     }
 
     private static bool IsSame(Job job, JobRecord record) =>
-        job.State is JobState.Running or JobState.Waiting or JobState.Halted && job.Kind == record.Kind && job.Subjects.SequenceEqual(record.Subjects, StringComparer.Ordinal);
+        job.State is JobState.Running or JobState.Waiting or JobState.Halted
+        && job.Kind == record.Kind
+        && job.Subjects.SequenceEqual(record.Subjects, StringComparer.Ordinal);
 
     /// <summary>Only one job at a time may work on a subject (O3).</summary>
     private static CommandReply? CheckSubjectsFree(StateTransaction transaction, PutJob command)
     {
-        if (transaction.State.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != command.Id && job.Subjects.Any(command.Job.Subjects.Contains)) is not { } first)
+        if (
+            transaction.State.Jobs.Values.FirstOrDefault(job =>
+                job.IsOpen && job.Id != command.Id && job.Subjects.Any(command.Job.Subjects.Contains)
+            )
+            is not { } first
+        )
         {
             return null;
         }
 
         var subject = first.Subjects.First(command.Job.Subjects.Contains);
         return Reply.Conflict(
-            $"job {first.Id} ({first.Kind}, started by {first.Actor}) is under way for {subject}, so nothing was started. 'pryvd job watch {first.Id}' follows it, 'pryvd job cancel {first.Id}' ends it");
+            $"job {first.Id} ({first.Kind}, started by {first.Actor}) is under way for {subject}, so nothing was started. 'pryvd job watch {first.Id}' follows it, 'pryvd job cancel {first.Id}' ends it"
+        );
     }
 
-    private static CommandReply? CheckCanStart(StateTransaction transaction) => transaction.State.Jobs.Values.Count(job => job.IsOpen) >= Limits.Jobs
-        ? Reply.Conflict($"{Limits.Jobs} jobs are under way, which is the most that may be; 'pryvd job list' shows them")
-        : null;
+    private static CommandReply? CheckCanStart(StateTransaction transaction) =>
+        transaction.State.Jobs.Values.Count(job => job.IsOpen) >= Limits.Jobs
+            ? Reply.Conflict($"{Limits.Jobs} jobs are under way, which is the most that may be; 'pryvd job list' shows them")
+            : null;
 
     private static CommandReply? CheckCanChange(PutJob command, Job? before)
     {
@@ -100,7 +118,9 @@ internal static class JobCommand
 
         if (before.Changed.Value != command.Changed)
         {
-            return Reply.Conflict($"job {before.Id} has moved on meanwhile, to its step {before.Step}; nothing was changed. Try again");
+            return Reply.Conflict(
+                $"job {before.Id} has moved on meanwhile, to its step {before.Step}; nothing was changed. Try again"
+            );
         }
 
         return null;
@@ -108,18 +128,23 @@ internal static class JobCommand
 
     private static long Put(StateTransaction transaction, Job? before, JobRecord record)
     {
-        var known = before ?? new Job
+        var known = before
+            ?? new Job
+            {
+                Id = NextId(transaction.State),
+                Kind = record.Kind,
+                Subjects = [],
+                Values = ImmutableSortedDictionary<string, string>.Empty,
+                Step = record.Step,
+                Actor = transaction.Actor,
+                Cause = transaction.Cause,
+                StartedMs = transaction.TimeMs,
+            };
+        var job = JobRecords.Read(known, record, $"{transaction.State.Cluster?.Epoch}-{transaction.Index}") with
         {
-            Id = NextId(transaction.State),
-            Kind = record.Kind,
-            Subjects = [],
-            Values = ImmutableSortedDictionary<string, string>.Empty,
-            Step = record.Step,
-            Actor = transaction.Actor,
-            Cause = transaction.Cause,
-            StartedMs = transaction.TimeMs,
+            ChangedMs = transaction.TimeMs,
+            Changed = transaction.Index,
         };
-        var job = JobRecords.Read(known, record, $"{transaction.State.Cluster?.Epoch}-{transaction.Index}") with { ChangedMs = transaction.TimeMs, Changed = transaction.Index };
         transaction.Put(Tables.Jobs, job);
         var eventKind = (before, job.IsOpen) switch
         {
@@ -136,9 +161,13 @@ internal static class JobCommand
     /// Job ids must only increase, because homes on disk record the id of the job that moved them there. A recovered or restored
     /// state may not know the latest ids, so each epoch has its own range.
     /// </summary>
-    private static long NextId(ClusterState state) => Math.Max(
-        state.Jobs.IsEmpty ? 1 : state.Jobs.Keys.Last() + 1,
-        state.Cluster is { ClusterVersion: >= CommandVersions.Fourth } cluster ? ((cluster.Epoch.Value - Epoch.First.Value) * JobIdsPerEpoch) + 1 : 1);
+    private static long NextId(ClusterState state) =>
+        Math.Max(
+            state.Jobs.IsEmpty ? 1 : state.Jobs.Keys.Last() + 1,
+            state.Cluster is { ClusterVersion: >= CommandVersions.Fourth } cluster
+                ? ((cluster.Epoch.Value - Epoch.First.Value) * JobIdsPerEpoch) + 1
+                : 1
+        );
 
     /// <summary>Keeps only the most recent finished jobs. The newest job is always kept, so that its id is not reused.</summary>
     private static void Prune(StateTransaction transaction, Job newest)

@@ -25,7 +25,14 @@ public static class JobRecords
         };
         if (job.Work is { } work)
         {
-            record.Work = new Pryv.Internal.V1.JobWork { Id = work.Id, NodeId = work.Node.Value, Action = work.Action, Command = work.Command, Stop = work.Stop };
+            record.Work = new Pryv.Internal.V1.JobWork
+            {
+                Id = work.Id,
+                NodeId = work.Node.Value,
+                Action = work.Action,
+                Command = work.Command,
+                Stop = work.Stop,
+            };
         }
 
         return new PutJob
@@ -36,7 +43,20 @@ public static class JobRecords
             Saved = { change.Saved },
             Nodes = { change.Nodes.Select(requested => new OperateNode { Node = requested.Node, Action = requested.Action }) },
             Decisions = { change.Instances.Select(ToProto) },
-            Users = { change.Users.Select(requested => new UserChange { Component = requested.To.Component, Key = requested.Key, From = requested.From.Ordinal, FromGeneration = requested.FromGeneration, To = requested.To.Ordinal, ToGeneration = requested.ToGeneration, Name = requested.NewName, Ends = requested.RemovesUser }) },
+            Users =
+            {
+                change.Users.Select(requested => new UserChange
+                {
+                    Component = requested.To.Component,
+                    Key = requested.Key,
+                    From = requested.From.Ordinal,
+                    FromGeneration = requested.FromGeneration,
+                    To = requested.To.Ordinal,
+                    ToGeneration = requested.ToGeneration,
+                    Name = requested.NewName,
+                    Ends = requested.RemovesUser,
+                }),
+            },
         };
     }
 
@@ -66,7 +86,12 @@ public static class JobRecords
     /// <summary>Returns an error message, or null if the record is valid.</summary>
     internal static string? Validate(JobRecord? record)
     {
-        if (record is null || !Names.IsName(record.Kind) || !Names.IsName(record.Step) || !EnumNames.TryParseJobState(record.State, out _))
+        if (
+            record is null
+            || !Names.IsName(record.Kind)
+            || !Names.IsName(record.Step)
+            || !EnumNames.TryParseJobState(record.State, out _)
+        )
         {
             return "the command holds no job: it has a kind, a step and a state";
         }
@@ -76,30 +101,41 @@ public static class JobRecords
             return $"a job has at most {Limits.JobSubjects} subjects such as node/n2, not {record.Subjects.Count}";
         }
 
-        var length = record.Message.Length + (record.Work?.Command.Length ?? 0) + record.Values.Sum(item => (long)item.Key.Length + item.Value.Length);
+        var length =
+            record.Message.Length
+            + (record.Work?.Command.Length ?? 0)
+            + record.Values.Sum(item => (long)item.Key.Length + item.Value.Length);
         return length > Limits.JobCharacters || !record.Values.Keys.All(Names.IsName)
             ? $"what a job keeps has {length} characters, at most {Limits.JobCharacters} are possible, under names of letters, digits and ._-"
             : null;
     }
 
     /// <summary>A user subject contains the user's name, which allows more characters than a key.</summary>
-    private static bool IsSubject(string text) => Names.IsKey(text) || (text.StartsWith(UserEvent.Subject, StringComparison.Ordinal) && UserName.IsStorable(text[(text.LastIndexOf('/') + 1)..]));
+    private static bool IsSubject(string text) =>
+        Names.IsKey(text)
+        || (
+            text.StartsWith(UserEvent.Subject, StringComparison.Ordinal)
+            && UserName.IsStorable(text[(text.LastIndexOf('/') + 1)..])
+        );
 
     /// <summary>Returns the job with its mutable fields taken from a validated record.</summary>
-    internal static Job Read(Job job, JobRecord record, string newWork) => job with
-    {
-        Subjects = [.. record.Subjects],
-        Values = record.Values.ToImmutableSortedDictionary(StringComparer.Ordinal),
-        State = EnumNames.TryParseJobState(record.State, out var state) ? state : JobState.Failed,
-        Step = record.Step,
-        Message = Clip.To(record.Message, Job.MaxMessage),
-        Work = record.Work is not { } work ? null : new JobWork
+    internal static Job Read(Job job, JobRecord record, string newWork) =>
+        job with
         {
-            Id = work.Id.Length == 0 ? newWork : work.Id,
-            Node = new NodeId(work.NodeId),
-            Action = work.Action,
-            Command = work.Command,
-            Stop = work.Stop,
-        },
-    };
+            Subjects = [.. record.Subjects],
+            Values = record.Values.ToImmutableSortedDictionary(StringComparer.Ordinal),
+            State = EnumNames.TryParseJobState(record.State, out var state) ? state : JobState.Failed,
+            Step = record.Step,
+            Message = Clip.To(record.Message, Job.MaxMessage),
+            Work = record.Work is not { } work
+                ? null
+                : new JobWork
+                {
+                    Id = work.Id.Length == 0 ? newWork : work.Id,
+                    Node = new NodeId(work.NodeId),
+                    Action = work.Action,
+                    Command = work.Command,
+                    Stop = work.Stop,
+                },
+        };
 }

@@ -19,9 +19,7 @@ internal static class JsonBytes
         var reader = new Utf8JsonReader(json, Options);
         try
         {
-            while (reader.Read())
-            {
-            }
+            while (reader.Read()) { }
 
             return json.Length > 0 && Utf8.IsValid(json);
         }

@@ -23,7 +23,9 @@ internal static class MachineCommands
             return Reply.Ok();
         }
 
-        var machines = command.Machines.Select(record => new Machine(record.Name, record.Address, TagSet.From(record.Tags), record.MissingMs)).ToList();
+        var machines = command
+            .Machines.Select(record => new Machine(record.Name, record.Address, TagSet.From(record.Tags), record.MissingMs))
+            .ToList();
         if (Validate(command, machines) is { } error)
         {
             return Reply.Invalid(error);
@@ -34,7 +36,11 @@ internal static class MachineCommands
             return Reply.Conflict($"{transaction.State.Sources.Count} sources are remembered, which is the most that may be");
         }
 
-        var now = new MachineSource(command.Name, command.Problem, machines.ToImmutableSortedDictionary(machine => machine.Name, machine => machine, StringComparer.Ordinal));
+        var now = new MachineSource(
+            command.Name,
+            command.Problem,
+            machines.ToImmutableSortedDictionary(machine => machine.Name, machine => machine, StringComparer.Ordinal)
+        );
         EmitEvents(transaction, old ?? MachineSource.Empty(command.Name), now);
         transaction.Put(Tables.MachineSources, now);
         return Reply.Ok();
@@ -53,7 +59,11 @@ internal static class MachineCommands
 
     private static string? Validate(RecordSource command, List<Machine> machines)
     {
-        if (!Names.IsName(command.Name) || command.Problem.Length > MachineSource.MaxErrorLength || machines.Count > MachineSource.MaxMachines)
+        if (
+            !Names.IsName(command.Name)
+            || command.Problem.Length > MachineSource.MaxErrorLength
+            || machines.Count > MachineSource.MaxMachines
+        )
         {
             return $"a source has a name, a problem of at most {MachineSource.MaxErrorLength} characters and at most {MachineSource.MaxMachines} machines";
         }
@@ -82,8 +92,12 @@ internal static class MachineCommands
             transaction.Emit("source.problem", Subject(now.Name), Show(old.Error), Show(now.Error));
         }
 
-        EmitEvents(transaction, now, "source.found", machine => !machine.IsMissing && old.Machines.GetValueOrDefault(machine.Name) is null or { IsMissing: true });
-        EmitEvents(transaction, now, "source.missing", machine => machine.IsMissing && old.Machines.GetValueOrDefault(machine.Name) is { IsMissing: false });
+        EmitEvents(transaction, now, "source.found", machine =>
+            !machine.IsMissing && old.Machines.GetValueOrDefault(machine.Name) is null or { IsMissing: true }
+        );
+        EmitEvents(transaction, now, "source.missing", machine =>
+            machine.IsMissing && old.Machines.GetValueOrDefault(machine.Name) is { IsMissing: false }
+        );
     }
 
     private static void EmitEvents(StateTransaction transaction, MachineSource source, string kind, Func<Machine, bool> which)
@@ -91,7 +105,12 @@ internal static class MachineCommands
         var names = source.Machines.Values.Where(which).Select(machine => machine.Name).ToList();
         if (names.Count > 0)
         {
-            transaction.Emit(kind, Subject(source.Name), "", new CanonicalJson().Number("count", names.Count).Texts("machines", names.Take(MaxMachinesPerEvent)).EndText());
+            transaction.Emit(
+                kind,
+                Subject(source.Name),
+                "",
+                new CanonicalJson().Number("count", names.Count).Texts("machines", names.Take(MaxMachinesPerEvent)).EndText()
+            );
         }
     }
 

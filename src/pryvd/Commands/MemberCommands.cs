@@ -16,9 +16,16 @@ internal static class MemberCommands
         }
 
         // An observer has no member id, so it rejoins only to report an older disk.
-        if ((!MemberId.TryParse(command.NewMember, out var member) && !(node.Member.IsNone && command is { DiskMs: > 0, NewMember: "" })) || NodeRecords.ValidateReport(command.Address, "", "") is not null)
+        if (
+            (
+                !MemberId.TryParse(command.NewMember, out var member)
+                && !(node.Member.IsNone && command is { DiskMs: > 0, NewMember: "" })
+            ) || NodeRecords.ValidateReport(command.Address, "", "") is not null
+        )
         {
-            return Reply.Invalid($"node {node.Name} cannot rejoin as member '{Clip.To(command.NewMember, Names.MaxName)}' at '{Clip.To(command.Address, Names.MaxName)}': a member id and HOST:PORT are needed");
+            return Reply.Invalid(
+                $"node {node.Name} cannot rejoin as member '{Clip.To(command.NewMember, Names.MaxName)}' at '{Clip.To(command.Address, Names.MaxName)}': a member id and HOST:PORT are needed"
+            );
         }
 
         if (node.Member == member && !member.IsNone)
@@ -28,7 +35,9 @@ internal static class MemberCommands
 
         if (node.Member != NodeRecords.MemberOf(command.OldMember))
         {
-            return Reply.Conflict($"node {node.Name} is {(node.Member.IsNone ? "an observer" : $"member {node.Member}")} by now, not {Clip.To(command.OldMember, Names.MaxName)}; look at the state and propose again");
+            return Reply.Conflict(
+                $"node {node.Name} is {(node.Member.IsNone ? "an observer" : $"member {node.Member}")} by now, not {Clip.To(command.OldMember, Names.MaxName)}; look at the state and propose again"
+            );
         }
 
         return !member.IsNone && transaction.State.Nodes.FindMember(member) is { } holder
@@ -43,7 +52,10 @@ internal static class MemberCommands
             return rejection;
         }
 
-        if ((NodeRecords.ValidateCertificate(command.Certificate) ?? NodeRecords.ValidateSealingKey(command.SealingKey)) is { } error)
+        if (
+            (NodeRecords.ValidateCertificate(command.Certificate) ?? NodeRecords.ValidateSealingKey(command.SealingKey)) is
+            { } error
+        )
         {
             return Reply.Invalid(error);
         }
@@ -77,7 +89,9 @@ internal static class MemberCommands
         {
             "expired" => Expire(transaction, node),
             "decommissioned" or "left" => Decommission(transaction, node, command.Why),
-            _ => Reply.Invalid($"a node is dismissed as decommissioned, left or expired, not as '{Clip.To(command.Why, Names.MaxName)}'"),
+            _ => Reply.Invalid(
+                $"a node is dismissed as decommissioned, left or expired, not as '{Clip.To(command.Why, Names.MaxName)}'"
+            ),
         };
     }
 
@@ -113,7 +127,9 @@ internal static class MemberCommands
     {
         if (node.State != NodeState.Commissioning)
         {
-            return Reply.Conflict($"node {node.Name} is {node.State.Word()}; only a join that never came to an end expires. Decommission it instead");
+            return Reply.Conflict(
+                $"node {node.Name} is {node.State.Word()}; only a join that never came to an end expires. Decommission it instead"
+            );
         }
 
         transaction.Revoke(node, node.Certificate, "its join expired");
@@ -139,8 +155,6 @@ internal static class MemberCommands
         return Reply.Ok(removed);
     }
 
-    private static string Show(Node node) => new CanonicalJson()
-        .Text("serial", node.Certificate.Serial)
-        .Number("not_after_ms", node.Certificate.NotAfterMs)
-        .EndText();
+    private static string Show(Node node) =>
+        new CanonicalJson().Text("serial", node.Certificate.Serial).Number("not_after_ms", node.Certificate.NotAfterMs).EndText();
 }

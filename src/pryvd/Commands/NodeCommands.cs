@@ -11,7 +11,9 @@ internal static class NodeCommands
     {
         if (!Names.IsName(command.Name))
         {
-            return Reply.Invalid($"'{Clip.To(command.Name, Names.MaxName)}' is no node name; it has letters, digits and ._- (at most {Names.MaxName})");
+            return Reply.Invalid(
+                $"'{Clip.To(command.Name, Names.MaxName)}' is no node name; it has letters, digits and ._- (at most {Names.MaxName})"
+            );
         }
 
         var before = transaction.State.Commissioned.GetValueOrDefault(command.Name);
@@ -20,7 +22,11 @@ internal static class NodeCommands
             return Reply.Conflict($"{Limits.CommissionedNames} names are remembered, which is the most that may be");
         }
 
-        var now = Merge(before ?? new Commissioned(command.Name, "", transaction.State.FindMachine(command.Name)?.Machine.Tags ?? TagSet.Empty), command);
+        var now = Merge(
+            before
+                ?? new Commissioned(command.Name, "", transaction.State.FindMachine(command.Name)?.Machine.Tags ?? TagSet.Empty),
+            command
+        );
         if ((NodeRecords.ValidateGroup(command.Group) ?? now.Tags.Validate()) is { } error)
         {
             return Reply.Invalid(error);
@@ -37,19 +43,29 @@ internal static class NodeCommands
             return rejection;
         }
 
-        if (!EnumNames.TryParseState(command.From, out var from) || !EnumNames.TryParseState(command.To, out var to) || to == NodeState.Decommissioned)
+        if (
+            !EnumNames.TryParseState(command.From, out var from)
+            || !EnumNames.TryParseState(command.To, out var to)
+            || to == NodeState.Decommissioned
+        )
         {
-            return Reply.Invalid($"node {node.Name} cannot go from '{Clip.To(command.From, 32)}' to '{Clip.To(command.To, 32)}': both must be states, and decommissioned is reached by dismissing the node");
+            return Reply.Invalid(
+                $"node {node.Name} cannot go from '{Clip.To(command.From, 32)}' to '{Clip.To(command.To, 32)}': both must be states, and decommissioned is reached by dismissing the node"
+            );
         }
 
         if (node.State != from)
         {
-            return Reply.Conflict($"node {node.Name} is {node.State.Word()}, not {from.Word()}; nothing was changed. Look at it and decide anew");
+            return Reply.Conflict(
+                $"node {node.Name} is {node.State.Word()}, not {from.Word()}; nothing was changed. Look at it and decide anew"
+            );
         }
 
         if (!NodeLifecycle.Allows(from, to))
         {
-            return Reply.Conflict($"node {node.Name} cannot go from {from.Word()} to {to.Word()}; from there it can become {string.Join(", ", NodeLifecycle.NextStates(from).Select(next => next.Word()))}");
+            return Reply.Conflict(
+                $"node {node.Name} cannot go from {from.Word()} to {to.Word()}; from there it can become {string.Join(", ", NodeLifecycle.NextStates(from).Select(next => next.Word()))}"
+            );
         }
 
         return Reply.Ok(transaction.Change(node, node.WithState(to), "node.state"));
@@ -65,7 +81,9 @@ internal static class NodeCommands
         if (command.Remove.FirstOrDefault(key => !node.Tags.Has(key)) is { } absent)
         {
             return node.ReportedTags.Has(absent)
-                ? Reply.Conflict($"node {node.Name} says tag '{absent}' of itself; remove it from its configuration, or set another value")
+                ? Reply.Conflict(
+                    $"node {node.Name} says tag '{absent}' of itself; remove it from its configuration, or set another value"
+                )
                 : Reply.NotFound($"node {node.Name} has no tag '{Clip.To(absent, Names.MaxName)}'");
         }
 
@@ -101,30 +119,55 @@ internal static class NodeCommands
             ReportedWarnings = NodeWarnings.From(command.Warnings.Select(ReadWarning).OfType<NodeWarning>()),
             Condition = NodeRow.ReadCondition(command.Trouble, command.TroubleText),
         };
-        if (transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth } && reported with { ReportedTags = node.ReportedTags } == node && DiskCopies.DiffersOnlyInCounts(node.ReportedTags, tags))
+        if (
+            transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }
+            && reported with { ReportedTags = node.ReportedTags } == node
+            && DiskCopies.DiffersOnlyInCounts(node.ReportedTags, tags)
+        )
         {
             transaction.Put(Tables.Nodes, reported);
             return Reply.Ok(reported);
         }
 
-        return reported == node ? Reply.Ok(node) : Reply.Ok(transaction.Change(node, reported, reported.Condition?.Kind == node.Condition?.Kind ? "node.reported" : "node.trouble"));
+        return reported == node
+            ? Reply.Ok(node)
+            : Reply.Ok(
+                transaction.Change(
+                    node,
+                    reported,
+                    reported.Condition?.Kind == node.Condition?.Kind ? "node.reported" : "node.trouble"
+                )
+            );
     }
 
     private static NodeWarning? ReadWarning(NodeWarningRecord record) =>
-        Model.Components.ComponentEnumNames.TryParse<NodeWarningKind>(record.Kind, out var kind) ? new NodeWarning(kind, record.Subject, record.ExpiresMs) : null;
+        Model.Components.ComponentEnumNames.TryParse<NodeWarningKind>(record.Kind, out var kind)
+            ? new NodeWarning(kind, record.Subject, record.ExpiresMs)
+            : null;
 
-    private static Commissioned Merge(Commissioned before, CommissionNode command) => before with
-    {
-        Group = command.Group.Length > 0 ? command.Group : before.Group,
-        Tags = before.Tags.With(TagSet.From(command.Tags)),
-    };
+    private static Commissioned Merge(Commissioned before, CommissionNode command) =>
+        before with
+        {
+            Group = command.Group.Length > 0 ? command.Group : before.Group,
+            Tags = before.Tags.With(TagSet.From(command.Tags)),
+        };
 
-    private static CommandReply Commission(StateTransaction transaction, Commissioned? before, Commissioned now, IReadOnlyList<VarWrite> writes)
+    private static CommandReply Commission(
+        StateTransaction transaction,
+        Commissioned? before,
+        Commissioned now,
+        IReadOnlyList<VarWrite> writes
+    )
     {
         if (before != now)
         {
             transaction.Put(Tables.Commissioned, now);
-            transaction.Emit("node.commissioned", NodeTransactionExtensions.Subject(now.Name), before is null ? "" : CommissionedRow.Show(before), CommissionedRow.Show(now));
+            transaction.Emit(
+                "node.commissioned",
+                NodeTransactionExtensions.Subject(now.Name),
+                before is null ? "" : CommissionedRow.Show(before),
+                CommissionedRow.Show(now)
+            );
         }
 
         if (transaction.State.Nodes.FindActive(now.Name) is { } node && (node.Group != now.Group || !node.Tags.Equals(now.Tags)))

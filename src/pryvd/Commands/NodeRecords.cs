@@ -76,23 +76,27 @@ public static class NodeRecords
             : null;
     }
 
-    internal static string? ValidateGroup(string group) => group.Length == 0 || Names.IsName(group)
-        ? null
-        : $"'{Clip.To(group, Names.MaxName)}' is no group; it has letters, digits and ._- (at most {Names.MaxName})";
+    internal static string? ValidateGroup(string group) =>
+        group.Length == 0 || Names.IsName(group)
+            ? null
+            : $"'{Clip.To(group, Names.MaxName)}' is no group; it has letters, digits and ._- (at most {Names.MaxName})";
 
-    internal static string? ValidateRole(string role) => EnumNames.TryParseRole(role, out _)
-        ? null
-        : $"'{Clip.To(role, Names.MaxName)}' is no role; it is auto, voter, observer or witness";
+    internal static string? ValidateRole(string role) =>
+        EnumNames.TryParseRole(role, out _)
+            ? null
+            : $"'{Clip.To(role, Names.MaxName)}' is no role; it is auto, voter, observer or witness";
 
     internal static string? ValidateCertificate(CertificateRecord? certificate) =>
-        certificate is not null && Names.IsHex(certificate.Serial, 1, MaxSerial) && certificate.KeyHash.Length == HashBytes
-        && certificate.Der.Length is > 0 and <= Limits.BlobBytes && certificate.NotAfterMs is >= 0 and <= Limits.MaxTimeMs
+        certificate is not null
+        && Names.IsHex(certificate.Serial, 1, MaxSerial)
+        && certificate.KeyHash.Length == HashBytes
+        && certificate.Der.Length is > 0 and <= Limits.BlobBytes
+        && certificate.NotAfterMs is >= 0 and <= Limits.MaxTimeMs
             ? null
             : $"the command holds no valid certificate: a serial of 1 to {MaxSerial} hexadecimal digits, a key hash of {HashBytes} bytes, at most {Limits.BlobBytes} bytes of DER and an end of validity are needed";
 
-    internal static string? ValidateSealingKey(ByteString key) => key.Length <= Limits.BlobBytes
-        ? null
-        : $"the sealing key has {key.Length} bytes, at most {Limits.BlobBytes} are allowed";
+    internal static string? ValidateSealingKey(ByteString key) =>
+        key.Length <= Limits.BlobBytes ? null : $"the sealing key has {key.Length} bytes, at most {Limits.BlobBytes} are allowed";
 
     internal static Certificate CertificateOf(CertificateRecord record) =>
         new(record.Serial.ToLowerInvariant(), record.KeyHash, record.Der, record.NotAfterMs);
@@ -100,31 +104,33 @@ public static class NodeRecords
     internal static MemberId MemberOf(string text) => MemberId.TryParse(text, out var member) ? member : MemberId.None;
 
     /// <summary>Creates a node from a validated record. The record's tags count as reported tags.</summary>
-    internal static Node NodeOf(NodeRecord record, NodeState state, LogIndex index) => new()
-    {
-        Id = new NodeId(record.Id),
-        Name = record.Name,
-        Address = record.Address,
-        Member = MemberOf(record.Member),
-        State = state,
-        Role = EnumNames.TryParseRole(record.Role, out var role) ? role : NodeRole.Auto,
-        Datacenter = record.Datacenter,
-        Group = record.Group,
-        Tags = TagSet.Empty,
-        ReportedTags = TagSet.From(record.Tags),
-        Version = record.Version,
-        CommandVersion = record.CommandVersion,
-        Certificate = CertificateOf(record.Certificate),
-        SealingKey = record.SealingKey,
-        Transitions = 0,
-        Changed = index,
-    };
+    internal static Node NodeOf(NodeRecord record, NodeState state, LogIndex index) =>
+        new()
+        {
+            Id = new NodeId(record.Id),
+            Name = record.Name,
+            Address = record.Address,
+            Member = MemberOf(record.Member),
+            State = state,
+            Role = EnumNames.TryParseRole(record.Role, out var role) ? role : NodeRole.Auto,
+            Datacenter = record.Datacenter,
+            Group = record.Group,
+            Tags = TagSet.Empty,
+            ReportedTags = TagSet.From(record.Tags),
+            Version = record.Version,
+            CommandVersion = record.CommandVersion,
+            Certificate = CertificateOf(record.Certificate),
+            SealingKey = record.SealingKey,
+            Transitions = 0,
+            Changed = index,
+        };
 
-    private static CertificateRecord ToProto(Certificate certificate) => new()
-    {
-        Serial = certificate.Serial,
-        KeyHash = certificate.KeyHash,
-        Der = certificate.Der,
-        NotAfterMs = certificate.NotAfterMs,
-    };
+    private static CertificateRecord ToProto(Certificate certificate) =>
+        new()
+        {
+            Serial = certificate.Serial,
+            KeyHash = certificate.KeyHash,
+            Der = certificate.Der,
+            NotAfterMs = certificate.NotAfterMs,
+        };
 }

@@ -11,13 +11,27 @@ internal static class NodeTransactionExtensions
     /// <summary>Writes a changed node and emits its event. A transition is recorded only if the state changed.</summary>
     public static Node Change(this StateTransaction transaction, Node? old, Node node, string kind)
     {
-        var next = node with { Changed = transaction.Index, Transitions = (old?.Transitions ?? 0) + (old?.State == node.State ? 0 : 1) };
+        var next = node with
+        {
+            Changed = transaction.Index,
+            Transitions = (old?.Transitions ?? 0) + (old?.State == node.State ? 0 : 1),
+        };
         if (next.Transitions != (old?.Transitions ?? 0))
         {
             // A machine that a discovery source listed before it joined starts from the state Discovered.
             var from = old?.State ?? (transaction.State.FindMachine(next.Name) is null ? null : NodeState.Discovered);
-            transaction.Put(new NodeTransition(
-                next.Id, next.Transitions, from, next.State, transaction.Cause, transaction.Actor, transaction.TimeMs, transaction.Index));
+            transaction.Put(
+                new NodeTransition(
+                    next.Id,
+                    next.Transitions,
+                    from,
+                    next.State,
+                    transaction.Cause,
+                    transaction.Actor,
+                    transaction.TimeMs,
+                    transaction.Index
+                )
+            );
         }
 
         transaction.Put(Tables.Nodes, next);
@@ -28,7 +42,10 @@ internal static class NodeTransactionExtensions
     public static void Revoke(this StateTransaction transaction, Node node, Certificate certificate, string why)
     {
         PruneExpiredRevocations(transaction);
-        transaction.Put(Tables.Revoked, new RevokedCertificate(certificate.Serial, node.Name, why, certificate.NotAfterMs, transaction.Index));
+        transaction.Put(
+            Tables.Revoked,
+            new RevokedCertificate(certificate.Serial, node.Name, why, certificate.NotAfterMs, transaction.Index)
+        );
     }
 
     /// <summary>Finds the node, or returns a rejection if it does not exist or has been removed.</summary>
@@ -38,17 +55,22 @@ internal static class NodeTransactionExtensions
         node = found!;
         if (found is null)
         {
-            return Reply.NotFound($"there is no node '{Clip.To(nameOrId, Names.MaxName)}'; pryvd node list shows those that exist");
+            return Reply.NotFound(
+                $"there is no node '{Clip.To(nameOrId, Names.MaxName)}'; pryvd node list shows those that exist"
+            );
         }
 
         return found.IsRemoved
-            ? Reply.Conflict($"node {found.Name} ({found.Id}) is decommissioned and cannot come back; its name may join again with a new token")
+            ? Reply.Conflict(
+                $"node {found.Name} ({found.Id}) is decommissioned and cannot come back; its name may join again with a new token"
+            )
             : null;
     }
 
     /// <summary>Whether an unknown node's certificate may have been revoked and then pruned from the revocation list.</summary>
     public static bool MayBePrunedRevocation(ClusterState state, DateTimeOffset notAfter) =>
-        state.Revoked.Count > Limits.RevokedCertificates - Limits.PrunedEvents && notAfter.ToUnixTimeMilliseconds() < state.TimeMs;
+        state.Revoked.Count > Limits.RevokedCertificates - Limits.PrunedEvents
+        && notAfter.ToUnixTimeMilliseconds() < state.TimeMs;
 
     public static string Subject(string name) => "node/" + name;
 
@@ -63,7 +85,10 @@ internal static class NodeTransactionExtensions
             return;
         }
 
-        var expired = transaction.State.Revoked.Values.Where(revoked => revoked.NotAfterMs < transaction.TimeMs).Take(Limits.PrunedEvents).ToList();
+        var expired = transaction
+            .State.Revoked.Values.Where(revoked => revoked.NotAfterMs < transaction.TimeMs)
+            .Take(Limits.PrunedEvents)
+            .ToList();
         expired.ForEach(revoked => transaction.Remove(Tables.Revoked, revoked));
     }
 }

@@ -26,12 +26,22 @@ internal static class NotificationCommand
 
         if (old is null && transaction.State.Notifications.Count >= 2 * ReceiverSetting.MaxReceivers)
         {
-            return Reply.Conflict($"{transaction.State.Notifications.Count} receivers are remembered, which is the most that may be");
+            return Reply.Conflict(
+                $"{transaction.State.Notifications.Count} receivers are remembered, which is the most that may be"
+            );
         }
 
         var now = new NotificationState(
-            command.Receiver, command.Problem, command.SentMs, command.PauseMs,
-            command.Open.ToImmutableSortedDictionary(alert => alert.Key, alert => new OpenAlert(alert.SinceMs, alert.Told), StringComparer.Ordinal));
+            command.Receiver,
+            command.Problem,
+            command.SentMs,
+            command.PauseMs,
+            command.Open.ToImmutableSortedDictionary(
+                alert => alert.Key,
+                alert => new OpenAlert(alert.SinceMs, alert.Told),
+                StringComparer.Ordinal
+            )
+        );
         EmitEvents(transaction, old ?? NotificationState.Initial(now.Receiver), now);
         transaction.Put(Tables.Notifications, now);
         return Reply.Ok();
@@ -39,7 +49,12 @@ internal static class NotificationCommand
 
     private static string? Validate(RecordTold command)
     {
-        if (!Names.IsName(command.Receiver) || command.Problem.Length > NotificationState.MaxErrorLength || command.Open.Count > NotificationState.MaxOpen || command.Open.Any(alert => alert.Key.Length is 0 or > Notice.MaxKey))
+        if (
+            !Names.IsName(command.Receiver)
+            || command.Problem.Length > NotificationState.MaxErrorLength
+            || command.Open.Count > NotificationState.MaxOpen
+            || command.Open.Any(alert => alert.Key.Length is 0 or > Notice.MaxKey)
+        )
         {
             return $"a receiver has a name, a problem of at most {NotificationState.MaxErrorLength} characters and at most {NotificationState.MaxOpen} matters of at most {Notice.MaxKey} characters";
         }

@@ -38,19 +38,48 @@ internal static class OldDisks
     public static void MarkOutdatedHomes(StateTransaction transaction, Node node, MapField<string, long> standbys)
     {
         var state = transaction.State;
-        foreach (var assignment in state.Running.Assignments.On(node.Id).Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower } && HasNewer(state, assignment, node.OldDisk!, standbys)).ToList())
+        foreach (
+            var assignment in state
+                .Running.Assignments.On(node.Id)
+                .Where(assignment =>
+                    assignment is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower }
+                    && HasNewer(state, assignment, node.OldDisk!, standbys)
+                )
+                .ToList()
+        )
         {
             // The last reported status described the newer data.
             transaction.RemoveStatus(assignment.Instance);
-            transaction.Change(assignment, assignment with { Generation = transaction.Index.Value, ArrivalGeneration = 0, HomeFrom = transaction.Index.Value, Reason = $"node {node.Name} came back with an older disk" }, "instance.outdated");
+            transaction.Change(
+                assignment,
+                assignment with
+                {
+                    Generation = transaction.Index.Value,
+                    ArrivalGeneration = 0,
+                    HomeFrom = transaction.Index.Value,
+                    Reason = $"node {node.Name} came back with an older disk",
+                },
+                "instance.outdated"
+            );
         }
 
-        foreach (var orphaned in state.Running.OrphanedHomes.Values.Where(orphaned => orphaned.Node == node.Id && CopyPolicy.IsOutdated(state, orphaned, node.OldDisk!)).ToList())
+        foreach (
+            var orphaned in state
+                .Running.OrphanedHomes.Values.Where(orphaned =>
+                    orphaned.Node == node.Id && CopyPolicy.IsOutdated(state, orphaned, node.OldDisk!)
+                )
+                .ToList()
+        )
         {
             transaction.Put(Tables.OrphanedHomes, orphaned with { From = transaction.Index.Value });
         }
     }
 
     private static bool HasNewer(ClusterState state, Assignment assignment, OldDisk disk, MapField<string, long> standbys) =>
-        CopyPolicy.IsOutdated(state, assignment, disk, standbys.TryGetValue($"{assignment.Instance}", out var snapshotTimeMs) ? snapshotTimeMs : null);
+        CopyPolicy.IsOutdated(
+            state,
+            assignment,
+            disk,
+            standbys.TryGetValue($"{assignment.Instance}", out var snapshotTimeMs) ? snapshotTimeMs : null
+        );
 }

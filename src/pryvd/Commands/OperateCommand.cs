@@ -22,7 +22,9 @@ internal static class OperateCommand
             NodeActions.Drain => SetTargetState(transaction, node, NodeState.Draining),
             NodeActions.Maintenance => SetTargetState(transaction, node, NodeState.Maintenance),
             NodeActions.Restore => Restore(transaction, node),
-            _ => Reply.Invalid($"'{Clip.To(command.Action, 32)}' is nothing that can be done with a node; it is {string.Join(", ", NodeActions.All)}"),
+            _ => Reply.Invalid(
+                $"'{Clip.To(command.Action, 32)}' is nothing that can be done with a node; it is {string.Join(", ", NodeActions.All)}"
+            ),
         };
     }
 
@@ -44,18 +46,26 @@ internal static class OperateCommand
     {
         if (node.IsUnresponsive)
         {
-            return node.PreviousState == NodeState.Decommissioning ? InvalidTransition(node, to) : Put(transaction, before ?? node, node with { PreviousState = to });
+            return node.PreviousState == NodeState.Decommissioning
+                ? InvalidTransition(node, to)
+                : Put(transaction, before ?? node, node with { PreviousState = to });
         }
 
-        return node.State != to && !NodeLifecycle.Allows(node.State, to) ? InvalidTransition(node, to) : Put(transaction, before ?? node, node.State == to ? node : node.WithState(to));
+        return node.State != to && !NodeLifecycle.Allows(node.State, to)
+            ? InvalidTransition(node, to)
+            : Put(transaction, before ?? node, node.State == to ? node : node.WithState(to));
     }
 
     private static CommandReply Put(StateTransaction transaction, Node before, Node node) =>
-        node == before ? Reply.Ok(before) : Reply.Ok(transaction.Change(before, node, node.State == before.State ? "node.changed" : "node.state"));
+        node == before
+            ? Reply.Ok(before)
+            : Reply.Ok(transaction.Change(before, node, node.State == before.State ? "node.changed" : "node.state"));
 
     private static CommandReply InvalidTransition(Node node, NodeState to)
     {
         var now = node.PreviousState is { } before ? $"{node.State.Word()}, and was {before.Word()} before" : node.State.Word();
-        return Reply.Conflict($"node {node.Name} is {now}, so it cannot become {to.Word()}; nothing was changed. 'pryvd node show {node.Name}' says how it came to that");
+        return Reply.Conflict(
+            $"node {node.Name} is {now}, so it cannot become {to.Word()}; nothing was changed. 'pryvd node show {node.Name}' says how it came to that"
+        );
     }
 }

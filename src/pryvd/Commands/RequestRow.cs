@@ -15,7 +15,8 @@ public static class RequestRow
 {
     public static string Key(RequestId id) => Key(id, stackalloc char[RowKey.BufferLength]).ToString();
 
-    public static ReadOnlySpan<char> Key(RequestId id, Span<char> buffer) => RowKey.Write(buffer, $"{id.CreatedAt.Value:D19}:{id.Digits}");
+    public static ReadOnlySpan<char> Key(RequestId id, Span<char> buffer) =>
+        RowKey.Write(buffer, $"{id.CreatedAt.Value:D19}:{id.Digits}");
 
     public static RequestId IdOf(string key)
     {
@@ -26,23 +27,25 @@ public static class RequestRow
     }
 
     public static Wire.CommandReply Read(string key, string json) => RowReader.Read(key, json, row => new Wire.CommandReply
-    {
-        Code = row.OptionalText("code") is { Length: > 0 } code ? code : ReplyCodes.Ok,
-        Message = row.OptionalText("message"),
-        Index = row.Number("index"),
-        Versions = { row.Numbers("versions") },
-        Node = row.OptionalBytes("node") is { IsEmpty: false } node ? Wire.NodeRecord.Parser.ParseFrom(node) : null,
-    });
+        {
+            Code = row.OptionalText("code") is { Length: > 0 } code ? code : ReplyCodes.Ok,
+            Message = row.OptionalText("message"),
+            Index = row.Number("index"),
+            Versions = { row.Numbers("versions") },
+            Node = row.OptionalBytes("node") is { IsEmpty: false } node ? Wire.NodeRecord.Parser.ParseFrom(node) : null,
+        });
 
     /// <summary>
     /// Omits the fields that nearly all replies share: code ok, no message and no node. The bytes are valid until the scratch
     /// buffer is reused.
     /// </summary>
-    public static ReadOnlySpan<byte> Write(Wire.CommandReply reply, CanonicalJson scratch) => scratch.Clear()
-        .OptionalText("code", reply.Code == ReplyCodes.Ok ? "" : reply.Code)
-        .OptionalText("message", reply.Message)
-        .Number("index", reply.Index)
-        .Numbers("versions", reply.Versions)
-        .OptionalBytes("node", reply.Node?.ToByteString() ?? ByteString.Empty)
-        .Close();
+    public static ReadOnlySpan<byte> Write(Wire.CommandReply reply, CanonicalJson scratch) =>
+        scratch
+            .Clear()
+            .OptionalText("code", reply.Code == ReplyCodes.Ok ? "" : reply.Code)
+            .OptionalText("message", reply.Message)
+            .Number("index", reply.Index)
+            .Numbers("versions", reply.Versions)
+            .OptionalBytes("node", reply.Node?.ToByteString() ?? ByteString.Empty)
+            .Close();
 }

@@ -16,15 +16,28 @@ internal static class ScheduledRuns
     /// <summary>
     /// A new instance waits for its next scheduled time. A run that the previous node did not finish is repeated.
     /// </summary>
-    public static Assignment Placed(StateTransaction transaction, Assignment placed, Assignment? old) => placed.Spec.Schedule is null ? placed : placed with
-    {
-        Wanted = old is { Wanted: true, Spec.Schedule: not null } && !IsOver(transaction, old),
-        ScheduleCheckedMs = old is { ScheduleCheckedMs: > 0 } ? old.ScheduleCheckedMs : transaction.TimeMs,
-        Runs = old?.Runs ?? [],
-    };
+    public static Assignment Placed(StateTransaction transaction, Assignment placed, Assignment? old) =>
+        placed.Spec.Schedule is null
+            ? placed
+            : placed with
+            {
+                Wanted = old is { Wanted: true, Spec.Schedule: not null } && !IsOver(transaction, old),
+                ScheduleCheckedMs = old is { ScheduleCheckedMs: > 0 } ? old.ScheduleCheckedMs : transaction.TimeMs,
+                Runs = old?.Runs ?? [],
+            };
 
     public static Assignment Started(StateTransaction transaction, Assignment item) =>
-        item.Spec.Schedule is null ? item with { Wanted = true } : item with { Wanted = true, Restart = transaction.Index.Value, ScheduleCheckedMs = transaction.TimeMs };
+        item.Spec.Schedule is null
+            ? item with
+            {
+                Wanted = true,
+            }
+            : item with
+            {
+                Wanted = true,
+                Restart = transaction.Index.Value,
+                ScheduleCheckedMs = transaction.TimeMs,
+            };
 
     public static Assignment Stopped(StateTransaction transaction, Assignment item)
     {
@@ -40,29 +53,50 @@ internal static class ScheduledRuns
             failure = RunOnce.HasFailedPermanently(item, status) ? status!.Detail : "it was stopped before it had ended";
         }
 
-        var run = new PastRun(item.ScheduleCheckedMs, IsOver(transaction, item) ? status!.SinceMs : transaction.TimeMs, Clip.To(failure, MaxFailureLength));
-        return item with { Wanted = false, ScheduleCheckedMs = transaction.TimeMs, Runs = [.. item.Runs.TakeLast(MaxPastRuns - 1), run] };
+        var run = new PastRun(
+            item.ScheduleCheckedMs,
+            IsOver(transaction, item) ? status!.SinceMs : transaction.TimeMs,
+            Clip.To(failure, MaxFailureLength)
+        );
+        return item with
+        {
+            Wanted = false,
+            ScheduleCheckedMs = transaction.TimeMs,
+            Runs = [.. item.Runs.TakeLast(MaxPastRuns - 1), run],
+        };
     }
 
     /// <summary>
     /// Runs that were due before the schedule was set or changed are skipped. An instance that ran continuously until then is
     /// stopped.
     /// </summary>
-    public static Assignment Updated(StateTransaction transaction, Assignment old, Assignment next) => next.Spec.Schedule == old.Spec.Schedule ? next : next with
-    {
-        Wanted = next.Wanted && old.Spec.Schedule is not null,
-        ScheduleCheckedMs = next.Spec.Schedule is null ? 0 : transaction.TimeMs,
-        Runs = next.Spec.Schedule is null ? [] : next.Runs,
-    };
+    public static Assignment Updated(StateTransaction transaction, Assignment old, Assignment next) =>
+        next.Spec.Schedule == old.Spec.Schedule
+            ? next
+            : next with
+            {
+                Wanted = next.Wanted && old.Spec.Schedule is not null,
+                ScheduleCheckedMs = next.Spec.Schedule is null ? 0 : transaction.TimeMs,
+                Runs = next.Spec.Schedule is null ? [] : next.Runs,
+            };
 
     /// <summary>Runs that were due while the component was stopped are skipped.</summary>
     public static void Resume(StateTransaction transaction, Component component)
     {
-        foreach (var item in component.Spec.Schedule is null ? [] : transaction.State.Running.Assignments.ForComponent(component.Name).Where(item => !item.Wanted && item.ScheduleCheckedMs > 0).ToList())
+        foreach (
+            var item in component.Spec.Schedule is null
+                ? []
+                : transaction
+                    .State.Running.Assignments.ForComponent(component.Name)
+                    .Where(item => !item.Wanted && item.ScheduleCheckedMs > 0)
+                    .ToList()
+        )
         {
             transaction.Put(item with { ScheduleCheckedMs = transaction.TimeMs, Changed = transaction.Index });
         }
     }
 
-    private static bool IsOver(StateTransaction transaction, Assignment item) => transaction.State.Running.StatusOf(item) is var status && (RunOnce.IsDone(item, status) || RunOnce.HasFailedPermanently(item, status));
+    private static bool IsOver(StateTransaction transaction, Assignment item) =>
+        transaction.State.Running.StatusOf(item) is var status
+        && (RunOnce.IsDone(item, status) || RunOnce.HasFailedPermanently(item, status));
 }

@@ -37,7 +37,10 @@ internal static class StatePruner
         var maxPruned = Math.Max(Limits.PrunedEvents, 2 * transaction.EventCount);
         for (var number = 0; number < maxPruned; number++)
         {
-            if (records.OldestEvent(number) is not { } old || (excess - number <= 0 && transaction.State.PastMs(old.TimeMs) >= horizonMs))
+            if (
+                records.OldestEvent(number) is not { } old
+                || (excess - number <= 0 && transaction.State.PastMs(old.TimeMs) >= horizonMs)
+            )
             {
                 return;
             }

@@ -56,7 +56,8 @@ internal sealed partial class StateTransaction
         RemoveSpecIfUnused(item);
     }
 
-    public void RemoveStatus(InstanceId instance) => Remove(Tables.InstanceStatuses, State.Running.Statuses.GetValueOrDefault(instance));
+    public void RemoveStatus(InstanceId instance) =>
+        Remove(Tables.InstanceStatuses, State.Running.Statuses.GetValueOrDefault(instance));
 
     /// <summary>Removes the node's grace period, if it has one.</summary>
     public void RemoveGrace(NodeId node)
@@ -67,12 +68,16 @@ internal sealed partial class StateTransaction
         }
     }
 
-    private bool IsInUse(string component, long version) => State.Running.Assignments.ForComponent(component).Any(item => item.SpecVersion == version);
+    private bool IsInUse(string component, long version) =>
+        State.Running.Assignments.ForComponent(component).Any(item => item.SpecVersion == version);
 
     private void RemoveSpecIfUnused(Assignment item)
     {
         var component = item.Instance.Component;
-        if (State.Running.Components.GetValueOrDefault(component)?.Version != item.SpecVersion && !IsInUse(component, item.SpecVersion))
+        if (
+            State.Running.Components.GetValueOrDefault(component)?.Version != item.SpecVersion
+            && !IsInUse(component, item.SpecVersion)
+        )
         {
             _changes.Delete(Tables.Specs, SpecRow.Key(component, item.SpecVersion));
         }

@@ -12,7 +12,10 @@ internal sealed partial class StateTransaction
     /// The position of this log entry, stored with a user that the entry creates. Null if the row does not need it (first epoch),
     /// or if nodes running 0.3 would write a different row.
     /// </summary>
-    public string? CreationPosition => State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First ? UserTombstoneRow.Position(epoch, Index) : null;
+    public string? CreationPosition =>
+        State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First
+            ? UserTombstoneRow.Position(epoch, Index)
+            : null;
 
     public void Put(User user, bool isNew) =>
         _changes.Put(Tables.Users, UserRow.Key(user.Component, user.Key), UserRow.Write(user, _changes.Scratch), isNew);
@@ -29,8 +32,18 @@ internal sealed partial class StateTransaction
             return;
         }
 
-        var isServing = State.Running.Assignments.ServingOf(instance) is { } assignment && State.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(State, assignment, node);
-        var tombstone = new UserTombstone(instance, user.Key, user.Name, UserTombstoneRow.Position(epoch, Index), TimeMs, IsDeletionPending: isDataPresent || !isServing);
+        var isServing =
+            State.Running.Assignments.ServingOf(instance) is { } assignment
+            && State.Nodes.Find(assignment.Node) is { } node
+            && RouteTable.IsServing(State, assignment, node);
+        var tombstone = new UserTombstone(
+            instance,
+            user.Key,
+            user.Name,
+            UserTombstoneRow.Position(epoch, Index),
+            TimeMs,
+            IsDeletionPending: isDataPresent || !isServing
+        );
         _changes.Put(Tables.UserTombstones, UserTombstoneRow.Key(tombstone), UserTombstoneRow.Write(tombstone), isNew: false);
     }
 
@@ -47,7 +60,12 @@ internal sealed partial class StateTransaction
             _changes.Delete(Tables.UserTombstones, row);
         }
 
-        foreach (var last in rows.Select(UserTombstoneRow.ParseKey).OfType<(InstanceId Instance, string Left)>().GroupBy(row => row.Instance, row => row.Left).OrderBy(some => some.Key))
+        foreach (
+            var last in rows.Select(UserTombstoneRow.ParseKey)
+                .OfType<(InstanceId Instance, string Left)>()
+                .GroupBy(row => row.Instance, row => row.Left)
+                .OrderBy(some => some.Key)
+        )
         {
             var unnamed = UserTombstone.Unnamed(last.Key, last.Max(StringComparer.Ordinal)!, beforeMs);
             _changes.Put(Tables.UserTombstones, UserTombstoneRow.Key(unnamed), UserTombstoneRow.Write(unnamed), isNew: false);

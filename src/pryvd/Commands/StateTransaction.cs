@@ -126,7 +126,10 @@ internal sealed partial class StateTransaction
     /// <param name="cause">The reason, or null to use the command's cause.</param>
     public void Emit(string kind, string subject, string old, string @new, string? cause = null)
     {
-        var item = NextEvent(kind, new EventSubject(subject), Utf8Text.From(old), Utf8Text.From(@new)) with { Cause = cause ?? Cause };
+        var item = NextEvent(kind, new EventSubject(subject), Utf8Text.From(old), Utf8Text.From(@new)) with
+        {
+            Cause = cause ?? Cause,
+        };
         Put(item, EventRow.Write(item, _changes.Scratch));
     }
 
@@ -134,7 +137,14 @@ internal sealed partial class StateTransaction
     public void Emit(string kind, ExtraVar? old, ExtraVar @new)
     {
         var item = NextEvent(kind, new EventSubject(@new.Name), old?.DisplayValue ?? default, @new.DisplayValue);
-        Put(item, EventRow.Write(item, VarRow.HistoryKey(@new.Name, @new.Version, stackalloc char[RowKey.BufferLength]), _changes.Scratch));
+        Put(
+            item,
+            EventRow.Write(
+                item,
+                VarRow.HistoryKey(@new.Name, @new.Version, stackalloc char[RowKey.BufferLength]),
+                _changes.Scratch
+            )
+        );
     }
 
     private Event NextEvent(string kind, EventSubject subject, Utf8Text old, Utf8Text @new)
@@ -155,7 +165,12 @@ internal sealed partial class StateTransaction
     public void StoreReply(RequestId id, CommandReply reply)
     {
         Remembered = id;
-        _changes.Put(Tables.Requests, RequestRow.Key(id, stackalloc char[RowKey.BufferLength]), RequestRow.Write(reply, _changes.Scratch), isNew: true);
+        _changes.Put(
+            Tables.Requests,
+            RequestRow.Key(id, stackalloc char[RowKey.BufferLength]),
+            RequestRow.Write(reply, _changes.Scratch),
+            isNew: true
+        );
     }
 
     public void DeleteReply(RequestId id) =>

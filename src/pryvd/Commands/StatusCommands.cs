@@ -23,7 +23,11 @@ internal static class StatusCommands
 
         var reply = Reply.Ok();
         var position = 0;
-        foreach (var (node, record) in command.Nodes.SelectMany(report => report.Statuses.Select(record => (new NodeId(report.NodeId), record))))
+        foreach (
+            var (node, record) in command.Nodes.SelectMany(report =>
+                report.Statuses.Select(record => (new NodeId(report.NodeId), record))
+            )
+        )
         {
             if (Record(transaction, node, record) is { } rejection)
             {
@@ -70,7 +74,11 @@ internal static class StatusCommands
     private static string? Record(StateTransaction transaction, NodeId node, StatusRecord record)
     {
         var instance = InstanceId.FromNumber(record.Component, record.Ordinal);
-        if (transaction.State.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != node || assignment.Generation != record.Generation)
+        if (
+            transaction.State.Running.Assignments.Find(instance) is not { } assignment
+            || assignment.Node != node
+            || assignment.Generation != record.Generation
+        )
         {
             return $"{Clip.To(record.Component, Names.MaxName)}/{instance.Suffix} is not held by that node in generation {record.Generation}";
         }
@@ -102,7 +110,10 @@ internal static class StatusCommands
     /// </summary>
     private static void RecordRelease(StateTransaction transaction, InstanceId instance)
     {
-        if (transaction.State.Running.Assignments.Find(instance) is { Release: > 0 } assignment && transaction.State.Running.IsHealthyAndCurrent(assignment))
+        if (
+            transaction.State.Running.Assignments.Find(instance) is { Release: > 0 } assignment
+            && transaction.State.Running.IsHealthyAndCurrent(assignment)
+        )
         {
             transaction.Change(assignment, assignment with { Release = 0 }, "instance.released");
 
@@ -126,7 +137,8 @@ internal static class StatusCommands
             state,
             Clip.To(record.Detail, Limits.ReasonCharacters),
             old is not null && IsSameRun(transaction, old, record, state) ? old.SinceMs : transaction.TimeMs,
-            transaction.Index)
+            transaction.Index
+        )
         {
             ReportedNote = ComponentEnumNames.TryParse<StatusReason>(record.Note, out var note) ? note : StatusReason.None,
         };
@@ -136,12 +148,21 @@ internal static class StatusCommands
         }
 
         transaction.Put(Tables.InstanceStatuses, status);
-        transaction.Emit("instance.status", InstanceTransactionExtensions.Subject(status.Instance), old is null ? "" : InstanceStatusRow.Show(old), InstanceStatusRow.Show(status));
+        transaction.Emit(
+            "instance.status",
+            InstanceTransactionExtensions.Subject(status.Instance),
+            old is null ? "" : InstanceStatusRow.Show(old),
+            InstanceStatusRow.Show(status)
+        );
     }
 
     /// <summary>A new version or restart resets the status timestamp, even if no other state was reported in between.</summary>
-    private static bool IsSameRun(StateTransaction transaction, InstanceStatus old, StatusRecord record, InstanceState state) => old.State == state
-        && (transaction.State.Cluster!.ClusterVersion < CommandVersions.Second || (old.SpecVersion, old.Restart) == (record.SpecVersion, record.Restart));
+    private static bool IsSameRun(StateTransaction transaction, InstanceStatus old, StatusRecord record, InstanceState state) =>
+        old.State == state
+        && (
+            transaction.State.Cluster!.ClusterVersion < CommandVersions.Second
+            || (old.SpecVersion, old.Restart) == (record.SpecVersion, record.Restart)
+        );
 
     private static string Text(long value) => value == 0 ? "" : value.ToString(CultureInfo.InvariantCulture);
 }

@@ -24,7 +24,9 @@ internal static class TokenCommands
         PruneIfFull(transaction);
         if (transaction.State.Tokens.Count >= Limits.Tokens)
         {
-            return Reply.Conflict($"there are {Limits.Tokens} tokens that can still be used; revoke some, or wait until they have expired");
+            return Reply.Conflict(
+                $"there are {Limits.Tokens} tokens that can still be used; revoke some, or wait until they have expired"
+            );
         }
 
         EnumNames.TryParseRole(command.Role, out var role);
@@ -45,12 +47,16 @@ internal static class TokenCommands
     {
         if (!transaction.State.Tokens.TryGetValue(command.Id, out var token))
         {
-            return Reply.NotFound($"there is no token '{Clip.To(command.Id, Names.MaxName)}'; pryvd token list shows those that exist");
+            return Reply.NotFound(
+                $"there is no token '{Clip.To(command.Id, Names.MaxName)}'; pryvd token list shows those that exist"
+            );
         }
 
         if (token.IsUsed)
         {
-            return Reply.Conflict($"token {token.Id} was used by node {token.UsedByName} already; to take that node out, decommission it");
+            return Reply.Conflict(
+                $"token {token.Id} was used by node {token.UsedByName} already; to take that node out, decommission it"
+            );
         }
 
         if (!token.Revoked)
@@ -74,7 +80,11 @@ internal static class TokenCommands
     /// </summary>
     public static void SetTimeBack(StateTransaction transaction, long fromMs, long toMs)
     {
-        foreach (var token in transaction.State.Tokens.Values.Where(token => token.ExpiresMs > toMs + Limits.TokenMaxLifeMs || token.ExpiresMs > fromMs).ToList())
+        foreach (
+            var token in transaction
+                .State.Tokens.Values.Where(token => token.ExpiresMs > toMs + Limits.TokenMaxLifeMs || token.ExpiresMs > fromMs)
+                .ToList()
+        )
         {
             transaction.Put(Tables.Tokens, token with { ExpiresMs = toMs + Math.Max(0, token.ExpiresMs - fromMs) });
         }
@@ -106,10 +116,13 @@ internal static class TokenCommands
             return;
         }
 
-        var unusable = transaction.State.Tokens.Values
-            .Where(token => token.StateAt(transaction.TimeMs) != "usable")
-            .OrderBy(token => token.ExpiresMs > transaction.TimeMs).ThenBy(token => token.Created).ThenBy(token => token.Id, StringComparer.Ordinal)
-            .Take(Limits.PrunedEvents).ToList();
+        var unusable = transaction
+            .State.Tokens.Values.Where(token => token.StateAt(transaction.TimeMs) != "usable")
+            .OrderBy(token => token.ExpiresMs > transaction.TimeMs)
+            .ThenBy(token => token.Created)
+            .ThenBy(token => token.Id, StringComparer.Ordinal)
+            .Take(Limits.PrunedEvents)
+            .ToList();
         unusable.ForEach(token => transaction.Remove(Tables.Tokens, token));
     }
 }

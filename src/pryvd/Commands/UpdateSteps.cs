@@ -33,7 +33,16 @@ internal static class UpdateSteps
     {
         if (command.HasPaused && command.Paused != component.Update.IsPaused)
         {
-            component = Change(transaction, component, component.Update with { IsPaused = command.Paused }, command.Paused ? "component.paused" : "component.resumed", transaction.Cause);
+            component = Change(
+                transaction,
+                component,
+                component.Update with
+                {
+                    IsPaused = command.Paused,
+                },
+                command.Paused ? "component.paused" : "component.resumed",
+                transaction.Cause
+            );
         }
 
         if (!command.Promote)
@@ -43,11 +52,22 @@ internal static class UpdateSteps
 
         if (component.Update.Stage is not (UpdateStage.Canary or UpdateStage.Rolling))
         {
-            return Reply.Conflict($"no update of {component.Name} waits for anything that a person could spare it; 'pryvd component show {component.Name}' shows how it is");
+            return Reply.Conflict(
+                $"no update of {component.Name} waits for anything that a person could spare it; 'pryvd component show {component.Name}' shows how it is"
+            );
         }
 
         ClearVerification(transaction, component);
-        Change(transaction, component, component.Update with { Stage = UpdateStage.Promoted }, "component.promoted", transaction.Cause);
+        Change(
+            transaction,
+            component,
+            component.Update with
+            {
+                Stage = UpdateStage.Promoted,
+            },
+            "component.promoted",
+            transaction.Cause
+        );
         return null;
     }
 
@@ -83,25 +103,48 @@ internal static class UpdateSteps
         }
 
         transaction.SetOutcome(component, VersionOutcome.Failed, reason);
-        if (DataRollbacks.AreRecorded(transaction.State) && component.Spec.EffectiveUpdatePolicy.RollsBackData
-            && DataRollbackDrafts.RequireReturn(transaction, previous, isAutomatic: true) is { } sinceMs)
+        if (
+            DataRollbacks.AreRecorded(transaction.State)
+            && component.Spec.EffectiveUpdatePolicy.RollsBackData
+            && DataRollbackDrafts.RequireReturn(transaction, previous, isAutomatic: true) is { } sinceMs
+        )
         {
-            reason = $"{reason.TrimEnd('.')}. The data is rolled back: writes to the new version since {ClusterTimeText.Format(sinceMs)} are set aside";
+            reason =
+                $"{reason.TrimEnd('.')}. The data is rolled back: writes to the new version since {ClusterTimeText.Format(sinceMs)} are set aside";
         }
 
         var restored = ComponentCommands.PutNew(transaction, component, previous.Spec, previous.SpecJson, isRollback: true);
 
         // A rolled-back version is never on trial, even if it runs the same as the failed one. Otherwise two versions could roll
         // back to each other forever.
-        var stage = restored.Update.IsTrial && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth ? UpdateStage.Returning : restored.Update.Stage;
-        Change(transaction, restored, restored.Update with { Stage = stage, Failed = component.Version, Reason = reason }, "component.rolled_back", $"version {component.Version} failed: {reason}");
+        var stage =
+            restored.Update.IsTrial && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+                ? UpdateStage.Returning
+                : restored.Update.Stage;
+        Change(
+            transaction,
+            restored,
+            restored.Update with
+            {
+                Stage = stage,
+                Failed = component.Version,
+                Reason = reason,
+            },
+            "component.rolled_back",
+            $"version {component.Version} failed: {reason}"
+        );
         return null;
     }
 
     /// <summary>A canary that restarts later is treated like any other instance.</summary>
     private static void ClearVerification(StateTransaction transaction, Component component)
     {
-        foreach (var assignment in transaction.State.Running.Assignments.ForComponent(component.Name).Where(assignment => assignment.Verify != 0).ToList())
+        foreach (
+            var assignment in transaction
+                .State.Running.Assignments.ForComponent(component.Name)
+                .Where(assignment => assignment.Verify != 0)
+                .ToList()
+        )
         {
             transaction.Put(assignment with { Verify = 0, Changed = transaction.Index });
         }
@@ -111,11 +154,23 @@ internal static class UpdateSteps
     /// The event has the reason as its cause and shows only the update state, because the spec is already in the event that
     /// created the version.
     /// </summary>
-    private static Component Change(StateTransaction transaction, Component component, UpdateState update, string kind, string why)
+    private static Component Change(
+        StateTransaction transaction,
+        Component component,
+        UpdateState update,
+        string kind,
+        string why
+    )
     {
         var next = component with { Update = update, Changed = transaction.Index };
         transaction.Put(next);
-        transaction.Emit(kind, ComponentCommands.Subject(next.Name), ComponentRow.ShowUpdate(component), ComponentRow.ShowUpdate(next), why);
+        transaction.Emit(
+            kind,
+            ComponentCommands.Subject(next.Name),
+            ComponentRow.ShowUpdate(component),
+            ComponentRow.ShowUpdate(next),
+            why
+        );
         return next;
     }
 }

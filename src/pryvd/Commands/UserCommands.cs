@@ -20,8 +20,13 @@ internal static class UserCommands
             return rejection;
         }
 
-        var candidates = new PriorityQueue<int, (long Users, int Ordinal)>(command.Takers.Select(ordinal => (ordinal, (CountOf(transaction, command.Component, ordinal), ordinal))));
-        var leaving = transaction.State.Jobs.Values.Where(job => job.IsOpen).SelectMany(job => job.Subjects, (job, subject) => (job.Id, subject)).ToLookup(item => item.subject, item => item.Id, StringComparer.Ordinal);
+        var candidates = new PriorityQueue<int, (long Users, int Ordinal)>(
+            command.Takers.Select(ordinal => (ordinal, (CountOf(transaction, command.Component, ordinal), ordinal)))
+        );
+        var leaving = transaction
+            .State.Jobs.Values.Where(job => job.IsOpen)
+            .SelectMany(job => job.Subjects, (job, subject) => (job.Id, subject))
+            .ToLookup(item => item.subject, item => item.Id, StringComparer.Ordinal);
         var added = new Dictionary<string, User>(StringComparer.Ordinal);
         var (homes, createdAt) = (new List<long>(command.Users.Count), transaction.CreationPosition);
         foreach (var record in command.Users)
@@ -31,23 +36,39 @@ internal static class UserCommands
             {
                 if (!command.SkipKnown)
                 {
-                    return Reply.Conflict($"{known.Name} lives in {known.Instance} already; nothing was added. 'pryvd user move' moves a user");
+                    return Reply.Conflict(
+                        $"{known.Name} lives in {known.Instance} already; nothing was added. 'pryvd user move' moves a user"
+                    );
                 }
 
                 homes.Add(-1 - known.Home);
                 continue;
             }
 
-            bool IsBeingDeletedFrom(int home) => leaving.Count > 0 && leaving.Contains(UserEvent.CopyOf(new InstanceId(command.Component, home), key));
+            bool IsBeingDeletedFrom(int home) =>
+                leaving.Count > 0 && leaving.Contains(UserEvent.CopyOf(new InstanceId(command.Component, home), key));
             if (!record.HasHome && candidates.Count == 0)
             {
-                return Reply.Conflict($"no instance of {command.Component} takes new users now: none is healthy on a node that takes something new. 'pryvd component show {command.Component}' shows them; --to names one all the same");
+                return Reply.Conflict(
+                    $"no instance of {command.Component} takes new users now: none is healthy on a node that takes something new. 'pryvd component show {command.Component}' shows them; --to names one all the same"
+                );
             }
 
-            var user = new User(command.Component, key, record.Name, record.HasHome ? record.Home : PickLeastLoaded(candidates, home => !IsBeingDeletedFrom(home)), transaction.Index) { StoredCreatedAt = createdAt };
+            var user = new User(
+                command.Component,
+                key,
+                record.Name,
+                record.HasHome ? record.Home : PickLeastLoaded(candidates, home => !IsBeingDeletedFrom(home)),
+                transaction.Index
+            )
+            {
+                StoredCreatedAt = createdAt,
+            };
             if (IsBeingDeletedFrom(user.Home))
             {
-                return Reply.Conflict($"job {leaving[UserEvent.CopyOf(user.Instance, key)].First()} deletes what {user.Instance} still has of {user.Name} from before; nothing was added. Try again in a moment");
+                return Reply.Conflict(
+                    $"job {leaving[UserEvent.CopyOf(user.Instance, key)].First()} deletes what {user.Instance} still has of {user.Name} from before; nothing was added. Try again in a moment"
+                );
             }
 
             transaction.Put(user, isNew: true);
@@ -56,8 +77,15 @@ internal static class UserCommands
         }
 
         CountAndEmit(transaction, "user.added", command.Component, [.. added.Values], isAdded: true);
-        return added.Values.Select(user => user.Instance).Distinct().FirstOrDefault(home => transaction.State.UserCounts[home] > Limits.Users) is { Component: not null } full
-            ? Reply.Conflict($"{full} has {Limits.Users} users, the most that one instance may have; nothing was added. Give the component more instances with 'pryvd component scale'")
+        return
+            added
+                .Values.Select(user => user.Instance)
+                .Distinct()
+                .FirstOrDefault(home => transaction.State.UserCounts[home] > Limits.Users)
+                is { Component: not null } full
+            ? Reply.Conflict(
+                $"{full} has {Limits.Users} users, the most that one instance may have; nothing was added. Give the component more instances with 'pryvd component scale'"
+            )
             : Reply.Ok(homes);
     }
 
@@ -79,12 +107,16 @@ internal static class UserCommands
         {
             if (records.FindUser(command.Component, key) is not { } user)
             {
-                return Reply.NotFound($"no user '{Clip.To(key, Names.MaxName)}' is known in {Clip.To(command.Component, Names.MaxName)}; nothing was removed");
+                return Reply.NotFound(
+                    $"no user '{Clip.To(key, Names.MaxName)}' is known in {Clip.To(command.Component, Names.MaxName)}; nothing was removed"
+                );
             }
 
             if (JobOf(transaction.State, user) is { } job)
             {
-                return Reply.Conflict($"job {job} works on {user.Name}; nothing was removed. 'pryvd job watch {job}' follows it, 'pryvd job cancel {job}' ends it");
+                return Reply.Conflict(
+                    $"job {job} works on {user.Name}; nothing was removed. 'pryvd job watch {job}' follows it, 'pryvd job cancel {job}' ends it"
+                );
             }
 
             transaction.Remove(user);
@@ -118,17 +150,35 @@ internal static class UserCommands
             return $"the user does not live in {from} any more";
         }
 
-        if (!IsServingInGeneration(transaction, from, change.FromGeneration) || !IsServingInGeneration(transaction, to, change.ToGeneration))
+        if (
+            !IsServingInGeneration(transaction, from, change.FromGeneration)
+            || !IsServingInGeneration(transaction, to, change.ToGeneration)
+        )
         {
             return $"{from} or {to} was stopped or moved meanwhile";
         }
 
-        transaction.Put(user with { Home = change.To, Changed = transaction.Index, StoredCreatedAt = transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? user.CreatedAt : null }, isNew: false);
+        transaction.Put(
+            user with
+            {
+                Home = change.To,
+                Changed = transaction.Index,
+                StoredCreatedAt = transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }
+                    ? user.CreatedAt
+                    : null,
+            },
+            isNew: false
+        );
         transaction.AddTombstone(from, user);
         UserReplicaCommand.RemoveReplicas(transaction, user, onlyAt: change.To);
         transaction.AdjustUserCount(from, -1);
         transaction.AdjustUserCount(to, 1);
-        transaction.Emit("user.moved", UserEvent.SubjectOf(user.Component, user.Key), UserEvent.Write(from, [user.Name]), UserEvent.Write(to, [user.Name]));
+        transaction.Emit(
+            "user.moved",
+            UserEvent.SubjectOf(user.Component, user.Key),
+            UserEvent.Write(from, [user.Name]),
+            UserEvent.Write(to, [user.Name])
+        );
         return null;
     }
 
@@ -146,13 +196,20 @@ internal static class UserCommands
     /// <summary>Adds back a user that was removed, for a job that has restored the data.</summary>
     private static string? AddBack(StateTransaction transaction, IRecords records, UserChange change)
     {
-        var user = new User(change.Component, change.Key, change.Name, change.To, transaction.Index) { StoredCreatedAt = transaction.CreationPosition };
+        var user = new User(change.Component, change.Key, change.Name, change.To, transaction.Index)
+        {
+            StoredCreatedAt = transaction.CreationPosition,
+        };
         if (records.FindUser(user.Component, user.Key) is { } known)
         {
             return $"{known.Name} got a home in {known.Instance} meanwhile";
         }
 
-        if (!UserName.IsStorable(change.Key) || !UserName.IsStorable(change.Name) || !IsServingInGeneration(transaction, user.Instance, change.ToGeneration))
+        if (
+            !UserName.IsStorable(change.Key)
+            || !UserName.IsStorable(change.Name)
+            || !IsServingInGeneration(transaction, user.Instance, change.ToGeneration)
+        )
         {
             return $"{user.Instance} was stopped or moved meanwhile";
         }
@@ -163,10 +220,13 @@ internal static class UserCommands
     }
 
     private static bool IsServingInGeneration(StateTransaction transaction, InstanceId instance, long generation) =>
-        transaction.State.Running.Assignments.ServingOf(instance) is { Wanted: true } assignment && assignment.Generation == generation;
+        transaction.State.Running.Assignments.ServingOf(instance) is { Wanted: true } assignment
+        && assignment.Generation == generation;
 
     private static long? JobOf(ClusterState state, User user) =>
-        state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Subjects.Contains(UserEvent.SubjectOf(user.Component, user.Key)))?.Id;
+        state
+            .Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Subjects.Contains(UserEvent.SubjectOf(user.Component, user.Key)))
+            ?.Id;
 
     private static CommandReply? Validate(StateTransaction transaction, AddUsers command)
     {
@@ -177,21 +237,42 @@ internal static class UserCommands
 
         if (transaction.State.Running.Components.GetValueOrDefault(command.Component) is not { } component)
         {
-            return Reply.NotFound($"there is no component '{Clip.To(command.Component, Names.MaxName)}'; pryvd component list shows those that exist");
+            return Reply.NotFound(
+                $"there is no component '{Clip.To(command.Component, Names.MaxName)}'; pryvd component list shows those that exist"
+            );
         }
 
-        if (command.Users.FirstOrDefault(user => !UserName.IsStorable(user.Name) || (user.Key.Length > 0 && !UserName.IsStorable(user.Key))) is { } bad)
+        if (
+            command.Users.FirstOrDefault(user =>
+                !UserName.IsStorable(user.Name) || (user.Key.Length > 0 && !UserName.IsStorable(user.Key))
+            ) is
+            { } bad
+        )
         {
             return Reply.Invalid($"'{Clip.To(bad.Name, Names.MaxName)}' is no name of a user");
         }
 
-        return command.Users.Where(user => user.HasHome).Select(user => user.Home).Concat(command.Takers).Where(home => !Exists(transaction, component, home)).Cast<int?>().FirstOrDefault() is { } missing
-            ? Reply.NotFound($"there is no instance {component.Name}/{missing}; 'pryvd component show {component.Name}' shows those that there are")
+        return
+            command
+                .Users.Where(user => user.HasHome)
+                .Select(user => user.Home)
+                .Concat(command.Takers)
+                .Where(home => !Exists(transaction, component, home))
+                .Cast<int?>()
+                .FirstOrDefault()
+                is { } missing
+            ? Reply.NotFound(
+                $"there is no instance {component.Name}/{missing}; 'pryvd component show {component.Name}' shows those that there are"
+            )
             : null;
     }
 
     private static bool Exists(StateTransaction transaction, Component component, int ordinal) =>
-        ordinal >= 0 && (ordinal < component.Spec.Count || transaction.State.Running.Assignments.Find(new InstanceId(component.Name, ordinal)) is not null);
+        ordinal >= 0
+        && (
+            ordinal < component.Spec.Count
+            || transaction.State.Running.Assignments.Find(new InstanceId(component.Name, ordinal)) is not null
+        );
 
     /// <summary>Picks the instance with the fewest users, or the next one if that instance is not suitable.</summary>
     private static int PickLeastLoaded(PriorityQueue<int, (long Users, int Ordinal)> candidates, Func<int, bool> isSuitable)
@@ -207,13 +288,20 @@ internal static class UserCommands
         return ordinal;
     }
 
-    private static long CountOf(StateTransaction transaction, string component, int ordinal) => transaction.State.UserCounts.GetValueOrDefault(new InstanceId(component, ordinal));
+    private static long CountOf(StateTransaction transaction, string component, int ordinal) =>
+        transaction.State.UserCounts.GetValueOrDefault(new InstanceId(component, ordinal));
 
     /// <summary>
     /// Updates the user counts and emits events. Each event lists many users, because one event per user would push all other
     /// events out of the history.
     /// </summary>
-    private static void CountAndEmit(StateTransaction transaction, string kind, string component, IReadOnlyList<User> users, bool isAdded)
+    private static void CountAndEmit(
+        StateTransaction transaction,
+        string kind,
+        string component,
+        IReadOnlyList<User> users,
+        bool isAdded
+    )
     {
         foreach (var home in users.GroupBy(user => user.Home).OrderBy(home => home.Key))
         {

@@ -36,7 +36,12 @@ internal static class UserReplicaCommand
         if (known is null || known.Part != replica.Part)
         {
             transaction.Put(Tables.UserReplicas, replica);
-            transaction.Emit("user.replicated", UserEvent.SubjectOf(user.Component, user.Key), known is null ? "" : Show(known), Show(replica));
+            transaction.Emit(
+                "user.replicated",
+                UserEvent.SubjectOf(user.Component, user.Key),
+                known is null ? "" : Show(known),
+                Show(replica)
+            );
         }
 
         return Reply.Ok();
@@ -47,7 +52,11 @@ internal static class UserReplicaCommand
     /// </summary>
     public static void RemoveReplicas(StateTransaction transaction, User user, int? onlyAt = null)
     {
-        foreach (var replica in transaction.State.UserReplicas.ForUser(user.Component, user.Key).Where(item => onlyAt is null || item.To == onlyAt))
+        foreach (
+            var replica in transaction
+                .State.UserReplicas.ForUser(user.Component, user.Key)
+                .Where(item => onlyAt is null || item.To == onlyAt)
+        )
         {
             RemoveReplica(transaction, replica);
         }
@@ -56,7 +65,11 @@ internal static class UserReplicaCommand
     private static void RemoveReplica(StateTransaction transaction, UserReplica replica)
     {
         transaction.Remove(Tables.UserReplicas, replica);
-        transaction.AddTombstone(replica.Instance, new User(replica.Component, replica.Key, replica.Name, replica.To, transaction.Index), isDataPresent: true);
+        transaction.AddTombstone(
+            replica.Instance,
+            new User(replica.Component, replica.Key, replica.Name, replica.To, transaction.Index),
+            isDataPresent: true
+        );
         transaction.Emit("user.replica_ended", UserEvent.SubjectOf(replica.Component, replica.Key), Show(replica), "");
     }
 
@@ -76,12 +89,16 @@ internal static class UserReplicaCommand
 
         if (transaction.State.Running.Assignments.ServingOf(replica.Instance) is null)
         {
-            return Reply.NotFound($"there is no instance {replica.Instance}; 'pryvd component show {replica.Component}' shows those that there are");
+            return Reply.NotFound(
+                $"there is no instance {replica.Instance}; 'pryvd component show {replica.Component}' shows those that there are"
+            );
         }
 
         if (transaction.State.UserReplicas.Count >= Limits.UserReplicas)
         {
-            return Reply.Conflict($"there are {Limits.UserReplicas} copies of users, which is the most that may be; end some with 'pryvd user replicate USER --to INSTANCE --end'");
+            return Reply.Conflict(
+                $"there are {Limits.UserReplicas} copies of users, which is the most that may be; end some with 'pryvd user replicate USER --to INSTANCE --end'"
+            );
         }
 
         return null;

@@ -6,9 +6,10 @@ namespace Pryvd.Commands;
 /// <summary>Sets and deletes variables.</summary>
 internal static class VarCommands
 {
-    public static CommandReply Apply(StateTransaction transaction, SetVars command) => command.Writes.Count == 0
-        ? Reply.Invalid("there is no variable to set; give at least one KEY=VALUE")
-        : VarWrites.Check(transaction, command.Writes) ?? VarWrites.Apply(transaction, command.Writes);
+    public static CommandReply Apply(StateTransaction transaction, SetVars command) =>
+        command.Writes.Count == 0
+            ? Reply.Invalid("there is no variable to set; give at least one KEY=VALUE")
+            : VarWrites.Check(transaction, command.Writes) ?? VarWrites.Apply(transaction, command.Writes);
 
     public static CommandReply Apply(StateTransaction transaction, DeleteVars command)
     {
@@ -48,7 +49,9 @@ internal static class VarCommands
 
         if (transaction.State.Vars.Find(name) is null)
         {
-            return Reply.NotFound($"there is no variable {name.Key} in scope {name.Scope}; pryvd var list shows those that exist");
+            return Reply.NotFound(
+                $"there is no variable {name.Key} in scope {name.Scope}; pryvd var list shows those that exist"
+            );
         }
 
         version = VarWrites.Delete(transaction, name);

@@ -14,7 +14,9 @@ internal static class VarWrites
     {
         if (writes.Count > Limits.WritesInCommand)
         {
-            return Reply.Invalid($"{writes.Count} variables in one command are more than {Limits.WritesInCommand}; set them in several commands");
+            return Reply.Invalid(
+                $"{writes.Count} variables in one command are more than {Limits.WritesInCommand}; set them in several commands"
+            );
         }
 
         for (var i = 0; i < writes.Count; i++)
@@ -75,13 +77,17 @@ internal static class VarWrites
         name = default;
         if (!VarScope.TryParse(scopeText, out var scope))
         {
-            return Reply.Invalid($"'{Clip.To(scopeText, Names.MaxName)}' is no scope; it is cluster, group/G, node/N or component/C, where a name has letters, digits and ._- (at most {Names.MaxName})");
+            return Reply.Invalid(
+                $"'{Clip.To(scopeText, Names.MaxName)}' is no scope; it is cluster, group/G, node/N or component/C, where a name has letters, digits and ._- (at most {Names.MaxName})"
+            );
         }
 
         name = new VarName(scope, key);
         return Names.IsKey(key)
             ? null
-            : Reply.Invalid($"'{Clip.To(key, Names.MaxName)}' is no key; it has letters, digits and ._-/ (at most {Names.MaxKey})");
+            : Reply.Invalid(
+                $"'{Clip.To(key, Names.MaxName)}' is no key; it has letters, digits and ._-/ (at most {Names.MaxKey})"
+            );
     }
 
     public static CommandReply? CheckVersion(StateTransaction transaction, VarName name, long ifVersion)
@@ -89,7 +95,9 @@ internal static class VarWrites
         var version = transaction.State.Vars.Find(name)?.Version ?? 0;
         return version == ifVersion
             ? null
-            : Reply.Conflict($"{name.Key} in scope {name.Scope} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Read it again and decide anew.");
+            : Reply.Conflict(
+                $"{name.Key} in scope {name.Scope} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Read it again and decide anew."
+            );
     }
 
     /// <summary>Writes the next version of a variable and returns its version number.</summary>
@@ -109,7 +117,9 @@ internal static class VarWrites
     {
         if (transaction.State.Vars.Count > Limits.Vars || transaction.State.Vars.Size > Limits.VarBytes)
         {
-            return Reply.Invalid($"the cluster would have more than {Limits.Vars} variables or {Limits.VarBytes >> 20} MiB of them; delete some");
+            return Reply.Invalid(
+                $"the cluster would have more than {Limits.Vars} variables or {Limits.VarBytes >> 20} MiB of them; delete some"
+            );
         }
 
         if (!touchesSettings)
@@ -121,7 +131,14 @@ internal static class VarWrites
         return transaction.State.Settings.Validate() is { } error ? Reply.Invalid(error) : null;
     }
 
-    private static long Put(StateTransaction transaction, VarName name, Utf8Text value, ByteString @sealed, bool isDeleted, string kind)
+    private static long Put(
+        StateTransaction transaction,
+        VarName name,
+        Utf8Text value,
+        ByteString @sealed,
+        bool isDeleted,
+        string kind
+    )
     {
         var old = transaction.State.Vars.FindAny(name);
         var version = (old?.Version ?? 0) + 1;
@@ -151,16 +168,22 @@ internal static class VarWrites
         var bytes = isSecret ? write.Sealed.Length : write.Json.Length;
         if (bytes > Limits.ValueBytes)
         {
-            return Reply.Invalid($"the value of {name.Key} has {bytes} bytes, at most {Limits.ValueBytes} are allowed; keep large content in a file and its place in the variable");
+            return Reply.Invalid(
+                $"the value of {name.Key} has {bytes} bytes, at most {Limits.ValueBytes} are allowed; keep large content in a file and its place in the variable"
+            );
         }
 
         if (isSecret ? write.Json.Length > 0 : !JsonBytes.IsValid(write.Json.Span))
         {
-            return Reply.Invalid(isSecret
-                ? $"{name.Key} has a sealed and a plain value; give one of them"
-                : $"the value of {name.Key} is not valid JSON (nested at most {Limits.JsonDepth} deep); a text needs quotes, for example \"text\"");
+            return Reply.Invalid(
+                isSecret
+                    ? $"{name.Key} has a sealed and a plain value; give one of them"
+                    : $"the value of {name.Key} is not valid JSON (nested at most {Limits.JsonDepth} deep); a text needs quotes, for example \"text\""
+            );
         }
 
-        return IsSetting(name) && SettingRule.Validate(name, write.Json.ToStringUtf8(), isSecret, clusterVersion) is { } error ? Reply.Invalid(error) : null;
+        return IsSetting(name) && SettingRule.Validate(name, write.Json.ToStringUtf8(), isSecret, clusterVersion) is { } error
+            ? Reply.Invalid(error)
+            : null;
     }
 }

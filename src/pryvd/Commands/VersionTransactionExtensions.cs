@@ -21,15 +21,18 @@ internal static class VersionTransactionExtensions
             RecordPreviousVersion(transaction, previous);
         }
 
-        transaction.Put(Tables.ComponentVersions, new ComponentVersion
-        {
-            Component = item.Name,
-            Version = item.Version,
-            SpecJson = item.SpecJson,
-            TimeMs = transaction.TimeMs,
-            Actor = transaction.Actor,
-            Cause = transaction.Cause,
-        });
+        transaction.Put(
+            Tables.ComponentVersions,
+            new ComponentVersion
+            {
+                Component = item.Name,
+                Version = item.Version,
+                SpecJson = item.SpecJson,
+                TimeMs = transaction.TimeMs,
+                Actor = transaction.Actor,
+                Cause = transaction.Cause,
+            }
+        );
         Prune(transaction, item.Name);
     }
 
@@ -38,8 +41,12 @@ internal static class VersionTransactionExtensions
     /// </summary>
     public static void MarkAsRun(this StateTransaction transaction, Component item)
     {
-        if (transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth && transaction.State.Running.Versions.Find(item.Name, item.Version) is { Fate: VersionOutcome.Open }
-            && HasRun(transaction, item) && IsSettled(transaction.State.Running, item))
+        if (
+            transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+            && transaction.State.Running.Versions.Find(item.Name, item.Version) is { Fate: VersionOutcome.Open }
+            && HasRun(transaction, item)
+            && IsSettled(transaction.State.Running, item)
+        )
         {
             SetOutcome(transaction, item, VersionOutcome.Ran, "");
         }
@@ -57,16 +64,30 @@ internal static class VersionTransactionExtensions
     /// <summary>Creates the history entry if it is missing, because the component may predate version histories.</summary>
     private static void RecordPreviousVersion(StateTransaction transaction, Component previous)
     {
-        var stored = transaction.State.Running.Versions.Find(previous.Name, previous.Version) ?? new ComponentVersion
-        {
-            Component = previous.Name,
-            Version = previous.Version,
-            SpecJson = previous.SpecJson,
-            TimeMs = 0,
-            Actor = new Actor("", -1, 0),
-            Cause = "",
-        };
-        transaction.Put(Tables.ComponentVersions, stored.Fate == VersionOutcome.Open && HasRun(transaction, previous) && (IsSettled(transaction.State.Running, previous) || transaction.State.Cluster!.ClusterVersion < CommandVersions.Third) ? stored with { Fate = VersionOutcome.Ran } : stored);
+        var stored = transaction.State.Running.Versions.Find(previous.Name, previous.Version)
+            ?? new ComponentVersion
+            {
+                Component = previous.Name,
+                Version = previous.Version,
+                SpecJson = previous.SpecJson,
+                TimeMs = 0,
+                Actor = new Actor("", -1, 0),
+                Cause = "",
+            };
+        transaction.Put(
+            Tables.ComponentVersions,
+            stored.Fate == VersionOutcome.Open
+            && HasRun(transaction, previous)
+            && (
+                IsSettled(transaction.State.Running, previous)
+                || transaction.State.Cluster!.ClusterVersion < CommandVersions.Third
+            )
+                ? stored with
+                {
+                    Fate = VersionOutcome.Ran,
+                }
+                : stored
+        );
     }
 
     /// <summary>
@@ -76,22 +97,42 @@ internal static class VersionTransactionExtensions
     private static bool HasRun(StateTransaction transaction, Component item)
     {
         var running = transaction.State.Running;
-        var healthyForMs = transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth ? item.Spec.EffectiveUpdatePolicy.HealthyForMs : 0;
+        var healthyForMs =
+            transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
+                ? item.Spec.EffectiveUpdatePolicy.HealthyForMs
+                : 0;
         var wanted = running.Assignments.ForComponent(item.Name).Where(assignment => assignment.Wanted).ToList();
-        return wanted.TrueForAll(assignment => assignment.RunVersion == item.RunVersion) && wanted.Exists(assignment =>
-            running.StatusOf(assignment) is { } status && status.SpecVersion == assignment.RunVersion
-            && ((status.State == InstanceState.Healthy && transaction.TimeMs - status.SinceMs >= healthyForMs) || RunOnce.IsDone(assignment, status)));
+        return wanted.TrueForAll(assignment => assignment.RunVersion == item.RunVersion)
+            && wanted.Exists(assignment =>
+                running.StatusOf(assignment) is { } status
+                && status.SpecVersion == assignment.RunVersion
+                && (
+                    (status.State == InstanceState.Healthy && transaction.TimeMs - status.SinceMs >= healthyForMs)
+                    || RunOnce.IsDone(assignment, status)
+                )
+            );
     }
 
     /// <summary>Nothing of it was still being tried out: where its checks alone have changed, what runs was healthy by those before. Until 0.6: nodes of 0.2 do not ask this.</summary>
     private static bool IsSettled(ComponentTables running, Component item) =>
-        item.Update.Stage == UpdateStage.None && running.Assignments.ForComponent(item.Name).All(assignment => !assignment.Wanted || (assignment.SpecVersion == item.Version && running.StatusOf(assignment)?.Reason != StatusReason.ChecksAwaited));
+        item.Update.Stage == UpdateStage.None
+        && running
+            .Assignments.ForComponent(item.Name)
+            .All(assignment =>
+                !assignment.Wanted
+                || (assignment.SpecVersion == item.Version && running.StatusOf(assignment)?.Reason != StatusReason.ChecksAwaited)
+            );
 
     private static void Prune(StateTransaction transaction, string component)
     {
         var stored = transaction.State.Running.Versions.ForComponent(component);
         var size = stored.Sum(item => (long)item.SpecJson.Length);
-        for (var i = 0; i < stored.Count - 1 && (stored.Count - i > transaction.State.Settings.ComponentVersions || size > Limits.SpecHistoryCharacters); i++)
+        for (
+            var i = 0;
+            i < stored.Count - 1
+                && (stored.Count - i > transaction.State.Settings.ComponentVersions || size > Limits.SpecHistoryCharacters);
+            i++
+        )
         {
             size -= stored[i].SpecJson.Length;
             transaction.Remove(Tables.ComponentVersions, stored[i]);

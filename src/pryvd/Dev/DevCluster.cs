@@ -34,7 +34,12 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     /// removed.</exception>
     public static void Reset(string folder)
     {
-        var foreign = Enumerable.Range(1, MaxNodes).Select(number => Path.Combine(folder, $"n{number}")).FirstOrDefault(data => Directory.Exists(data) && !DataVersion.IsIn(data) && Directory.EnumerateFileSystemEntries(data).Any());
+        var foreign = Enumerable
+            .Range(1, MaxNodes)
+            .Select(number => Path.Combine(folder, $"n{number}"))
+            .FirstOrDefault(data =>
+                Directory.Exists(data) && !DataVersion.IsIn(data) && Directory.EnumerateFileSystemEntries(data).Any()
+            );
         if (foreign is not null)
         {
             throw new DevException($"{foreign} is not the data of a node, so nothing was removed.");
@@ -85,7 +90,9 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         if (await first.StatusAsync() is { State: "new" })
         {
             reportProgress($"{first.Name}: init");
-            var created = await first.Cluster.InitAsync(new InitRequest { ClusterName = "dev" }, cancellationToken: stop).ResponseAsync;
+            var created = await first
+                .Cluster.InitAsync(new InitRequest { ClusterName = "dev" }, cancellationToken: stop)
+                .ResponseAsync;
             reportProgress($"{first.Name}: the recovery key is in {created.RecoveryKeyFile}");
         }
 
@@ -117,21 +124,31 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     {
         await WaitForStatusAsync(first, s => s.Quorum, "has no leader", stop);
         var token = await first.Tokens.CreateTokenAsync(new CreateTokenRequest(), cancellationToken: stop).ResponseAsync;
-        using var join = node.Cluster.Join(new JoinRequest { Peers = { first.Address }, Token = token.Token }, cancellationToken: stop);
+        using var join = node.Cluster.Join(
+            new JoinRequest { Peers = { first.Address }, Token = token.Token },
+            cancellationToken: stop
+        );
         await foreach (var progress in join.ResponseStream.ReadAllAsync(stop))
         {
             reportProgress($"{node.Name}: {progress.Message}");
         }
     }
 
-    private static async Task WaitForStatusAsync(DevNode node, Func<StatusReply, bool> reached, string timeoutText, CancellationToken stop)
+    private static async Task WaitForStatusAsync(
+        DevNode node,
+        Func<StatusReply, bool> reached,
+        string timeoutText,
+        CancellationToken stop
+    )
     {
         var deadline = Deadline.In(StartTimeout);
         while (await node.StatusAsync() is not { } status || !reached(status))
         {
             if (node.HasExited || deadline.IsExpired)
             {
-                throw new DevException($"{node.Name} {(node.HasExited ? "has exited" : timeoutText)}. Its log, {node.LogFile}, ends with:\n{node.LogTail()}");
+                throw new DevException(
+                    $"{node.Name} {(node.HasExited ? "has exited" : timeoutText)}. Its log, {node.LogFile}, ends with:\n{node.LogTail()}"
+                );
             }
 
             await Task.Delay(PollInterval, stop);

@@ -50,31 +50,54 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
         }
     }
 
-    private static DevExamples In(string folder) => new(
-    [
-        Built(folder, "core"),
-        Built(folder, "registry"),
-        Installed(folder, "redis", "redis-server", "redis-server"),
-        Installed(folder, "nginx", "nginx", "nginx-light"),
-    ]);
+    private static DevExamples In(string folder) =>
+        new([
+            Built(folder, "core"),
+            Built(folder, "registry"),
+            Installed(folder, "redis", "redis-server", "redis-server"),
+            Installed(folder, "nginx", "nginx", "nginx-light"),
+        ]);
 
-    private static DevExample Built(string folder, string name) => new(
-        name, FileOf(folder, name),
-        File.Exists(Path.Combine(folder, name, "bin", name + ".tar.gz")) ? "" : "it is not built; run: make build");
+    private static DevExample Built(string folder, string name) =>
+        new(
+            name,
+            FileOf(folder, name),
+            File.Exists(Path.Combine(folder, name, "bin", name + ".tar.gz")) ? "" : "it is not built; run: make build"
+        );
 
-    private static DevExample Installed(string folder, string name, string executable, string package) => new(
-        name, FileOf(folder, name),
-        PathFolders.Any(f => File.Exists(Path.Combine(f, executable))) ? "" : $"{executable} is not on this machine; on Debian: apt-get install {package}");
+    private static DevExample Installed(string folder, string name, string executable, string package) =>
+        new(
+            name,
+            FileOf(folder, name),
+            PathFolders.Any(f => File.Exists(Path.Combine(f, executable)))
+                ? ""
+                : $"{executable} is not on this machine; on Debian: apt-get install {package}"
+        );
 
     private static string FileOf(string folder, string name) => Path.Combine(folder, name, name + ".yaml");
 
-    private static string[] PathFolders => [.. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':'), "/usr/sbin", "/sbin"];
+    private static string[] PathFolders =>
+        [.. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':'), "/usr/sbin", "/sbin"];
 
     /// <summary>A component that already exists is left unchanged.</summary>
     private static async Task<string> ApplyAsync(DevNode node, DevExample example, CancellationToken stop)
     {
-        string[] apply = [.. DevNode.SelfCommand, "component", "apply", example.File, "--if-version", "0", "--yes", "--detach", "--socket", node.Socket];
-        using var process = Process.Start(new ProcessStartInfo(apply[0], apply[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        string[] apply =
+        [
+            .. DevNode.SelfCommand,
+            "component",
+            "apply",
+            example.File,
+            "--if-version",
+            "0",
+            "--yes",
+            "--detach",
+            "--socket",
+            node.Socket,
+        ];
+        using var process = Process.Start(
+            new ProcessStartInfo(apply[0], apply[1..]) { RedirectStandardOutput = true, RedirectStandardError = true }
+        )!;
         var output = process.StandardOutput.ReadToEndAsync(stop);
         var error = await process.StandardError.ReadToEndAsync(stop);
         await Task.WhenAll(output, process.WaitForExitAsync(stop));

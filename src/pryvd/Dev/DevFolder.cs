@@ -32,7 +32,9 @@ internal static class DevFolder
 
         if (!Directory.Exists(home))
         {
-            throw new DevException($"There is no default data folder: your home folder, '{home}', does not exist. Specify one: pryvd dev --data-dir PATH");
+            throw new DevException(
+                $"There is no default data folder: your home folder, '{home}', does not exist. Specify one: pryvd dev --data-dir PATH"
+            );
         }
 
         return inHome;

@@ -48,7 +48,10 @@ internal sealed class DevNode : IDisposable
         Socket = SocketOf(folder, number);
         LogFile = Path.Combine(folder, $"n{number}.log");
         DataDir = DataOf(folder, number);
-        _channel = GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(Socket), DisposeHttpClient = true });
+        _channel = GrpcChannel.ForAddress(
+            "http://localhost",
+            new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(Socket), DisposeHttpClient = true }
+        );
     }
 
     public int Number { get; }
@@ -90,14 +93,47 @@ internal sealed class DevNode : IDisposable
     {
         string[] run =
         [
-            "run", "--config", "/dev/null", "--name", $"n{number}", "--data-dir", DataOf(folder, number),
-            "--socket", SocketOf(folder, number), "--listen", AddressOf(number), "--http", HttpOf(number), "--log-format", "json",
+            "run",
+            "--config",
+            "/dev/null",
+            "--name",
+            $"n{number}",
+            "--data-dir",
+            DataOf(folder, number),
+            "--socket",
+            SocketOf(folder, number),
+            "--listen",
+            AddressOf(number),
+            "--http",
+            HttpOf(number),
+            "--log-format",
+            "json",
         ];
         var log = Path.Combine(folder, $"n{number}.log");
 
         // Create the log with owner-only permissions, because other users may enter the folder.
-        File.Open(log, new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, Share = FileShare.ReadWrite, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite }).Dispose();
-        string[] shell = ["sh", "-c", WatchScript, "sh", log, DataOf(folder, number), SelfCommand[0], SelfCommand.ElementAtOrDefault(1) ?? ""];
+        File.Open(
+                log,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.OpenOrCreate,
+                    Access = FileAccess.Write,
+                    Share = FileShare.ReadWrite,
+                    UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+                }
+            )
+            .Dispose();
+        string[] shell =
+        [
+            "sh",
+            "-c",
+            WatchScript,
+            "sh",
+            log,
+            DataOf(folder, number),
+            SelfCommand[0],
+            SelfCommand.ElementAtOrDefault(1) ?? "",
+        ];
         var start = new ProcessStartInfo("setsid", [.. shell, .. SelfCommand, .. run]) { RedirectStandardInput = true };
         return Process.Start(start)!;
     }
@@ -116,7 +152,8 @@ internal sealed class DevNode : IDisposable
     }
 
     /// <summary>The last lines that the daemon logged.</summary>
-    public string LogTail() => File.Exists(LogFile) ? string.Join('\n', File.ReadLines(LogFile).TakeLast(3)) : "it logged nothing";
+    public string LogTail() =>
+        File.Exists(LogFile) ? string.Join('\n', File.ReadLines(LogFile).TakeLast(3)) : "it logged nothing";
 
     public async Task StopAsync()
     {
@@ -162,7 +199,9 @@ internal sealed class DevNode : IDisposable
         get
         {
             var path = Environment.ProcessPath!;
-            return Path.GetFileNameWithoutExtension(path) == "dotnet" ? [path, Path.Combine(AppContext.BaseDirectory, "pryvd.dll")] : [path];
+            return Path.GetFileNameWithoutExtension(path) == "dotnet"
+                ? [path, Path.Combine(AppContext.BaseDirectory, "pryvd.dll")]
+                : [path];
         }
     }
 

@@ -11,14 +11,17 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
 
     public Task RunAsync(bool isTerminal, CancellationToken stop) => isTerminal ? LiveAsync(stop) : LinesAsync(stop);
 
-    private Task LiveAsync(CancellationToken stop) => AnsiConsole.Live(new Table()).StartAsync(async live =>
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            live.UpdateTarget(PageOf(await ReadAsync(), await InstancesAsync()));
-            await DelayAsync(stop);
-        }
-    });
+    private Task LiveAsync(CancellationToken stop) =>
+        AnsiConsole
+            .Live(new Table())
+            .StartAsync(async live =>
+            {
+                while (!stop.IsCancellationRequested)
+                {
+                    live.UpdateTarget(PageOf(await ReadAsync(), await InstancesAsync()));
+                    await DelayAsync(stop);
+                }
+            });
 
     private async Task LinesAsync(CancellationToken stop)
     {
@@ -26,10 +29,18 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         while (!stop.IsCancellationRequested)
         {
             var statuses = await ReadAsync();
-            var line = string.Join("  ", statuses.Select(s => s.Status is { } status
-                ? $"{s.Node.Name}: {status.Role}, term {status.Term}, leader {(status.Leader.Length > 0 ? status.Leader : "none")}"
-                : $"{s.Node.Name}: down")
-                .Concat((await InstancesAsync()).Select(i => $"{i.Id}: {i.State}{(i.Node.Length > 0 ? " on " + i.Node : "")}")));
+            var line = string.Join(
+                "  ",
+                statuses
+                    .Select(s =>
+                        s.Status is { } status
+                            ? $"{s.Node.Name}: {status.Role}, term {status.Term}, leader {(status.Leader.Length > 0 ? status.Leader : "none")}"
+                            : $"{s.Node.Name}: down"
+                    )
+                    .Concat(
+                        (await InstancesAsync()).Select(i => $"{i.Id}: {i.State}{(i.Node.Length > 0 ? " on " + i.Node : "")}")
+                    )
+            );
             if (line != last)
             {
                 await output.WriteLineAsync(last = line);
@@ -66,7 +77,13 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         {
             var colour = instance.State == "healthy" ? "green" : "yellow";
             var address = string.Join(' ', instance.Ports.Values.Select(port => new HostAndPort(instance.Address, port)));
-            table.AddRow(Markup.Escape(instance.Id), $"[{colour}]{instance.State}[/]", Markup.Escape(instance.Node), Markup.Escape(address), Markup.Escape(instance.Detail));
+            table.AddRow(
+                Markup.Escape(instance.Id),
+                $"[{colour}]{instance.State}[/]",
+                Markup.Escape(instance.Node),
+                Markup.Escape(address),
+                Markup.Escape(instance.Detail)
+            );
         }
 
         return table;
@@ -74,12 +91,25 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
 
     private static Table NodesOf(IEnumerable<(DevNode Node, StatusReply? Status)> statuses)
     {
-        var table = new Table().Border(TableBorder.Rounded).AddColumns("node", "address", "role", "leader", "term", "commit", "applied");
+        var table = new Table()
+            .Border(TableBorder.Rounded)
+            .AddColumns("node", "address", "role", "leader", "term", "commit", "applied");
         foreach (var (node, status) in statuses)
         {
-            table.AddRow(status is null
-                ? [node.Name, node.Address, "[red]down[/]", "", "", "", ""]
-                : [node.Name, node.Address, status.Role, status.Leader == node.Name ? "[green]leads[/]" : Markup.Escape(status.Leader), $"{status.Term}", $"{status.CommitIndex}", $"{status.AppliedIndex}"]);
+            table.AddRow(
+                status is null
+                    ? [node.Name, node.Address, "[red]down[/]", "", "", "", ""]
+                    :
+                    [
+                        node.Name,
+                        node.Address,
+                        status.Role,
+                        status.Leader == node.Name ? "[green]leads[/]" : Markup.Escape(status.Leader),
+                        $"{status.Term}",
+                        $"{status.CommitIndex}",
+                        $"{status.AppliedIndex}",
+                    ]
+            );
         }
 
         return table.Caption("A daemon that exits is restarted after 10 s; Ctrl-C stops the cluster and keeps its data");

@@ -24,21 +24,31 @@ public static class Inventory
     public static MachineSource Merge(MachineSource known, DiscoveryResult listing, Func<string, bool> isNode, long nowMs)
     {
         var isEmptied = listing is { Error: "", Machines.Count: 0 } && known.Machines.Values.Any(machine => !machine.IsMissing);
-        var error = isEmptied ? "its list is empty, which is treated as an error; delete its variable if the list should be empty" : listing.Error;
+        var error = isEmptied
+            ? "its list is empty, which is treated as an error; delete its variable if the list should be empty"
+            : listing.Error;
         var listed = listing.Machines.ToDictionary(machine => machine.Name, StringComparer.Ordinal);
-        var others = known.Machines.Values.Where(machine => !listed.ContainsKey(machine.Name))
+        var others = known
+            .Machines.Values.Where(machine => !listed.ContainsKey(machine.Name))
             .Select(machine => error.Length > 0 || machine.IsMissing ? machine : machine with { MissingMs = nowMs })
             .Where(machine => !machine.IsMissing || nowMs - machine.MissingMs < MissingRetentionMs || isNode(machine.Name));
-        return new MachineSource(known.Name, Clip.To(error, MachineSource.MaxErrorLength), Truncate([.. listed.Values, .. others]));
+        return new MachineSource(
+            known.Name,
+            Clip.To(error, MachineSource.MaxErrorLength),
+            Truncate([.. listed.Values, .. others])
+        );
     }
 
     private static ImmutableSortedDictionary<string, Machine> Truncate(IEnumerable<Machine> machines)
     {
         var remaining = MaxCharacters;
-        return machines.OrderByDescending(machine => machine.IsMissing ? machine.MissingMs : long.MaxValue).Take(MachineSource.MaxMachines)
+        return machines
+            .OrderByDescending(machine => machine.IsMissing ? machine.MissingMs : long.MaxValue)
+            .Take(MachineSource.MaxMachines)
             .TakeWhile(machine => (remaining -= SizeOf(machine)) >= 0)
             .ToImmutableSortedDictionary(machine => machine.Name, machine => machine, StringComparer.Ordinal);
     }
 
-    private static int SizeOf(Machine machine) => machine.Name.Length + machine.Address.Length + machine.Tags.Items.Sum(tag => tag.Key.Length + tag.Value.Length);
+    private static int SizeOf(Machine machine) =>
+        machine.Name.Length + machine.Address.Length + machine.Tags.Items.Sum(tag => tag.Key.Length + tag.Value.Length);
 }

@@ -32,7 +32,9 @@ public static class MachineList
             return Collect(ReadLines(text), isTruncated);
         }
 
-        return isTruncated ? DiscoveryResult.Failed($"the list has more than {MaxBytes} bytes, which is the limit for JSON") : ReadJson(text);
+        return isTruncated
+            ? DiscoveryResult.Failed($"the list has more than {MaxBytes} bytes, which is the limit for JSON")
+            : ReadJson(text);
     }
 
     /// <summary>Skips invalid entries, duplicates, and entries beyond the limit.</summary>
@@ -50,11 +52,23 @@ public static class MachineList
 
             // A machine joins under its lowercase host name, regardless of how the list spells it.
             var machine = listed is null ? null : listed with { Name = listed.Name.ToLowerInvariant() };
-            var wrong = machine is null ? fault : machine.Validate() ?? (machines.TryAdd(machine.Name, machine) ? "" : $"machine {machine.Name} is listed twice; the first entry is used");
+            var wrong = machine is null
+                ? fault
+                : machine.Validate()
+                    ?? (
+                        machines.TryAdd(machine.Name, machine)
+                            ? ""
+                            : $"machine {machine.Name} is listed twice; the first entry is used"
+                    );
             error = error.Length > 0 ? error : wrong;
         }
 
-        return new DiscoveryResult([.. machines.Values], isTruncated ? $"the list is too long: only its first {machines.Count} machines are used (limits: {MachineSource.MaxMachines} machines, {MaxBytes >> 20} MiB); split it over several sources" : error);
+        return new DiscoveryResult(
+            [.. machines.Values],
+            isTruncated
+                ? $"the list is too long: only its first {machines.Count} machines are used (limits: {MachineSource.MaxMachines} machines, {MaxBytes >> 20} MiB); split it over several sources"
+                : error
+        );
     }
 
     private static IEnumerable<(Machine? Machine, string Problem)> ReadLines(string text)
@@ -63,7 +77,9 @@ public static class MachineList
         foreach (var line in text.Split('\n'))
         {
             number++;
-            var tokens = line.Split(Blanks, StringSplitOptions.RemoveEmptyEntries).TakeWhile(word => !word.StartsWith('#')).ToArray();
+            var tokens = line.Split(Blanks, StringSplitOptions.RemoveEmptyEntries)
+                .TakeWhile(word => !word.StartsWith('#'))
+                .ToArray();
             if (tokens.Length > 0)
             {
                 yield return ReadLine(tokens, number);
@@ -77,10 +93,17 @@ public static class MachineList
         var tags = tokens.Skip(hasAddress ? 2 : 1).ToList();
         if (tags.FirstOrDefault(tag => tag.IndexOf('=', StringComparison.Ordinal) <= 0) is { } invalid)
         {
-            return (null, $"line {line} has '{Clip.To(invalid, 64)}' where a tag KEY=VALUE should be; a line is NAME [ADDRESS] [KEY=VALUE...]");
+            return (
+                null,
+                $"line {line} has '{Clip.To(invalid, 64)}' where a tag KEY=VALUE should be; a line is NAME [ADDRESS] [KEY=VALUE...]"
+            );
         }
 
-        var machine = new Machine(tokens[0], hasAddress ? tokens[1] : "", TagSet.From(tags.Select(tag => tag.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]))));
+        var machine = new Machine(
+            tokens[0],
+            hasAddress ? tokens[1] : "",
+            TagSet.From(tags.Select(tag => tag.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1])))
+        );
         return machine.Validate() is { } error ? (null, $"line {line}: {error}") : (machine, "");
     }
 
@@ -88,11 +111,16 @@ public static class MachineList
     {
         try
         {
-            using var document = JsonDocument.Parse(text, new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
+            using var document = JsonDocument.Parse(
+                text,
+                new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip }
+            );
             var list = document.RootElement;
             return list.ValueKind == JsonValueKind.Array
                 ? Collect([.. list.EnumerateArray().Select(ReadItem)])
-                : DiscoveryResult.Failed("""the list is a JSON object; a list such as [{"name": "n4", "address": "10.0.0.4", "tags": {"disk": "ssd"}}] is needed""");
+                : DiscoveryResult.Failed(
+                    """the list is a JSON object; a list such as [{"name": "n4", "address": "10.0.0.4", "tags": {"disk": "ssd"}}] is needed"""
+                );
         }
         catch (JsonException fault)
         {
@@ -112,9 +140,18 @@ public static class MachineList
             return (new Machine(item.GetString()!, "", TagSet.Empty), "");
         }
 
-        if (item.ValueKind != JsonValueKind.Object || !TryText(item, "name", out var name) || name.Length == 0 || !TryText(item, "address", out var address) || !TryTags(item, out var tags))
+        if (
+            item.ValueKind != JsonValueKind.Object
+            || !TryText(item, "name", out var name)
+            || name.Length == 0
+            || !TryText(item, "address", out var address)
+            || !TryTags(item, out var tags)
+        )
         {
-            return (null, $"entry {position + 1} is not a valid machine; it needs a 'name', and may have an 'address' and 'tags' with string values");
+            return (
+                null,
+                $"entry {position + 1} is not a valid machine; it needs a 'name', and may have an 'address' and 'tags' with string values"
+            );
         }
 
         return (new Machine(name, address, tags), "");
@@ -143,7 +180,12 @@ public static class MachineList
             return true;
         }
 
-        if (field.ValueKind != JsonValueKind.Object || field.EnumerateObject().Any(tag => tag.Value.ValueKind is JsonValueKind.Object or JsonValueKind.Array or JsonValueKind.Null))
+        if (
+            field.ValueKind != JsonValueKind.Object
+            || field
+                .EnumerateObject()
+                .Any(tag => tag.Value.ValueKind is JsonValueKind.Object or JsonValueKind.Array or JsonValueKind.Null)
+        )
         {
             return false;
         }

@@ -12,7 +12,11 @@ public sealed class PollSchedule
     /// <summary>Returns the sources that are due and marks them as polled.</summary>
     public IReadOnlyList<SourceSetting> TakeDue(IEnumerable<SourceSetting> sources, TimeSpan now)
     {
-        var due = sources.Where(source => !_nextPoll.TryGetValue(source.Name, out var last) || last.Version != source.Version || now >= last.Next).ToList();
+        var due = sources
+            .Where(source =>
+                !_nextPoll.TryGetValue(source.Name, out var last) || last.Version != source.Version || now >= last.Next
+            )
+            .ToList();
         due.ForEach(source => _nextPoll[source.Name] = (source.Version, now + TimeSpan.FromMilliseconds(source.IntervalMs)));
         return due;
     }

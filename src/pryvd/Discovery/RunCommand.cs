@@ -6,4 +6,9 @@ namespace Pryvd.Discovery;
 /// <param name="maxOutput">In bytes; further output is dropped.</param>
 /// <param name="cancel">Kills the command.</param>
 /// <returns>The output, and an error phrase to print after the program's name, or null on success.</returns>
-public delegate Task<(string Output, string? Problem)> RunCommand(IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel);
+public delegate Task<(string Output, string? Problem)> RunCommand(
+    IReadOnlyList<string> command,
+    TimeSpan timeout,
+    int maxOutput,
+    CancellationToken cancel
+);

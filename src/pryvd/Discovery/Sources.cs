@@ -12,7 +12,12 @@ namespace Pryvd.Discovery;
 /// </summary>
 public sealed class Sources(RunCommand run) : IDisposable
 {
-    private readonly HttpClient _http = new(new SocketsHttpHandler { PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5), UseCookies = false }) { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler { PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5), UseCookies = false }
+    )
+    {
+        Timeout = Timeout.InfiniteTimeSpan,
+    };
 
     /// <summary>Reads in progress. A hung file system blocks a thread, so only one read per file runs at a time.</summary>
     private readonly ConcurrentDictionary<string, Task<DiscoveryResult>> _files = new(StringComparer.Ordinal);
@@ -39,7 +44,8 @@ public sealed class Sources(RunCommand run) : IDisposable
         {
             return DiscoveryResult.Failed($"there was no answer within {QueryTimeout.TotalSeconds:0.#} s");
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or HttpRequestException or UriFormatException)
+        catch (Exception failure)
+            when (failure is IOException or UnauthorizedAccessException or HttpRequestException or UriFormatException)
         {
             return DiscoveryResult.Failed(failure.Message.TrimEnd('.'));
         }
@@ -48,10 +54,10 @@ public sealed class Sources(RunCommand run) : IDisposable
     private async Task<DiscoveryResult> ReadFileAsync(string path, CancellationToken cancel)
     {
         var reading = _files.GetOrAdd(path, static path => Task.Run(async () =>
-        {
-            await using var file = File.OpenRead(path);
-            return await ReadAsync(file, CancellationToken.None);
-        }));
+            {
+                await using var file = File.OpenRead(path);
+                return await ReadAsync(file, CancellationToken.None);
+            }));
         try
         {
             return await reading.WaitAsync(cancel);
@@ -93,7 +99,11 @@ public sealed class Sources(RunCommand run) : IDisposable
 
         try
         {
-            var answer = await new LookupClient(OptionsFor(source.Server)).QueryAsync(source.Location[0], QueryType.SRV, cancellationToken: cancel);
+            var answer = await new LookupClient(OptionsFor(source.Server)).QueryAsync(
+                source.Location[0],
+                QueryType.SRV,
+                cancellationToken: cancel
+            );
             return answer.HasError ? DiscoveryResult.Failed($"the name server says: {answer.ErrorMessage}") : Read(answer);
         }
         catch (DnsResponseException)
@@ -107,10 +117,16 @@ public sealed class Sources(RunCommand run) : IDisposable
         }
     }
 
-    private static DiscoveryResult Read(IDnsQueryResponse answer) => MachineList.Collect(answer.Answers.SrvRecords()
-        .Select(record => (Host: record.Target.Value.TrimEnd('.'), record.Port))
-        .OrderBy(record => record.Host, StringComparer.Ordinal)
-        .Select(record => ((Machine?)new Machine(record.Host.Split('.')[0], $"{record.Host}:{record.Port}", TagSet.Empty), "")));
+    private static DiscoveryResult Read(IDnsQueryResponse answer) =>
+        MachineList.Collect(
+            answer
+                .Answers.SrvRecords()
+                .Select(record => (Host: record.Target.Value.TrimEnd('.'), record.Port))
+                .OrderBy(record => record.Host, StringComparer.Ordinal)
+                .Select(record =>
+                    ((Machine?)new Machine(record.Host.Split('.')[0], $"{record.Host}:{record.Port}", TagSet.Empty), "")
+                )
+        );
 
     private LookupClientOptions OptionsFor(string server)
     {

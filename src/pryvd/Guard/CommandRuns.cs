@@ -19,16 +19,21 @@ internal sealed class CommandRuns(string marker)
     public IReadOnlyList<CommandRun> All => _runs;
 
     /// <summary>Milliseconds until a command has to be killed; -1 for never.</summary>
-    public int NextTimeoutMs => _runs.Where(run => !run.IsKilled).Select(run => run.EndBootMs).DefaultIfEmpty(long.MaxValue).Min() is var end and < long.MaxValue
-        ? (int)Math.Clamp(end - BootClock.NowMs(), 0, int.MaxValue)
-        : -1;
+    public int NextTimeoutMs =>
+        _runs.Where(run => !run.IsKilled).Select(run => run.EndBootMs).DefaultIfEmpty(long.MaxValue).Min()
+            is var end
+                and < long.MaxValue
+            ? (int)Math.Clamp(end - BootClock.NowMs(), 0, int.MaxValue)
+            : -1;
 
     /// <exception cref="GuardException">The command could not be started.</exception>
     public void Start(GuardCommand request, GuardCaller caller, ulong id)
     {
         if (_runs.Count >= MaxCommands)
         {
-            throw new GuardException($"{MaxCommands} commands are running, which is the limit. Do checks hang, or run too often?");
+            throw new GuardException(
+                $"{MaxCommands} commands are running, which is the limit. Do checks hang, or run too often?"
+            );
         }
 
         var line = $"{MarkedCommands.Variable}={marker}.{++_startedCount}";
@@ -82,7 +87,8 @@ internal sealed class CommandRuns(string marker)
     }
 
     /// <summary>Kills the commands that an earlier guard had started, because nothing limits their time any more.</summary>
-    public void KillOrphans() => MarkedCommands.Kill(line => line.StartsWith($"{MarkedCommands.Variable}={marker}.", StringComparison.Ordinal));
+    public void KillOrphans() =>
+        MarkedCommands.Kill(line => line.StartsWith($"{MarkedCommands.Variable}={marker}.", StringComparison.Ordinal));
 
     // A single scan of the process table covers all commands, including processes that left their group.
     private void Kill(IEnumerable<CommandRun> some)

@@ -35,12 +35,16 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
     {
         if (_inDoubt.Count(earlier => earlier.ContainerName == container.Name) >= MaxInDoubt)
         {
-            throw new EngineUnresponsiveException($"The container engine at {container.Engine.Path} has not answered earlier commands. Check its service: systemctl status docker podman.");
+            throw new EngineUnresponsiveException(
+                $"The container engine at {container.Engine.Path} has not answered earlier commands. Check its service: systemctl status docker podman."
+            );
         }
 
         if (_running.Count >= MaxCommands)
         {
-            throw new GuardException($"{MaxCommands} commands are running in containers, which is the limit. Do checks hang, or run too often?");
+            throw new GuardException(
+                $"{MaxCommands} commands are running in containers, which is the limit. Do checks hang, or run too often?"
+            );
         }
 
         var command = new ContainerCommand(container, request, $"{MarkedCommands.Variable}={marker}.inside.{++_startedCount}");
@@ -61,7 +65,8 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
     /// <summary>Resizes the command's terminal without waiting for the engine, which may be slow.</summary>
     public void Resize(GuardCaller caller, ulong id, GuardSize size) => Find(caller, id)?.Resize(size);
 
-    private ContainerCommand? Find(GuardCaller caller, ulong id) => _running.Find(running => running.Caller == caller && running.Id == id).Command;
+    private ContainerCommand? Find(GuardCaller caller, ulong id) =>
+        _running.Find(running => running.Caller == caller && running.Id == id).Command;
 
     /// <summary>Kills the commands of a disconnected caller, or all commands if the caller is null.</summary>
     public void CancelAll(GuardCaller? caller = null) => Cancel(running => caller is null || running.Caller == caller);

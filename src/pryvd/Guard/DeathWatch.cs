@@ -60,9 +60,13 @@ internal sealed class DeathWatch : IDisposable
         }
         catch (GuardException failure)
         {
-            throw new GuardException($"{failure.Message} This helper kills leased instances when the guard dies, so none is started without it.", failure);
+            throw new GuardException(
+                $"{failure.Message} This helper kills leased instances when the guard dies, so none is started without it.",
+                failure
+            );
         }
     }
 
-    private void SendGroups() => _shell?.Write(string.Join(' ', _groups.Select(g => (-g).ToString(CultureInfo.InvariantCulture))));
+    private void SendGroups() =>
+        _shell?.Write(string.Join(' ', _groups.Select(g => (-g).ToString(CultureInfo.InvariantCulture))));
 }

@@ -56,7 +56,8 @@ internal static class ExecutableCheck
 
         if (Sys.Access(executable, Executable) != 0)
         {
-            return FindMountError(executable) ?? "permission denied. Is it executable, and may the user search the folders above it?";
+            return FindMountError(executable)
+                ?? "permission denied. Is it executable, and may the user search the folders above it?";
         }
 
         var head = Head(executable);
@@ -69,14 +70,22 @@ internal static class ExecutableCheck
     }
 
     private static string? FindMountError(string executable) =>
-        File.Exists(executable) && Sys.Access(executable, Executable) != 0 && FileSystem.WhyNotExecutable(executable) is { } mount ? $"{mount}." : null;
+        File.Exists(executable) && Sys.Access(executable, Executable) != 0 && FileSystem.WhyNotExecutable(executable) is { } mount
+            ? $"{mount}."
+            : null;
 
     /// <summary>Returns the first bytes of the file, or none if it is executable but not readable.</summary>
     private static byte[] Head(string executable)
     {
         try
         {
-            using var file = new FileStream(executable, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            using var file = new FileStream(
+                executable,
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite | FileShare.Delete,
+                bufferSize: 0
+            );
             var head = new byte[HeadBytes];
             return head[..file.ReadAtLeast(head, HeadBytes, throwOnEndOfStream: false)];
         }
@@ -96,8 +105,18 @@ internal static class ExecutableCheck
     /// Whether the file is for another architecture. Always false if a binfmt_misc handler is registered, because the kernel may
     /// then be able to run it.
     /// </summary>
-    private static bool IsForeign(byte[] head) => MachineOf(head) is > 0 and var machine && _ownMachine.Value is > 0 and var own && machine != own && machine != _compatibleMachines.GetValueOrDefault(own)
-        && !(Directory.Exists(BinfmtFolder) && Directory.EnumerateFiles(BinfmtFolder).Any(file => Path.GetFileName(file) is not ("register" or "status")));
+    private static bool IsForeign(byte[] head) =>
+        MachineOf(head) is > 0 and var machine
+        && _ownMachine.Value is > 0 and var own
+        && machine != own
+        && machine != _compatibleMachines.GetValueOrDefault(own)
+        && !(
+            Directory.Exists(BinfmtFolder)
+            && Directory.EnumerateFiles(BinfmtFolder).Any(file => Path.GetFileName(file) is not ("register" or "status"))
+        );
 
-    private static ushort MachineOf(byte[] head) => head.Length > MachineOffset + 1 && head.AsSpan().StartsWith(_elf) ? BinaryPrimitives.ReadUInt16LittleEndian(head.AsSpan(MachineOffset)) : (ushort)0;
+    private static ushort MachineOf(byte[] head) =>
+        head.Length > MachineOffset + 1 && head.AsSpan().StartsWith(_elf)
+            ? BinaryPrimitives.ReadUInt16LittleEndian(head.AsSpan(MachineOffset))
+            : (ushort)0;
 }

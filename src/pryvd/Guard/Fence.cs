@@ -164,11 +164,16 @@ internal sealed class Fence : IDisposable
         var at = Math.Max(1, atBootMs);
         var spec = new Sys.TimerSpec
         {
-            At = atBootMs == long.MaxValue ? default : new Sys.TimeSpec { Seconds = at / 1000, Nanoseconds = at % 1000 * 1_000_000 },
+            At =
+                atBootMs == long.MaxValue
+                    ? default
+                    : new Sys.TimeSpec { Seconds = at / 1000, Nanoseconds = at % 1000 * 1_000_000 },
         };
         if (Sys.SetTimer(_timer, AbsoluteTime, in spec, 0) != 0)
         {
-            Environment.FailFast($"The fence's timer cannot be set ({Marshal.GetLastPInvokeErrorMessage()}): leases cannot be enforced.");
+            Environment.FailFast(
+                $"The fence's timer cannot be set ({Marshal.GetLastPInvokeErrorMessage()}): leases cannot be enforced."
+            );
         }
     }
 

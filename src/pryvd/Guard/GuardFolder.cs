@@ -26,7 +26,8 @@ internal sealed record GuardFolder(string Path)
 
     private string MarkerPath => System.IO.Path.Combine(Path, "mark");
 
-    public static GuardFolder In(string dataFolder) => new(System.IO.Path.Combine(System.IO.Path.GetFullPath(dataFolder), "guard"));
+    public static GuardFolder In(string dataFolder) =>
+        new(System.IO.Path.Combine(System.IO.Path.GetFullPath(dataFolder), "guard"));
 
     private string ContainersPath => System.IO.Path.Combine(Path, "containers");
 

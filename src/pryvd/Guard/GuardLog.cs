@@ -95,7 +95,9 @@ internal sealed class GuardLog : IDisposable
                 Monitor.Wait(_queue);
             }
 
-            var lines = string.Concat(_queue) + (_dropped > 0 ? $"{_dropped} lines are missing here: the disk was blocked for too long\n" : "");
+            var lines =
+                string.Concat(_queue)
+                + (_dropped > 0 ? $"{_dropped} lines are missing here: the disk was blocked for too long\n" : "");
             _queue.Clear();
             _dropped = 0;
             return lines;

@@ -7,7 +7,15 @@ namespace Pryvd.Guard;
 /// <summary>
 /// The guard's main thread. It polls for callers, process exits and the stop signal, and handles them one at a time.
 /// </summary>
-internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs runs, CommandRuns commands, DeathWatch deathWatch, WakeUp stop, GuardLog log)
+internal sealed class GuardLoop(
+    GuardSocket socket,
+    GuardCallers callers,
+    Runs runs,
+    CommandRuns commands,
+    DeathWatch deathWatch,
+    WakeUp stop,
+    GuardLog log
+)
 {
     /// <summary>Time allowed beyond the longest grace period for killing processes that did not stop.</summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(10);
@@ -32,7 +40,11 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
         }
 
         // Wait for leased units that are still starting, so that they are stopped with the others.
-        for (var end = BootClock.NowMs() + (long)StopMargin.TotalMilliseconds; runs.IsStartingLeasedUnit && BootClock.NowMs() < end;)
+        for (
+            var end = BootClock.NowMs() + (long)StopMargin.TotalMilliseconds;
+            runs.IsStartingLeasedUnit && BootClock.NowMs() < end;
+
+        )
         {
             PollOnce();
         }

@@ -2,9 +2,9 @@ using System.Runtime;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using Pryvd.Guard.Pausing;
 using Pryvd.Guard.Native;
 using Pryvd.Guard.Output;
+using Pryvd.Guard.Pausing;
 using Pryvd.Guard.Protocol;
 using Pryvd.Hosting;
 
@@ -58,7 +58,11 @@ public static class GuardProcess
         var path = Path.GetFullPath(options.Socket ?? folder.DefaultSocket);
         using var socket = GuardSocket.Listen(path);
         folder.Announce(path, isSupervised: !options.Detach);
-        using var callers = new GuardCallers(new GuardCalls(runs, commands, containerCommands, holds, Release, log), disconnected => CancelAll(commands, containerCommands, holds, disconnected), log);
+        using var callers = new GuardCallers(
+            new GuardCalls(runs, commands, containerCommands, holds, Release, log),
+            disconnected => CancelAll(commands, containerCommands, holds, disconnected),
+            log
+        );
         (containerCommands.Answer, holds.Answer, runs.Answer) = (callers.Answer, callers.Answer, callers.Answer);
         (runs.Ended, runs.Changed) = (callers.NotifyEnded, callers.NotifyChanged);
         using var stop = new WakeUp();
@@ -100,11 +104,18 @@ public static class GuardProcess
     private static bool CanSurvive(GuardLog log, Exception failure)
     {
         var canSurvive = Thread.CurrentThread.Name is { } name && name != Fence.ThreadName;
-        log.Log($"the thread '{Thread.CurrentThread.Name}' failed, {(canSurvive ? "and the guard continues" : "and the guard exits")}: {failure}");
+        log.Log(
+            $"the thread '{Thread.CurrentThread.Name}' failed, {(canSurvive ? "and the guard continues" : "and the guard exits")}: {failure}"
+        );
         return canSurvive;
     }
 
-    private static void CancelAll(CommandRuns commands, ContainerCommands containerCommands, InstanceFreezer holds, GuardCaller? caller)
+    private static void CancelAll(
+        CommandRuns commands,
+        ContainerCommands containerCommands,
+        InstanceFreezer holds,
+        GuardCaller? caller
+    )
     {
         holds.EndAll(caller);
         commands.CancelAll(caller);
@@ -135,7 +146,8 @@ public static class GuardProcess
     /// <summary>The release of this program.</summary>
     public static string Release => typeof(GuardProcess).Assembly.GetName().Version?.ToString(3) ?? "";
 
-    private static string Reason(FenceCause cause) => cause == FenceCause.Lease ? "its lease expired" : "it did not stop within its grace period";
+    private static string Reason(FenceCause cause) =>
+        cause == FenceCause.Lease ? "its lease expired" : "it did not stop within its grace period";
 
     private static void Stop(PosixSignalContext signal, GuardLoop loop)
     {

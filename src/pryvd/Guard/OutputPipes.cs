@@ -47,7 +47,11 @@ internal sealed class OutputPipes : IDisposable
     /// <summary>Opens the pipes of a run that another guard started; null when they are missing.</summary>
     public static OutputPipes? Reopen(string path) =>
         File.Exists(path + ".out") && File.Exists(path + ".err")
-            ? new OutputPipes(path) { Output = Open(path + ".out", Sys.ReadWrite | Sys.NonBlocking), Error = Open(path + ".err", Sys.ReadWrite | Sys.NonBlocking) }
+            ? new OutputPipes(path)
+            {
+                Output = Open(path + ".out", Sys.ReadWrite | Sys.NonBlocking),
+                Error = Open(path + ".err", Sys.ReadWrite | Sys.NonBlocking),
+            }
             : null;
 
     /// <summary>Changes the owner, so that the user can reopen the pipes as /dev/stdout and /dev/stderr.</summary>
@@ -88,12 +92,17 @@ internal sealed class OutputPipes : IDisposable
         _ = Sys.Unlink(path);
         return Sys.MakePipe(path, OwnerOnly) == 0
             ? Open(path, Sys.ReadWrite | Sys.NonBlocking)
-            : throw new GuardException($"The pipe {path} could not be created: {Sys.LastError()}. Check the free space and free inodes there.");
+            : throw new GuardException(
+                $"The pipe {path} could not be created: {Sys.LastError()}. Check the free space and free inodes there."
+            );
     }
 
-    private static int Open(string path, int flags) => Sys.Open(path, flags | Sys.CloseOnExec, 0) is var descriptor and >= 0
-        ? descriptor
-        : throw new GuardException($"The pipe {path} could not be opened: {Sys.LastError()}. If too many files are open, raise LimitNOFILE of the guard.");
+    private static int Open(string path, int flags) =>
+        Sys.Open(path, flags | Sys.CloseOnExec, 0) is var descriptor and >= 0
+            ? descriptor
+            : throw new GuardException(
+                $"The pipe {path} could not be opened: {Sys.LastError()}. If too many files are open, raise LimitNOFILE of the guard."
+            );
 
     private static int Closed(int descriptor)
     {

@@ -81,9 +81,10 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     public bool IsLeased => Record.Run.HasLeaseEndBootMs;
 
     /// <summary>The stop signal and the grace period of the run.</summary>
-    public (int Signal, int GraceMs) StopPolicy => Record.Run is { StopSignal: > 0 and <= PosixSignals.Highest } run
-        ? (run.StopSignal, run.StopGraceMs)
-        : (PosixSignals.Terminate, DefaultGraceMs);
+    public (int Signal, int GraceMs) StopPolicy =>
+        Record.Run is { StopSignal: > 0 and <= PosixSignals.Highest } run
+            ? (run.StopSignal, run.StopGraceMs)
+            : (PosixSignals.Terminate, DefaultGraceMs);
 
     /// <summary>Whether the run may continue: no stop was requested and its lease has not expired.</summary>
     public bool IsWanted => !Record.StopAsked && !HasLostLease;

@@ -109,7 +109,12 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         var record = new GuardRecord
         {
             BootId = ProcessTable.BootId,
-            Run = new GuardRun { Component = key.Component, Ordinal = key.Ordinal, Run = key.Run },
+            Run = new GuardRun
+            {
+                Component = key.Component,
+                Ordinal = key.Ordinal,
+                Run = key.Run,
+            },
         };
         var run = new Run(key, record, file);
         runs.Adopt(run);
@@ -148,7 +153,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
     }
 
     /// <summary>Whether the run is a systemd unit that is still starting. Only systemd knows its progress.</summary>
-    private static bool IsStartingUnit(GuardRecord record) => record is { KillMode.Length: > 0, Run: { Pid: 0, End: null } } && IsOfThisBoot(record);
+    private static bool IsStartingUnit(GuardRecord record) =>
+        record is { KillMode.Length: > 0, Run: { Pid: 0, End: null } } && IsOfThisBoot(record);
 
     private static bool IsOfThisBoot(GuardRecord record) => record.BootId == ProcessTable.BootId;
 

@@ -6,9 +6,20 @@ namespace Pryvd.Guard;
 internal static class RunEnds
 {
     /// <param name="exit">Null if unknown, because the process is not the guard's child or the unit no longer exists.</param>
-    public static GuardEnd Create(Run run, (int? ExitCode, int Signal)? exit, FenceCause killed, long nowBootMs, bool isOutOfMemory = false)
+    public static GuardEnd Create(
+        Run run,
+        (int? ExitCode, int Signal)? exit,
+        FenceCause killed,
+        long nowBootMs,
+        bool isOutOfMemory = false
+    )
     {
-        var end = new GuardEnd { Cause = CauseOf(run, exit is not null, killed, isOutOfMemory), Signal = exit?.Signal ?? 0, EndedBootMs = nowBootMs };
+        var end = new GuardEnd
+        {
+            Cause = CauseOf(run, exit is not null, killed, isOutOfMemory),
+            Signal = exit?.Signal ?? 0,
+            EndedBootMs = nowBootMs,
+        };
         if (exit?.ExitCode is { } code)
         {
             end.ExitCode = code;
@@ -22,12 +33,13 @@ internal static class RunEnds
     public static string Describe(GuardEnd end)
     {
         var cause = end.Cause == GuardEndCause.OutOfMemory ? "out of memory" : end.Cause.ToString().ToLowerInvariant();
-        return cause + end switch
-        {
-            { HasExitCode: true } => $", exit code {end.ExitCode}",
-            { Signal: > 0 } => $", signal {end.Signal}",
-            _ => ", exit code not known",
-        };
+        return cause
+            + end switch
+            {
+                { HasExitCode: true } => $", exit code {end.ExitCode}",
+                { Signal: > 0 } => $", signal {end.Signal}",
+                _ => ", exit code not known",
+            };
     }
 
     private static GuardEndCause CauseOf(Run run, bool isKnown, FenceCause killed, bool isOutOfMemory)

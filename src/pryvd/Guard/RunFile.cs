@@ -30,7 +30,10 @@ internal sealed class RunFile
         catch (IOException failure)
         {
             File.Delete(path);
-            throw new GuardException($"The start cannot be recorded in {path}: {failure.Message} Free some space there.", failure);
+            throw new GuardException(
+                $"The start cannot be recorded in {path}: {failure.Message} Free some space there.",
+                failure
+            );
         }
     }
 
@@ -44,13 +47,19 @@ internal sealed class RunFile
 
     private static GuardRecord? Parse(ReadOnlySpan<byte> content)
     {
-        if (content.Length < HeaderBytes || BinaryPrimitives.ReadInt32LittleEndian(content) is var length && (length <= 0 || length > content.Length - HeaderBytes))
+        if (
+            content.Length < HeaderBytes
+            || BinaryPrimitives.ReadInt32LittleEndian(content) is var length
+                && (length <= 0 || length > content.Length - HeaderBytes)
+        )
         {
             return null;
         }
 
         var body = content.Slice(HeaderBytes, length);
-        return BinaryPrimitives.ReadUInt32LittleEndian(content[sizeof(int)..]) == Checksum(body) ? GuardRecord.Parser.ParseFrom(body) : null;
+        return BinaryPrimitives.ReadUInt32LittleEndian(content[sizeof(int)..]) == Checksum(body)
+            ? GuardRecord.Parser.ParseFrom(body)
+            : null;
     }
 
     private static uint Checksum(ReadOnlySpan<byte> body)

@@ -15,7 +15,11 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
     private const char PartSeparator = '@';
 
     /// <summary>The name of the run's files, also used in the environment marker of all its processes.</summary>
-    public string FileName => string.Create(CultureInfo.InvariantCulture, $"{Component}.{Ordinal}.{Run}{(Part.Length > 0 ? $"{PartSeparator}{Part}" : "")}");
+    public string FileName =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Component}.{Ordinal}.{Run}{(Part.Length > 0 ? $"{PartSeparator}{Part}" : "")}"
+        );
 
     public InstanceId Instance => InstanceId.FromNumber(Component, Ordinal) with { Part = Part };
 
@@ -26,7 +30,8 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
     {
         var part = fileName.IndexOf(PartSeparator, StringComparison.Ordinal) is >= 0 and var at ? fileName[(at + 1)..] : "";
         var segments = (part.Length > 0 ? fileName[..^(part.Length + 1)] : fileName).Split('.');
-        return segments.Length >= 3
+        return
+            segments.Length >= 3
             && int.TryParse(segments[^2], NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal)
             && long.TryParse(segments[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var run)
             ? new RunKey(string.Join('.', segments[..^2]), ordinal, run, part)
@@ -40,5 +45,8 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Instance} (run {Run})");
 
-    private static bool IsName(string text) => text.Length is > 0 and <= MaxNameLength && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.') && text[0] != '.';
+    private static bool IsName(string text) =>
+        text.Length is > 0 and <= MaxNameLength
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')
+        && text[0] != '.';
 }

@@ -21,21 +21,38 @@ internal sealed partial class Runs
     public Action<GuardRun> Changed { get; set; } = _ => { };
 
     // Their processes may appear at any time, before the engine or systemd reports them.
-    private IEnumerable<Run> Starting => _runs.Values.Where(run => run is { IsAlive: true, Record.Run.Pid: 0 } && (run.IsContainer || run.IsUnit));
+    private IEnumerable<Run> Starting =>
+        _runs.Values.Where(run => run is { IsAlive: true, Record.Run.Pid: 0 } && (run.IsContainer || run.IsUnit));
 
     // Runs that must no longer run and may have processes outside the main process group. A unit that is asked to stop is stopped
     // by its own settings.
-    private IEnumerable<Run> Unwanted => _runs.Values.Where(run => run.IsAlive && (run.IsUnit ? run.HasLostLease : run is { IsContainer: true, Record.Run.Pid: 0, IsWanted: false }));
+    private IEnumerable<Run> Unwanted =>
+        _runs.Values.Where(run =>
+            run.IsAlive && (run.IsUnit ? run.HasLostLease : run is { IsContainer: true, Record.Run.Pid: 0, IsWanted: false })
+        );
 
     /// <summary>Starts a run as a container, or returns the one that exists. The container itself starts later, or fails.</summary>
     /// <exception cref="GuardException">The run cannot be started.</exception>
     public GuardRun StartContainer(GuardContainerOrder request) => Start(request.Order, isOnHost: false, run =>
-    {
-        (run.Record.Run.Container, run.Record.Run.Engine) = (UnitNames.For(folder).Container(run.Key.Instance), request.Engine);
-        Save(run);
-        CreateSupervisor(run).Start(request, MarkerOf(run.Key), [.. _runs.Values.Where(other => other.Key.IsSameInstance(run.Key)).Select(other => other.Supervisor).OfType<ContainerSupervisor>()]);
-        return 0;
-    });
+        {
+            (run.Record.Run.Container, run.Record.Run.Engine) = (
+                UnitNames.For(folder).Container(run.Key.Instance),
+                request.Engine
+            );
+            Save(run);
+            CreateSupervisor(run)
+                .Start(
+                    request,
+                    MarkerOf(run.Key),
+                    [
+                        .. _runs
+                            .Values.Where(other => other.Key.IsSameInstance(run.Key))
+                            .Select(other => other.Supervisor)
+                            .OfType<ContainerSupervisor>(),
+                    ]
+                );
+            return 0;
+        });
 
     /// <summary>Records that the container has started.</summary>
     /// <param name="pid">The pid of its main process, or 0 if that has already exited.</param>
@@ -64,7 +81,15 @@ internal sealed partial class Runs
     public void ContainerFailed(Run run, string reason)
     {
         ReleaseContainerOutput(run);
-        End(run, new GuardEnd { Cause = GuardEndCause.NotStarted, Reason = Clip.To(reason, MaxReasonLength), EndedBootMs = BootClock.NowMs() });
+        End(
+            run,
+            new GuardEnd
+            {
+                Cause = GuardEndCause.NotStarted,
+                Reason = Clip.To(reason, MaxReasonLength),
+                EndedBootMs = BootClock.NowMs(),
+            }
+        );
     }
 
     /// <summary>Records an error that keeps the container from starting or stopping. An empty string clears it.</summary>
@@ -85,12 +110,16 @@ internal sealed partial class Runs
 
     /// <summary>Returns the container of a run, for running commands in it.</summary>
     /// <exception cref="GuardException">The run is not a running container.</exception>
-    public Container ContainerOf(RunKey key) => Find(key) switch
-    {
-        { IsContainer: true, IsAlive: true, Process: { } process, Supervisor: { } supervisor } when !process.WaitForExit(0) => supervisor.Container,
-        { IsContainer: true, IsAlive: true, EndedBootMs: > 0 } => throw new GuardException("its program has exited, and the container engine has not reported the exit status yet."),
-        _ => throw new GuardException($"{key} does not run in a container now."),
-    };
+    public Container ContainerOf(RunKey key) =>
+        Find(key) switch
+        {
+            { IsContainer: true, IsAlive: true, Process: { } process, Supervisor: { } supervisor } when !process.WaitForExit(0) =>
+                supervisor.Container,
+            { IsContainer: true, IsAlive: true, EndedBootMs: > 0 } => throw new GuardException(
+                "its program has exited, and the container engine has not reported the exit status yet."
+            ),
+            _ => throw new GuardException($"{key} does not run in a container now."),
+        };
 
     /// <summary>Called after the container was removed. The last container of an instance also removes the network.</summary>
     public void ContainerRemoved(Run run)
@@ -107,7 +136,13 @@ internal sealed partial class Runs
         var container = new Container(new Engine(run.Record.Run.Engine), run.Record.Run.Container, _marker, network);
         run.Record.Run.Trouble = "";
         output.Open(run.Logs);
-        return run.Supervisor = new ContainerSupervisor(run, container, new ContainerLog(container, run.Logs, folder.PositionOf(run.Key).Load(), output), this, Inbox);
+        return run.Supervisor = new ContainerSupervisor(
+            run,
+            container,
+            new ContainerLog(container, run.Logs, folder.PositionOf(run.Key).Load(), output),
+            this,
+            Inbox
+        );
     }
 
     private void ReleaseContainerOutput(Run run)

@@ -19,7 +19,10 @@ internal sealed partial class Runs
     /// <exception cref="GuardException">The run cannot be started now.</exception>
     private RunKey RequireNew(GuardOrder request, bool isOnHost)
     {
-        if (((isOnHost ? StartRequestValidator.ValidateForHost(request) : null) ?? StartRequestValidator.Validate(request)) is { } fault)
+        if (
+            ((isOnHost ? StartRequestValidator.ValidateForHost(request) : null) ?? StartRequestValidator.Validate(request)) is
+            { } fault
+        )
         {
             throw new GuardException(fault);
         }
@@ -32,14 +35,18 @@ internal sealed partial class Runs
     {
         if (_runs.Values.FirstOrDefault(r => r.Key.IsSameInstance(key) && (r.IsAlive || r.Key.Run > key.Run)) is { } other)
         {
-            throw new GuardException(other.IsAlive
-                ? $"{other.Key} of the same instance is still alive: stop it before {key} is started."
-                : $"{key} is older than {other.Key}: each start needs a higher number than all before.");
+            throw new GuardException(
+                other.IsAlive
+                    ? $"{other.Key} of the same instance is still alive: stop it before {key} is started."
+                    : $"{key} is older than {other.Key}: each start needs a higher number than all before."
+            );
         }
 
         if (Alive.Count() >= MaxAlive || _runs.Count >= MaxRetained)
         {
-            throw new GuardException($"{Alive.Count()} runs are alive and {_runs.Count} are kept; at most {MaxAlive} and {MaxRetained} are possible on one node. Forget ended ones.");
+            throw new GuardException(
+                $"{Alive.Count()} runs are alive and {_runs.Count} are kept; at most {MaxAlive} and {MaxRetained} are possible on one node. Forget ended ones."
+            );
         }
 
         if (request.HasLeaseEndBootMs && request.LeaseEndBootMs <= BootClock.NowMs())
@@ -145,7 +152,11 @@ internal sealed partial class Runs
 
         return new GuardRecord
         {
-            BootId = ProcessTable.BootId, Run = run, LogFolder = request.LogFolder, LogFileBytes = request.LogFileBytes, LogFiles = request.LogFiles,
+            BootId = ProcessTable.BootId,
+            Run = run,
+            LogFolder = request.LogFolder,
+            LogFileBytes = request.LogFileBytes,
+            LogFiles = request.LogFiles,
         };
     }
 }

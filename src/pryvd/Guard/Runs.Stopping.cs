@@ -19,7 +19,8 @@ internal sealed partial class Runs
     /// Runs whose main process has exited. Units and containers are excluded, because their parents clean up the remaining
     /// processes.
     /// </summary>
-    private IEnumerable<Run> Exiting => _runs.Values.Where(run => run is { IsAlive: true, EndedBootMs: > 0, IsUnit: false, IsContainer: false });
+    private IEnumerable<Run> Exiting =>
+        _runs.Values.Where(run => run is { IsAlive: true, EndedBootMs: > 0, IsUnit: false, IsContainer: false });
 
     /// <summary>
     /// Finds the remaining processes of runs, and ends the runs that have none or whose grace period has expired. A single scan
@@ -101,10 +102,21 @@ internal sealed partial class Runs
     /// <summary>Returns the live processes of each run: those in its session and those that have its marker.</summary>
     private ILookup<Run, (int Pid, int Group)> ProcessesOf(HashSet<Run> wanted)
     {
-        var sessions = Alive.Where(run => run is { IsContainer: false, Process: not null } or { IsContainer: false, IsUnit: false }).DistinctBy(run => run.Record.Run.Pid).ToDictionary(run => run.Record.Run.Pid);
+        var sessions = Alive
+            .Where(run => run is { IsContainer: false, Process: not null } or { IsContainer: false, IsUnit: false })
+            .DistinctBy(run => run.Record.Run.Pid)
+            .ToDictionary(run => run.Record.Run.Pid);
         var markers = wanted.ToDictionary(run => MarkerOf(run.Key), StringComparer.Ordinal);
-        return ProcessTable.All()
-            .Select(process => (Run: sessions.GetValueOrDefault(process.Facts.Session) ?? markers.GetValueOrDefault(ProcessTable.VariableOf(process.Pid, MarkerVariable) ?? ""), process.Pid, process.Facts.Group))
+        return ProcessTable
+            .All()
+            .Select(process =>
+                (
+                    Run: sessions.GetValueOrDefault(process.Facts.Session)
+                        ?? markers.GetValueOrDefault(ProcessTable.VariableOf(process.Pid, MarkerVariable) ?? ""),
+                    process.Pid,
+                    process.Facts.Group
+                )
+            )
             .Where(process => process.Run is { } run && wanted.Contains(run))
             .ToLookup(process => process.Run!, process => (process.Pid, process.Group));
     }

@@ -23,8 +23,13 @@ internal sealed partial class Runs
     /// <summary>Whether a leased unit, which must stop with this guard, is currently starting.</summary>
     public bool IsStartingLeasedUnit => Starting.Any(run => run is { IsUnit: true, IsLeased: true });
 
-    private UnitWatch Watch => _watch ??= new UnitWatch(
-        (run, pid) => Inbox.Post(() => UnitProcessChanged(run, pid)), (run, reason) => Inbox.Post(() => UnitFailed(run, reason)), (run, end) => Inbox.Post(() => End(run, end)), log);
+    private UnitWatch Watch =>
+        _watch ??= new UnitWatch(
+            (run, pid) => Inbox.Post(() => UnitProcessChanged(run, pid)),
+            (run, reason) => Inbox.Post(() => UnitFailed(run, reason)),
+            (run, end) => Inbox.Post(() => End(run, end)),
+            log
+        );
 
     /// <summary>Starts a run as a unit. systemd may be slow, so the reply is sent later.</summary>
     /// <exception cref="GuardException">The run cannot be started.</exception>
@@ -37,14 +42,20 @@ internal sealed partial class Runs
         }
 
         var record = NewRecord(request.Order);
-        (record.Run.Unit, record.KillMode, record.HasStop) = (_systemd.NameOf(key), UnitDropIn.KillModeOf(request), UnitDropIn.HasStop(request));
+        (record.Run.Unit, record.KillMode, record.HasStop) = (
+            _systemd.NameOf(key),
+            UnitDropIn.KillModeOf(request),
+            UnitDropIn.HasStop(request)
+        );
         var run = new Run(key, record, RunFile.Create(folder.RunFileOf(key), record));
         _runs[key] = run;
         var (watch, marker) = (Watch, MarkerOf(key));
         RunOnThread(run, () =>
         {
             var (pid, rejection) = TryStartUnit(request, run, marker, watch);
-            Inbox.Post(() => Answer(caller, rejection is null ? OnStartAccepted(run, pid, id) : OnStartFailed(run, rejection, id)));
+            Inbox.Post(() =>
+                Answer(caller, rejection is null ? OnStartAccepted(run, pid, id) : OnStartFailed(run, rejection, id))
+            );
         });
     }
 
@@ -109,7 +120,8 @@ internal sealed partial class Runs
         return [.. Unwanted.Where(run => run.IsUnit).Select(run => MarkerOf(run.Key)), .. _inDoubt.Values];
     }
 
-    private static void RunOnThread(Run run, Action work) => new Thread(() => work(), StackBytes) { Name = run.Record.Run.Unit, IsBackground = true }.Start();
+    private static void RunOnThread(Run run, Action work) =>
+        new Thread(() => work(), StackBytes) { Name = run.Record.Run.Unit, IsBackground = true }.Start();
 
     /// <summary>Called when the unit has started late or its main process has changed.</summary>
     private void UnitProcessChanged(Run run, int pid)
@@ -134,36 +146,46 @@ internal sealed partial class Runs
         }
     }
 
-    private void UnitFailed(Run run, string? reason) => End(run, reason is null
-        ? RunEnds.Create(run, null, FenceCause.None, BootClock.NowMs())
-        : new GuardEnd { Cause = GuardEndCause.NotStarted, Reason = Clip.To(reason, MaxReasonLength), EndedBootMs = BootClock.NowMs() });
+    private void UnitFailed(Run run, string? reason) =>
+        End(
+            run,
+            reason is null
+                ? RunEnds.Create(run, null, FenceCause.None, BootClock.NowMs())
+                : new GuardEnd
+                {
+                    Cause = GuardEndCause.NotStarted,
+                    Reason = Clip.To(reason, MaxReasonLength),
+                    EndedBootMs = BootClock.NowMs(),
+                }
+        );
 
     /// <summary>
     /// If the unit has stop commands, systemd runs them. During a machine shutdown it would not start them until the guard has
     /// exited, so in that case, and for units without stop commands, the processes are signalled according to KillMode.
     /// </summary>
     private void StopBySettings(Run run, int signal) => RunOnThread(run, () =>
-    {
-        var unit = run.Record.Run.Unit;
-        try
         {
-            if (run.Record.HasStop && !MachineState.IsShuttingDown())
+            var unit = run.Record.Run.Unit;
+            try
             {
-                Systemd.Stop(unit);
+                if (run.Record.HasStop && !MachineState.IsShuttingDown())
+                {
+                    Systemd.Stop(unit);
+                }
+                else if (!Systemd.Signal(unit, isForAll: run.Record.KillMode == UnitDropIn.DefaultKillMode, signal))
+                {
+                    Inbox.Post(() => SignalMainProcess(run, signal));
+                }
             }
-            else if (!Systemd.Signal(unit, isForAll: run.Record.KillMode == UnitDropIn.DefaultKillMode, signal))
+            catch (GuardException silence)
             {
+                log.Log($"{run.Key}: only its main process is signalled to stop: {silence.Message}");
                 Inbox.Post(() => SignalMainProcess(run, signal));
             }
-        }
-        catch (GuardException silence)
-        {
-            log.Log($"{run.Key}: only its main process is signalled to stop: {silence.Message}");
-            Inbox.Post(() => SignalMainProcess(run, signal));
-        }
-    });
+        });
 
-    private static void SignalMainProcess(Run run, int signal) => _ = run.Process is null ? 0 : Sys.Kill(run.Record.Run.Pid, signal);
+    private static void SignalMainProcess(Run run, int signal) =>
+        _ = run.Process is null ? 0 : Sys.Kill(run.Record.Run.Pid, signal);
 
     // systemd has reaped the process, so its pid may belong to another one by now. systemd itself kills what is left of the unit.
     private void UnitEnded(Run run)

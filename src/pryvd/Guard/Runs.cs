@@ -123,7 +123,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
     /// <summary>Finds the process that has listened on the port since before the run began.</summary>
     public GuardStranger FindPortOwner(RunKey key, int port) =>
-        Find(key) is { IsAlive: true, Record.StartTicks: > 0 and var ticks } && Listeners.FindOlderListener(port, ticks) is { } pid
+        Find(key) is { IsAlive: true, Record.StartTicks: > 0 and var ticks }
+        && Listeners.FindOlderListener(port, ticks) is { } pid
             ? new GuardStranger { Pid = pid, Program = Path.GetFileName(ProcessTable.ExecutableOf(pid)) ?? "" }
             : new GuardStranger();
 
@@ -228,7 +229,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     }
 
     /// <summary>Kills leftover processes of runs that have ended.</summary>
-    public void KillStrays() => _strays.Kill(Unwanted.Where(run => run.IsContainer).Select(run => MarkerOf(run.Key)), PendingUnitMarkers());
+    public void KillStrays() =>
+        _strays.Kill(Unwanted.Where(run => run.IsContainer).Select(run => MarkerOf(run.Key)), PendingUnitMarkers());
 
     /// <summary>Retries writing records that failed, for example because the disk was full.</summary>
     public void SaveUnsaved()

@@ -27,13 +27,25 @@ internal static class Spawner
         if (UserOf(request.User) is not { } user)
         {
             ExecutableCheck.Require(request.Command[0], null);
-            return Spawn([.. OpenFileLimit.WrapperCommand, .. request.Command], request.WorkingDirectory, environment, pipes.OutputEnd, pipes.ErrorEnd);
+            return Spawn(
+                [.. OpenFileLimit.WrapperCommand, .. request.Command],
+                request.WorkingDirectory,
+                environment,
+                pipes.OutputEnd,
+                pipes.ErrorEnd
+            );
         }
 
         pipes.Chown(user);
         ExecutableCheck.Require(request.Command[0], user);
         var command = AsUser(user, request.Command, request.Capabilities);
-        var pid = Spawn([.. OpenFileLimit.WrapperCommand, .. command], request.WorkingDirectory, environment, pipes.OutputEnd, pipes.ErrorEnd);
+        var pid = Spawn(
+            [.. OpenFileLimit.WrapperCommand, .. command],
+            request.WorkingDirectory,
+            environment,
+            pipes.OutputEnd,
+            pipes.ErrorEnd
+        );
         WaitForExec(pid, [command[0], .. OpenFileLimit.WrapperCommand.Take(1)], request, pipes);
         return pid;
     }
@@ -50,10 +62,20 @@ internal static class Spawner
         {
             var user = UserOf(request.User);
             ExecutableCheck.Require(request.Command[0], user);
-            (output, error) = (OpenFor(user, request.Output, request.OutputInode), OpenFor(user, request.Error, request.ErrorInode));
+            (output, error) = (
+                OpenFor(user, request.Output, request.OutputInode),
+                OpenFor(user, request.Error, request.ErrorInode)
+            );
             var command = user is null ? request.Command : AsUser(user, request.Command);
             var inputPath = request.Input.Length > 0 ? request.Input : NullDevice.Path;
-            var pid = Spawn(request.Limits is { } limits ? [.. ScopeOf(limits), .. command] : command, request.WorkingDirectory, environment, output, error, input is not null ? CallerFile.PathOf(input) : inputPath);
+            var pid = Spawn(
+                request.Limits is { } limits ? [.. ScopeOf(limits), .. command] : command,
+                request.WorkingDirectory,
+                environment,
+                output,
+                error,
+                input is not null ? CallerFile.PathOf(input) : inputPath
+            );
             OpenFileLimit.ApplyTo(pid);
             OomScore.Reset(pid);
             return pid;
@@ -69,18 +91,27 @@ internal static class Spawner
     /// systemd-run puts its own process into a scope with these limits and then execs the command. Without systemd-run, no limits
     /// apply.
     /// </summary>
-    private static IEnumerable<string> ScopeOf(GuardLimits limits) => !File.Exists(SystemdRunPath) ? [] :
-    [
-        SystemdRunPath, "--scope", "--quiet", "--collect",
-        .. SystemdRun.LiteralArgumentOptions(SystemdRunPath),
-        .. limits.MemoryBytes > 0 ? ["-p", $"MemoryMax={limits.MemoryBytes}"] : Array.Empty<string>(),
-        .. limits.CpuMillis > 0 ? ["-p", $"CPUQuota={Math.Max(1, limits.CpuMillis / 10)}%"] : Array.Empty<string>(),
-        .. limits.Tasks > 0 ? ["-p", $"TasksMax={limits.Tasks}"] : Array.Empty<string>(),
-        "--",
-    ];
+    private static IEnumerable<string> ScopeOf(GuardLimits limits) =>
+        !File.Exists(SystemdRunPath)
+            ? []
+            :
+            [
+                SystemdRunPath,
+                "--scope",
+                "--quiet",
+                "--collect",
+                .. SystemdRun.LiteralArgumentOptions(SystemdRunPath),
+                .. limits.MemoryBytes > 0 ? ["-p", $"MemoryMax={limits.MemoryBytes}"] : Array.Empty<string>(),
+                .. limits.CpuMillis > 0 ? ["-p", $"CPUQuota={Math.Max(1, limits.CpuMillis / 10)}%"] : Array.Empty<string>(),
+                .. limits.Tasks > 0 ? ["-p", $"TasksMax={limits.Tasks}"] : Array.Empty<string>(),
+                "--",
+            ];
 
-    private static SafeFileHandle Find(string path, ulong inode) => CallerFile.Find(path, inode)
-        ?? throw new GuardException($"{path} is no longer the file that the request referred to, so the command is not started: the caller is gone.");
+    private static SafeFileHandle Find(string path, ulong inode) =>
+        CallerFile.Find(path, inode)
+        ?? throw new GuardException(
+            $"{path} is no longer the file that the request referred to, so the command is not started: the caller is gone."
+        );
 
     private static int OpenFor(SystemUser? user, string path, ulong inode)
     {
@@ -100,15 +131,39 @@ internal static class Spawner
         return file;
     }
 
-    private static IReadOnlyList<string> AsUser(SystemUser user, IReadOnlyList<string> command, IReadOnlyList<string>? capabilities = null)
+    private static IReadOnlyList<string> AsUser(
+        SystemUser user,
+        IReadOnlyList<string> command,
+        IReadOnlyList<string>? capabilities = null
+    )
     {
         var setpriv = _setprivPaths.FirstOrDefault(File.Exists)
-            ?? throw new GuardException($"Running as user {user.Name} needs setpriv, which is missing on this machine: install util-linux.");
+            ?? throw new GuardException(
+                $"Running as user {user.Name} needs setpriv, which is missing on this machine: install util-linux."
+            );
         var more = string.Join(',', (capabilities ?? []).Select(name => $"+{name.ToLowerInvariant()}"));
-        return [setpriv, "--reuid", $"{user.Uid}", "--regid", $"{user.Gid}", "--init-groups", .. more.Length > 0 ? ["--inh-caps", more, "--ambient-caps", more] : Array.Empty<string>(), "--", .. command];
+        return
+        [
+            setpriv,
+            "--reuid",
+            $"{user.Uid}",
+            "--regid",
+            $"{user.Gid}",
+            "--init-groups",
+            .. more.Length > 0 ? ["--inh-caps", more, "--ambient-caps", more] : Array.Empty<string>(),
+            "--",
+            .. command,
+        ];
     }
 
-    private static int Spawn(IReadOnlyList<string> command, string folder, IEnumerable<string> environment, int output, int errorOutput, string input = NullDevice.Path)
+    private static int Spawn(
+        IReadOnlyList<string> command,
+        string folder,
+        IEnumerable<string> environment,
+        int output,
+        int errorOutput,
+        string input = NullDevice.Path
+    )
     {
         using var action = new SpawnAction(input, output, errorOutput);
         using var arguments = new NativeStrings(command);
@@ -124,11 +179,16 @@ internal static class Spawner
     }
 
     /// <exception cref="GuardException">There is no such user.</exception>
-    public static SystemUser RequireUser(string name) => SystemUser.Find(name)
-        ?? throw new GuardException($"There is no user '{name}' on this node. Create it, or set another one in the component file.");
+    public static SystemUser RequireUser(string name) =>
+        SystemUser.Find(name)
+        ?? throw new GuardException(
+            $"There is no user '{name}' on this node. Create it, or set another one in the component file."
+        );
 
     private static GuardException Failure(string executable, int error) =>
-        new($"{executable} could not be started: {(error == TooLong ? "its arguments and environment are too long" : Marshal.GetPInvokeErrorMessage(error))}.");
+        new(
+            $"{executable} could not be started: {(error == TooLong ? "its arguments and environment are too long" : Marshal.GetPInvokeErrorMessage(error))}."
+        );
 
     /// <summary>Null for the guard's own user.</summary>
     private static SystemUser? UserOf(string name)
@@ -157,8 +217,11 @@ internal static class Spawner
     // executable of the process.
     private static void WaitForExec(int pid, IEnumerable<string> tools, GuardOrder request, OutputPipes pipes)
     {
-        using var process = ProcessHandle.Open(pid) ?? throw new GuardException($"Process {pid} exited before it could be monitored.");
-        var wrappers = tools.Select(tool => Path.GetFullPath(new FileInfo(tool).ResolveLinkTarget(true)?.FullName ?? tool)).ToHashSet();
+        using var process = ProcessHandle.Open(pid)
+            ?? throw new GuardException($"Process {pid} exited before it could be monitored.");
+        var wrappers = tools
+            .Select(tool => Path.GetFullPath(new FileInfo(tool).ResolveLinkTarget(true)?.FullName ?? tool))
+            .ToHashSet();
         var deadline = BootClock.NowMs() + ExecTimeoutMs;
         while (!process.WaitForExit(1))
         {
@@ -172,11 +235,16 @@ internal static class Spawner
                 _ = Sys.Kill(-pid, PosixSignals.Kill);
                 _ = process.WaitForExit(ExecTimeoutMs);
                 process.Reap();
-                throw new GuardException($"{request.Command[0]} did not start within {ExecTimeoutMs / 1000} s as user {request.User}.");
+                throw new GuardException(
+                    $"{request.Command[0]} did not start within {ExecTimeoutMs / 1000} s as user {request.User}."
+                );
             }
         }
 
-        if (process.PeekExit() is { ExitCode: CannotExecuteExitCode or NotFoundExitCode } && ReadSetprivError(pipes) is { } message)
+        if (
+            process.PeekExit() is { ExitCode: CannotExecuteExitCode or NotFoundExitCode }
+            && ReadSetprivError(pipes) is { } message
+        )
         {
             process.Reap();
             throw new GuardException($"{request.Command[0]} could not be started as user {request.User}: {message}");

@@ -18,7 +18,9 @@ internal static class SystemdRun
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new GuardException($"Cannot read {executable}, which applies the instance's resource limits: {failure.Message}");
+            throw new GuardException(
+                $"Cannot read {executable}, which applies the instance's resource limits: {failure.Message}"
+            );
         }
     }
 }

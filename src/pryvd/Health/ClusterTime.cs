@@ -12,7 +12,13 @@ namespace Pryvd.Health;
 /// <param name="ApartSince">Since when the clocks have differed by more than <see cref="Leap"/>, or null.</param>
 /// <param name="BackToMs">The time of the clocks, once they have been far behind for long enough. The cluster time should be set
 /// back to it.</param>
-public sealed record ClusterTime(long AtMs, TimeSpan Passed, bool IsAhead = false, TimeSpan? ApartSince = null, long? BackToMs = null)
+public sealed record ClusterTime(
+    long AtMs,
+    TimeSpan Passed,
+    bool IsAhead = false,
+    TimeSpan? ApartSince = null,
+    long? BackToMs = null
+)
 {
     /// <summary>
     /// The largest difference that is accepted immediately. A cluster that was off over a long weekend gets the right time at

@@ -26,24 +26,46 @@ public sealed record ClusterView
     /// <param name="applied">The leader's applied index.</param>
     /// <param name="reportInterval">Reports normally arrive at least this often. After a longer gap, the previous report says nothing about
     /// how far the node should be by now.</param>
-    public ClusterView Observe(NodeReport report, TimeSpan now, long applied = long.MaxValue, TimeSpan reportInterval = default) =>
+    public ClusterView Observe(
+        NodeReport report,
+        TimeSpan now,
+        long applied = long.MaxValue,
+        TimeSpan reportInterval = default
+    ) =>
         Find(report.Node) is var known && known?.Run == report.Run && known.Sequence >= report.Sequence
             ? this
-            : this with { Nodes = Nodes.SetItem(report.Node, NodeView.Create(report, known, now) with { LeaderApplied = applied, Due = known is not null && now - known.ReceivedAt < reportInterval ? known.LeaderApplied : applied }) };
+            : this with
+            {
+                Nodes = Nodes.SetItem(
+                    report.Node,
+                    NodeView.Create(report, known, now) with
+                    {
+                        LeaderApplied = applied,
+                        Due = known is not null && now - known.ReceivedAt < reportInterval ? known.LeaderApplied : applied,
+                    }
+                ),
+            };
 
     /// <summary>
     /// Excludes a period in which the leader itself was paused, so that it does not count as silence of any node.
     /// </summary>
-    public ClusterView ExcludePause(TimeSpan pause) => this with
-    {
-        ListeningSince = ListeningSince + pause,
-        Nodes = Nodes.ToImmutableDictionary(node => node.Key, node => node.Value with { ReceivedAt = node.Value.ReceivedAt + pause }),
-        Awaited = Awaited.ToImmutableDictionary(node => node.Key, node => node.Value + pause),
-    };
+    public ClusterView ExcludePause(TimeSpan pause) =>
+        this with
+        {
+            ListeningSince = ListeningSince + pause,
+            Nodes = Nodes.ToImmutableDictionary(
+                node => node.Key,
+                node => node.Value with { ReceivedAt = node.Value.ReceivedAt + pause }
+            ),
+            Awaited = Awaited.ToImmutableDictionary(node => node.Key, node => node.Value + pause),
+        };
 
     /// <summary>Sets the nodes that are expected to report. For newly added nodes, the wait starts now (H2).</summary>
     public ClusterView Await(IEnumerable<NodeId> nodes, TimeSpan now) =>
-        this with { Awaited = nodes.ToImmutableDictionary(node => node, node => Awaited.GetValueOrDefault(node, now)) };
+        this with
+        {
+            Awaited = nodes.ToImmutableDictionary(node => node, node => Awaited.GetValueOrDefault(node, now)),
+        };
 
     public NodeView? Find(NodeId node) => Nodes.GetValueOrDefault(node);
 
@@ -66,7 +88,10 @@ public sealed record ClusterView
     /// </summary>
     public bool IsStopped(Assignment assignment, InstanceStatus? status) =>
         !assignment.Wanted
-        && (status is null or { State: InstanceState.Stopped } || (status.State == InstanceState.DataLost && assignment.Rollback.BlocksStart))
+        && (
+            status is null or { State: InstanceState.Stopped }
+            || (status.State == InstanceState.DataLost && assignment.Rollback.BlocksStart)
+        )
         && Find(assignment.Node) is { } node
         && node.Applied >= Math.Max(assignment.Changed.Value, status?.Changed.Value ?? 0)
         && !node.IsPartial

@@ -76,24 +76,38 @@ public sealed record DiskSpaceTrend
     /// <summary>Returns the warning for operators, or null while there is enough space.</summary>
     /// <param name="node">The node's name.</param>
     /// <param name="taken">A description of what uses most of the space.</param>
-    public NodeCondition? ToCondition(string node, string taken) => Kind == NodeConditionKind.None ? null : new(
-        Kind,
-        (Kind == NodeConditionKind.DiskFull ? $"The disk of {node} is full" : $"The disk of {node} is nearly full")
-        + $": {RemainingText}{(Kind == NodeConditionKind.DiskFilling && FullIn is { } soon && soon < Far ? $", and at the current rate it is full in {Age.Format((long)soon.TotalMilliseconds)}" : "")}. "
-        + $"Most of it: {taken}. Delete unneeded files, enlarge the disk, or move instances to other nodes{(Kind == NodeConditionKind.DiskFull ? "; the node itself keeps running" : "")}.");
+    public NodeCondition? ToCondition(string node, string taken) =>
+        Kind == NodeConditionKind.None
+            ? null
+            : new(
+                Kind,
+                (Kind == NodeConditionKind.DiskFull ? $"The disk of {node} is full" : $"The disk of {node} is nearly full")
+                    + $": {RemainingText}{(Kind == NodeConditionKind.DiskFilling && FullIn is { } soon && soon < Far ? $", and at the current rate it is full in {Age.Format((long)soon.TotalMilliseconds)}" : "")}. "
+                    + $"Most of it: {taken}. Delete unneeded files, enlarge the disk, or move instances to other nodes{(Kind == NodeConditionKind.DiskFull ? "; the node itself keeps running" : "")}."
+            );
 
-    private string RemainingText => Space.Files > 0 && Space.FreeFiles < Space.Files / 20
-        ? $"{Space.FreeFiles} more files can be created on it"
-        : $"{Quantities.FormatApproximateSize(Space.FreeBytes)} of {Quantities.FormatApproximateSize(Space.Bytes)} are free";
+    private string RemainingText =>
+        Space.Files > 0 && Space.FreeFiles < Space.Files / 20
+            ? $"{Space.FreeFiles} more files can be created on it"
+            : $"{Quantities.FormatApproximateSize(Space.FreeBytes)} of {Quantities.FormatApproximateSize(Space.Bytes)} are free";
 
     private NodeConditionKind Classify(NodeConditionKind before)
     {
-        if (IsShort(before == NodeConditionKind.DiskFull, Math.Min(Space.Bytes / 50, MaxFullThreshold), Math.Max(1, Space.Files / 1_000)))
+        if (
+            IsShort(
+                before == NodeConditionKind.DiskFull,
+                Math.Min(Space.Bytes / 50, MaxFullThreshold),
+                Math.Max(1, Space.Files / 1_000)
+            )
+        )
         {
             return NodeConditionKind.DiskFull;
         }
 
-        if (IsShort(before != NodeConditionKind.None, Math.Min(Space.Bytes / 10, MaxFillingThreshold), Space.Files / 20) || IsSoonFull)
+        if (
+            IsShort(before != NodeConditionKind.None, Math.Min(Space.Bytes / 10, MaxFillingThreshold), Space.Files / 20)
+            || IsSoonFull
+        )
         {
             return NodeConditionKind.DiskFilling;
         }
@@ -102,7 +116,8 @@ public sealed record DiskSpaceTrend
     }
 
     private bool IsShort(bool wasShort, long bytes, long files) =>
-        Space.FreeBytes < (wasShort ? Hysteresis : 1) * bytes || (Space.Files > 0 && Space.FreeFiles < (wasShort ? Hysteresis : 1) * files);
+        Space.FreeBytes < (wasShort ? Hysteresis : 1) * bytes
+        || (Space.Files > 0 && Space.FreeFiles < (wasShort ? Hysteresis : 1) * files);
 
     private bool IsSoonFull => Now - History.Peek().At >= SteadyAfter && FullIn < Soon;
 }

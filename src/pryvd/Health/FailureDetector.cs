@@ -17,17 +17,38 @@ public static class FailureDetector
 
     /// <param name="self">The leader's own node.</param>
     /// <param name="applied">The leader's applied index.</param>
-    public static Judgement Evaluate(ClusterState state, ClusterView view, NodeId self, HealthTiming timing, long applied, TimeSpan now)
+    public static Judgement Evaluate(
+        ClusterState state,
+        ClusterView view,
+        NodeId self,
+        HealthTiming timing,
+        long applied,
+        TimeSpan now
+    )
     {
         var watched = Watched(state).ToList();
-        List<StateVerdict> verdicts = [.. watched.Where(node => HasRecovered(node, view, timing, applied, now)).Select(RecoveredVerdict), .. watched.Where(node => IsShuttingDown(node, view)).Select(ShutdownVerdict)];
-        var unresponsive = watched.Where(node => node.State != NodeState.Dead && !IsShuttingDown(node, view) && SilenceOf(node, state, view, now) >= timing.Suspect).ToList();
+        List<StateVerdict> verdicts =
+        [
+            .. watched.Where(node => HasRecovered(node, view, timing, applied, now)).Select(RecoveredVerdict),
+            .. watched.Where(node => IsShuttingDown(node, view)).Select(ShutdownVerdict),
+        ];
+        var unresponsive = watched
+            .Where(node =>
+                node.State != NodeState.Dead && !IsShuttingDown(node, view) && SilenceOf(node, state, view, now) >= timing.Suspect
+            )
+            .ToList();
         if (FindPauseReason(watched.Count, unresponsive, view, self, timing, now) is { } paused)
         {
             return new Judgement(verdicts, unresponsive.Count > 0 ? paused : null);
         }
 
-        return new Judgement([.. verdicts, .. unresponsive.Select(node => Next(node, SilenceOf(node, state, view, now), timing)).OfType<StateVerdict>()], null);
+        return new Judgement(
+            [
+                .. verdicts,
+                .. unresponsive.Select(node => Next(node, SilenceOf(node, state, view, now), timing)).OfType<StateVerdict>(),
+            ],
+            null
+        );
     }
 
     /// <summary>
@@ -39,20 +60,26 @@ public static class FailureDetector
     /// <summary>The nodes that should report.</summary>
     public static IEnumerable<Node> Watched(ClusterState state) => state.Nodes.Active.Where(IsWatched);
 
-    public static Liveness LivenessOf(NodeId node, ClusterView view, HealthTiming timing, TimeSpan now) => view.SilenceOf(node, now) switch
-    {
-        var silence when silence >= timing.Dead => Liveness.Dead,
-        var silence when silence >= timing.Unreachable => Liveness.Unreachable,
-        var silence when silence >= timing.Suspect => Liveness.Suspect,
-        _ => Liveness.Alive,
-    };
+    public static Liveness LivenessOf(NodeId node, ClusterView view, HealthTiming timing, TimeSpan now) =>
+        view.SilenceOf(node, now) switch
+        {
+            var silence when silence >= timing.Dead => Liveness.Dead,
+            var silence when silence >= timing.Unreachable => Liveness.Unreachable,
+            var silence when silence >= timing.Suspect => Liveness.Suspect,
+            _ => Liveness.Alive,
+        };
 
     /// <summary>Whether so many nodes are unresponsive that a network failure is more likely than node failures.</summary>
     public static bool AreMany(int unresponsive, int watched) => unresponsive > Math.Max(FewNodes, watched / ManyDivisor);
 
     /// <summary>Nodes in maintenance may be off, and nodes that join for the first time are handled elsewhere.</summary>
     private static bool IsWatched(Node node) =>
-        node.State is NodeState.Ready or NodeState.Draining or NodeState.Decommissioning or NodeState.Unreachable or NodeState.Dead
+        node.State
+            is NodeState.Ready
+                or NodeState.Draining
+                or NodeState.Decommissioning
+                or NodeState.Unreachable
+                or NodeState.Dead
         || node is { State: NodeState.Commissioning, Transitions: > 1 };
 
     /// <summary>
@@ -73,18 +100,30 @@ public static class FailureDetector
     /// <summary>
     /// Whether the node reported that its machine is shutting down. This applies even while verdicts are paused.
     /// </summary>
-    private static bool IsShuttingDown(Node node, ClusterView view) => node.State != NodeState.Dead && view.Find(node.Id) is { MachineEnds: true };
+    private static bool IsShuttingDown(Node node, ClusterView view) =>
+        node.State != NodeState.Dead && view.Find(node.Id) is { MachineEnds: true };
 
-    private static StateVerdict ShutdownVerdict(Node node) => new(node, node.State == NodeState.Unreachable ? NodeState.Dead : NodeState.Unreachable, "its machine goes down");
+    private static StateVerdict ShutdownVerdict(Node node) =>
+        new(node, node.State == NodeState.Unreachable ? NodeState.Dead : NodeState.Unreachable, "its machine goes down");
 
     /// <summary>A recovered node returns to its previous state, such as draining.</summary>
     private static StateVerdict RecoveredVerdict(Node node) => new(node, node.StateOnReturn, "it reports again");
 
-    private static string? FindPauseReason(int watched, List<Node> unresponsive, ClusterView view, NodeId self, HealthTiming timing, TimeSpan now)
+    private static string? FindPauseReason(
+        int watched,
+        List<Node> unresponsive,
+        ClusterView view,
+        NodeId self,
+        HealthTiming timing,
+        TimeSpan now
+    )
     {
         if (now - view.ListeningSince < timing.Dead)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"this leader has received reports for {Seconds(now - view.ListeningSince)} s; it marks no node as unresponsive before {Seconds(timing.Dead)} s");
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"this leader has received reports for {Seconds(now - view.ListeningSince)} s; it marks no node as unresponsive before {Seconds(timing.Dead)} s"
+            );
         }
 
         if (view.Find(self) is null || view.SilenceOf(self, now) >= timing.Suspect)
@@ -97,12 +136,17 @@ public static class FailureDetector
             : null;
     }
 
-    private static StateVerdict? Next(Node node, TimeSpan silence, HealthTiming timing) => node.State switch
-    {
-        NodeState.Unreachable when silence >= timing.Dead => new(node, NodeState.Dead, $"no report for {Seconds(silence)} s"),
-        not (NodeState.Unreachable or NodeState.Dead) when silence >= timing.Unreachable => new(node, NodeState.Unreachable, $"no report for {Seconds(silence)} s"),
-        _ => null,
-    };
+    private static StateVerdict? Next(Node node, TimeSpan silence, HealthTiming timing) =>
+        node.State switch
+        {
+            NodeState.Unreachable when silence >= timing.Dead => new(node, NodeState.Dead, $"no report for {Seconds(silence)} s"),
+            not (NodeState.Unreachable or NodeState.Dead) when silence >= timing.Unreachable => new(
+                node,
+                NodeState.Unreachable,
+                $"no report for {Seconds(silence)} s"
+            ),
+            _ => null,
+        };
 
     private static string Seconds(TimeSpan span) => span.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
 }

@@ -41,8 +41,11 @@ public sealed record HealthTiming
     /// <summary>The longest lease that can be valid, whichever leader granted it.</summary>
     public TimeSpan MaxLease => LeaseShareOf(Dead);
 
-    public static HealthTiming From(ClusterState state) => From(
-        TimeSpan.FromMilliseconds(state.Settings.DeadTimeoutMs), TimeSpan.FromMilliseconds(state.Cluster?.PreviousDeadTimeoutMs ?? 0));
+    public static HealthTiming From(ClusterState state) =>
+        From(
+            TimeSpan.FromMilliseconds(state.Settings.DeadTimeoutMs),
+            TimeSpan.FromMilliseconds(state.Cluster?.PreviousDeadTimeoutMs ?? 0)
+        );
 
     /// <param name="deadTimeout">The configured value.</param>
     /// <param name="previous">A longer previous value that may still apply, or zero.</param>

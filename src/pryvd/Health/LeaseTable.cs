@@ -29,7 +29,12 @@ public sealed record LeaseTable
     {
         var until = receivedAt + HealthTiming.WaitFor(ttl);
         var before = Find(claim.Instance);
-        var lease = new Lease(claim.Generation, report.Run, report.Sequence, before is null || until > before.Until ? until : before.Until);
+        var lease = new Lease(
+            claim.Generation,
+            report.Run,
+            report.Sequence,
+            before is null || until > before.Until ? until : before.Until
+        );
         return this with { Leases = Leases.SetItem(claim.Instance, lease) };
     }
 
@@ -39,10 +44,24 @@ public sealed record LeaseTable
     /// </summary>
     public LeaseTable Shorten(NodeReport report, TimeSpan receivedAt)
     {
-        var shorter = report.Claims
-            .Where(claim => claim.Remaining is { } remaining && Find(claim.Instance) is { } lease && lease.Generation == claim.Generation
-                && lease.Run == report.Run && lease.Sequence < report.Sequence && receivedAt + HealthTiming.WaitFor(remaining) < lease.Until)
-            .Select(claim => KeyValuePair.Create(claim.Instance, Find(claim.Instance)! with { Until = receivedAt + HealthTiming.WaitFor(claim.Remaining!.Value) }))
+        var shorter = report
+            .Claims.Where(claim =>
+                claim.Remaining is { } remaining
+                && Find(claim.Instance) is { } lease
+                && lease.Generation == claim.Generation
+                && lease.Run == report.Run
+                && lease.Sequence < report.Sequence
+                && receivedAt + HealthTiming.WaitFor(remaining) < lease.Until
+            )
+            .Select(claim =>
+                KeyValuePair.Create(
+                    claim.Instance,
+                    Find(claim.Instance)! with
+                    {
+                        Until = receivedAt + HealthTiming.WaitFor(claim.Remaining!.Value),
+                    }
+                )
+            )
             .ToList();
         return shorter.Count == 0 ? this : this with { Leases = Leases.SetItems(shorter) };
     }
@@ -54,9 +73,15 @@ public sealed record LeaseTable
     public LeaseTable Release(NodeReport report, AssignmentTable assignments)
     {
         var claimed = report.Claims.Select(claim => claim.Instance).ToHashSet();
-        var released = assignments.On(report.Node).Where(assignment =>
-            (report.MachineEnds || (!assignment.Wanted && report.Applied >= assignment.Changed.Value)) && !claimed.Contains(assignment.Instance)
-            && Find(assignment.Instance) is { } lease && lease.Run == report.Run && lease.Sequence < report.Sequence);
+        var released = assignments
+            .On(report.Node)
+            .Where(assignment =>
+                (report.MachineEnds || (!assignment.Wanted && report.Applied >= assignment.Changed.Value))
+                && !claimed.Contains(assignment.Instance)
+                && Find(assignment.Instance) is { } lease
+                && lease.Run == report.Run
+                && lease.Sequence < report.Sequence
+            );
         return this with { Leases = Leases.RemoveRange(released.Select(assignment => assignment.Instance)) };
     }
 
@@ -64,11 +89,15 @@ public sealed record LeaseTable
     /// <param name="grace">The grace period of the instance's node. A previous leader may have extended the lease by it.</param>
     /// <param name="freshAsOf">The state used for the decision includes everything that was committed before this time.</param>
     public bool HasExpired(InstanceId instance, HealthTiming timing, TimeSpan grace, TimeSpan freshAsOf) =>
-        freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace) && (Find(instance) is not { } lease || freshAsOf >= lease.Until);
+        freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace)
+        && (Find(instance) is not { } lease || freshAsOf >= lease.Until);
 
     /// <summary>Removes expired leases.</summary>
     public LeaseTable Prune(TimeSpan freshAsOf) =>
-        this with { Leases = Leases.RemoveRange(Leases.Where(item => item.Value.Until <= freshAsOf).Select(item => item.Key)) };
+        this with
+        {
+            Leases = Leases.RemoveRange(Leases.Where(item => item.Value.Until <= freshAsOf).Select(item => item.Key)),
+        };
 }
 
 /// <summary>A lease that this leader has granted.</summary>

@@ -44,12 +44,14 @@ public sealed record NodeReport
     public IReadOnlyList<WorkResult> Work { get; init; } = [];
 
     /// <summary>Replication positions of the instance copies that report one.</summary>
-    public ImmutableDictionary<InstanceId, ReplicaPosition> Positions { get; init; } = ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
+    public ImmutableDictionary<InstanceId, ReplicaPosition> Positions { get; init; } =
+        ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
 
     public ImmutableDictionary<InstanceId, Restarts> Restarts { get; init; } = ImmutableDictionary<InstanceId, Restarts>.Empty;
 
     /// <summary>The standbys that the node keeps.</summary>
-    public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } = ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
+    public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } =
+        ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
     /// <summary>The machine is shutting down: its instances stop, and this daemon process starts no new ones.</summary>
     public bool MachineEnds { get; init; }

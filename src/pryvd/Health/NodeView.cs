@@ -48,17 +48,20 @@ public sealed record NodeView
 
     public IReadOnlyList<WorkResult> Work { get; init; } = [];
 
-    public ImmutableDictionary<InstanceId, ReplicaPosition> Positions { get; init; } = ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
+    public ImmutableDictionary<InstanceId, ReplicaPosition> Positions { get; init; } =
+        ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
 
     public ImmutableDictionary<InstanceId, Restarts> Restarts { get; init; } = ImmutableDictionary<InstanceId, Restarts>.Empty;
 
-    public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } = ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
+    public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } =
+        ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
     /// <summary>
     /// The positions in the previous report. A copy's current position is compared with another copy's previous one, so that the
     /// order of reports does not matter.
     /// </summary>
-    public ImmutableDictionary<InstanceId, ReplicaPosition> PreviousPositions { get; init; } = ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
+    public ImmutableDictionary<InstanceId, ReplicaPosition> PreviousPositions { get; init; } =
+        ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
 
     /// <summary>The positions 30 to 60 seconds ago, or null if not known yet.</summary>
     public ImmutableDictionary<InstanceId, ReplicaPosition>? OldPositions { get; init; }
@@ -68,28 +71,35 @@ public sealed record NodeView
 
     /// <param name="previous">The node's view before this report.</param>
     /// <param name="now">When the report arrived.</param>
-    public static NodeView Create(NodeReport report, NodeView? previous, TimeSpan now) => WithOldPositions(previous, now, new()
-    {
-        ReceivedAt = now,
-        Run = report.Run,
-        Sequence = report.Sequence,
-        Capacity = report.Capacity,
-        Score = report.Score,
-        Tags = report.Tags,
-        Differing = [.. report.Differing],
-        IsPartial = report.IsPartial,
-        Claimed = [.. report.Claims.Select(claim => claim.Instance)],
-        LeaseRemaining = report.Claims.All(claim => claim.Remaining is not null) ? report.Claims.Select(claim => claim.Remaining!.Value).DefaultIfEmpty().Max() : null,
-        Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
-        Applied = report.Applied,
-        Stopping = report.Stopping,
-        MachineEnds = report.MachineEnds,
-        Work = report.Work,
-        Positions = report.Positions,
-        Restarts = report.Restarts,
-        Standbys = report.Standbys,
-        PreviousPositions = previous?.Positions ?? report.Positions,
-    });
+    public static NodeView Create(NodeReport report, NodeView? previous, TimeSpan now) =>
+        WithOldPositions(
+            previous,
+            now,
+            new()
+            {
+                ReceivedAt = now,
+                Run = report.Run,
+                Sequence = report.Sequence,
+                Capacity = report.Capacity,
+                Score = report.Score,
+                Tags = report.Tags,
+                Differing = [.. report.Differing],
+                IsPartial = report.IsPartial,
+                Claimed = [.. report.Claims.Select(claim => claim.Instance)],
+                LeaseRemaining = report.Claims.All(claim => claim.Remaining is not null)
+                    ? report.Claims.Select(claim => claim.Remaining!.Value).DefaultIfEmpty().Max()
+                    : null,
+                Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
+                Applied = report.Applied,
+                Stopping = report.Stopping,
+                MachineEnds = report.MachineEnds,
+                Work = report.Work,
+                Positions = report.Positions,
+                Restarts = report.Restarts,
+                Standbys = report.Standbys,
+                PreviousPositions = previous?.Positions ?? report.Positions,
+            }
+        );
 
     private static NodeView WithOldPositions(NodeView? previous, TimeSpan now, NodeView next)
     {
@@ -103,14 +113,24 @@ public sealed record NodeView
             return next with { OldPositions = previous.OldPositions, Aging = previous.Aging };
         }
 
-        return next with { OldPositions = previous.Aging.Positions, Aging = (now, next.Positions) };
+        return next with
+        {
+            OldPositions = previous.Aging.Positions,
+            Aging = (now, next.Positions),
+        };
     }
 
     /// <summary>
     /// Whether two reports are equivalent, ignoring values that always change. For the score, only zero or non-zero matters.
     /// </summary>
     public bool IsEquivalentTo(NodeView other) =>
-        Capacity == other.Capacity && Score > 0 == other.Score > 0 && Tags.Equals(other.Tags)
-        && Stopping == other.Stopping && MachineEnds == other.MachineEnds && Differing.SetEquals(other.Differing) && Claimed.SetEquals(other.Claimed)
-        && Homes.Hash == other.Homes.Hash && Homes.IsKnown == other.Homes.IsKnown;
+        Capacity == other.Capacity
+        && Score > 0 == other.Score > 0
+        && Tags.Equals(other.Tags)
+        && Stopping == other.Stopping
+        && MachineEnds == other.MachineEnds
+        && Differing.SetEquals(other.Differing)
+        && Claimed.SetEquals(other.Claimed)
+        && Homes.Hash == other.Homes.Hash
+        && Homes.IsKnown == other.Homes.IsKnown;
 }

@@ -22,7 +22,9 @@ public static class Retirement
     public static bool IsDue(int afterMinutes, TimeSpan dead, TimeSpan missed)
     {
         var after = TimeSpan.FromMinutes(afterMinutes);
-        return afterMinutes > 0 && missed >= (after < MinObservedSilence ? after : MinObservedSilence) && (dead > missed ? dead : missed) >= after;
+        return afterMinutes > 0
+            && missed >= (after < MinObservedSilence ? after : MinObservedSilence)
+            && (dead > missed ? dead : missed) >= after;
     }
 
     /// <summary>Returns why the dead node cannot be retired, or null if it can.</summary>
@@ -40,9 +42,23 @@ public static class Retirement
             return "it is a voter, and no other node has replaced it. Add a node, or decommission this one";
         }
 
-        var homes = state.Running.Assignments.On(node.Id).Where(item => item is { HomeMade: true, Spec: { KeepsData: true, OnEachNode: false }, Role: not InstanceRole.Follower }).Select(item => item.Instance)
-            .Union(CopyPolicy.LastCopiesOn(state, node.Id).Where(copy => copy.Kind != LastCopyKind.Deleted).Select(copy => copy.Instance))
-            .Select(instance => instance.ToString()).Order(StringComparer.Ordinal).ToList();
-        return homes.Count == 0 ? null : $"it has the data of {string.Join(", ", homes.Take(10))}{(homes.Count > 10 ? $" and {homes.Count - 10} more" : "")}. Decommission it if that data is not needed";
+        var homes = state
+            .Running.Assignments.On(node.Id)
+            .Where(item =>
+                item is { HomeMade: true, Spec: { KeepsData: true, OnEachNode: false }, Role: not InstanceRole.Follower }
+            )
+            .Select(item => item.Instance)
+            .Union(
+                CopyPolicy
+                    .LastCopiesOn(state, node.Id)
+                    .Where(copy => copy.Kind != LastCopyKind.Deleted)
+                    .Select(copy => copy.Instance)
+            )
+            .Select(instance => instance.ToString())
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        return homes.Count == 0
+            ? null
+            : $"it has the data of {string.Join(", ", homes.Take(10))}{(homes.Count > 10 ? $" and {homes.Count - 10} more" : "")}. Decommission it if that data is not needed";
     }
 }

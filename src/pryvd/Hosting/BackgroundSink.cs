@@ -28,7 +28,8 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly MessageTemplate DroppedTemplate = new MessageTemplateParser().Parse(
-        "{Missing} entries of the log are missing here, {Audit} of them for audit or security: the output could not keep up");
+        "{Missing} entries of the log are missing here, {Audit} of them for audit or security: the output could not keep up"
+    );
 
     private readonly object _gate = new();
     private readonly ITextFormatter _formatter;
@@ -145,7 +146,10 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         if (_dropped > 0)
         {
             LogEventProperty[] counts = [new("Missing", new ScalarValue(_dropped)), new("Audit", new ScalarValue(_droppedAudit))];
-            AddText(new LogEvent(_lastDroppedAt, LogEventLevel.Warning, exception: null, DroppedTemplate, counts), _buffer.Length);
+            AddText(
+                new LogEvent(_lastDroppedAt, LogEventLevel.Warning, exception: null, DroppedTemplate, counts),
+                _buffer.Length
+            );
             (_dropped, _droppedAudit) = (0, 0);
         }
     }

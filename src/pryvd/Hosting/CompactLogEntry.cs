@@ -18,7 +18,8 @@ internal abstract class CompactLogEntry : LogEventPropertyValue
     /// <summary>Writes the entry's fields as members of a JSON object, without the braces.</summary>
     public abstract void WriteProperties(TextWriter json);
 
-    public override void Render(TextWriter output, string? format = null, IFormatProvider? formatProvider = null) => output.Write(Message);
+    public override void Render(TextWriter output, string? format = null, IFormatProvider? formatProvider = null) =>
+        output.Write(Message);
 
     /// <summary>Returns the compact entry of a log event, or null for an ordinary event.</summary>
     public static CompactLogEntry? From(LogEvent entry) =>

@@ -111,7 +111,10 @@ internal sealed class ConfigFile
         var known = SettingKey.All.FirstOrDefault(candidate => candidate.Key == key.Value);
         if (known is null)
         {
-            Report(key, $"unknown key '{key.Value}'.{SpellingSuggestion.Hint(key.Value, SettingKey.All.Select(candidate => candidate.Key))}");
+            Report(
+                key,
+                $"unknown key '{key.Value}'.{SpellingSuggestion.Hint(key.Value, SettingKey.All.Select(candidate => candidate.Key))}"
+            );
             return null;
         }
 

@@ -24,7 +24,14 @@ internal sealed class ConfigReloader : IDisposable
     /// <param name="read">Loads the configuration from all sources.</param>
     /// <param name="running">The options that the daemon was started with.</param>
     /// <param name="status">Returns the node's status text for systemd.</param>
-    public ConfigReloader(ServiceManager systemd, Func<ConfigResult> read, DaemonOptions running, LoggingLevelSwitch level, Func<string> status, ILogger log)
+    public ConfigReloader(
+        ServiceManager systemd,
+        Func<ConfigResult> read,
+        DaemonOptions running,
+        LoggingLevelSwitch level,
+        Func<string> status,
+        ILogger log
+    )
     {
         (_systemd, _read, _running, _level, _status, _log) = (systemd, read, running, level, status, log);
         _registration = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>

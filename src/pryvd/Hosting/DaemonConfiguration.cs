@@ -15,14 +15,20 @@ public static class DaemonConfiguration
     /// <param name="flags">Values given on the command line, by key of the setting (data_dir).</param>
     /// <param name="environment">Looks up a variable.</param>
     public static ConfigResult Load(
-        string? configFile, IReadOnlyDictionary<string, IReadOnlyList<string>> flags, Func<string, string?> environment)
+        string? configFile,
+        IReadOnlyDictionary<string, IReadOnlyList<string>> flags,
+        Func<string, string?> environment
+    )
     {
         var named = configFile ?? environment(ConfigVariable);
-        var file = named is null && !File.Exists(DaemonOptions.DefaultConfigFile)
-            ? ([], [])
-            : ReadFile(named ?? DaemonOptions.DefaultConfigFile);
-        var merged = SettingKey.All
-            .Select(key => FromFlag(key, flags) ?? FromVariable(key, environment) ?? file.Settings.FirstOrDefault(s => s.Key == key.Key))
+        var file =
+            named is null && !File.Exists(DaemonOptions.DefaultConfigFile)
+                ? ([], [])
+                : ReadFile(named ?? DaemonOptions.DefaultConfigFile);
+        var merged = SettingKey
+            .All.Select(key =>
+                FromFlag(key, flags) ?? FromVariable(key, environment) ?? file.Settings.FirstOrDefault(s => s.Key == key.Key)
+            )
             .OfType<Setting>()
             .ToDictionary(setting => setting.Key);
         return OptionsValidator.Validate(merged, file.Problems, Environment.MachineName);
@@ -41,7 +47,10 @@ public static class DaemonConfiguration
         {
             if (BoundedFile.Read(path, MaxBytesPerCharacter * ConfigFile.MaxLength) is not { } bytes)
             {
-                return ([], [new ConfigError(path, $"the file has more than {ConfigFile.MaxLength} characters, which is the limit.")]);
+                return (
+                    [],
+                    [new ConfigError(path, $"the file has more than {ConfigFile.MaxLength} characters, which is the limit.")]
+                );
             }
 
             var (text, error) = FileText.Decode(bytes);
@@ -49,7 +58,15 @@ public static class DaemonConfiguration
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return ([], [new ConfigError(path, Directory.Exists(path) ? "it is a directory; name a file" : $"the file cannot be read: {e.Message}")]);
+            return (
+                [],
+                [
+                    new ConfigError(
+                        path,
+                        Directory.Exists(path) ? "it is a directory; name a file" : $"the file cannot be read: {e.Message}"
+                    ),
+                ]
+            );
         }
     }
 
@@ -67,7 +84,9 @@ public static class DaemonConfiguration
         }
 
         var isMany = key.Kind is SettingKind.List or SettingKind.Map;
-        string[] values = isMany ? value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) : [value];
+        string[] values = isMany
+            ? value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            : [value];
         return new Setting(key.Key, values.Select(one => new SettingItem(Resolve(key, one), key.Variable)).ToList());
     }
 

@@ -13,7 +13,8 @@ internal static class DataFolderCheck
     /// Execute permission is allowed, so that components that run as their own users can reach their homes without seeing
     /// anything else.
     /// </summary>
-    private const UnixFileMode OthersReadWrite = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
+    private const UnixFileMode OthersReadWrite =
+        UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
 
     /// <summary>Creates the folder if it is missing, and rejects one that other users can access.</summary>
     /// <exception cref="StartupException">Its owner or mode is wrong.</exception>
@@ -39,5 +40,6 @@ internal static class DataFolderCheck
     }
 
     /// <summary>Follows a symbolic link, for example to a folder on another disk.</summary>
-    private static string Target(string folder) => Directory.ResolveLinkTarget(folder, returnFinalTarget: true)?.FullName ?? folder;
+    private static string Target(string folder) =>
+        Directory.ResolveLinkTarget(folder, returnFinalTarget: true)?.FullName ?? folder;
 }

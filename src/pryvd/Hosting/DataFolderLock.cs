@@ -19,11 +19,15 @@ public sealed class DataFolderLock : IDisposable
             return LockFile.TryAcquire(Path.Combine(dataFolder, "LOCK"), out var holder) is { } lockFile
                 ? new DataFolderLock(lockFile)
                 : throw new StartupException(
-                    $"The data folder {dataFolder} is in use by another pryvd (pid {holder}). Stop it, or give this one its own --data-dir.");
+                    $"The data folder {dataFolder} is in use by another pryvd (pid {holder}). Stop it, or give this one its own --data-dir."
+                );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartupException($"The data folder {dataFolder} cannot be locked: {e.Message} {FileSystem.WhyNotWritable(dataFolder) ?? "Does it exist, and may this user write to it?"}", e);
+            throw new StartupException(
+                $"The data folder {dataFolder} cannot be locked: {e.Message} {FileSystem.WhyNotWritable(dataFolder) ?? "Does it exist, and may this user write to it?"}",
+                e
+            );
         }
     }
 

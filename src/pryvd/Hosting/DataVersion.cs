@@ -18,7 +18,8 @@ internal static class DataVersion
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <summary>Whether the folder is a daemon's data folder.</summary>
-    public static bool IsIn(string folder) => File.Exists(Path.Combine(folder, FileName)) || File.Exists(Path.Combine(folder, "LOCK"));
+    public static bool IsIn(string folder) =>
+        File.Exists(Path.Combine(folder, FileName)) || File.Exists(Path.Combine(folder, "LOCK"));
 
     /// <summary>Checks that this build supports the folder's format, and records this release in it.</summary>
     /// <exception cref="StartupException">A newer release wrote the folder, or the version file is damaged.</exception>
@@ -30,12 +31,17 @@ internal static class DataVersion
         {
             throw new StartupException(
                 $"{folder} was last used by pryvd {last}, whose data has format {format}; this is pryvd {release}, which knows formats up to {Format}. Nothing was changed. "
-                + $"Install pryvd {last} or a newer one. To go back to {release} instead, where the other nodes run it: {ResyncAdvice.HowTo(folder)}");
+                    + $"Install pryvd {last} or a newer one. To go back to {release} instead, where the other nodes run it: {ResyncAdvice.HowTo(folder)}"
+            );
         }
 
         if ((format, last) != (Format, release))
         {
-            DurableFile.Write(path, Encoding.UTF8.GetBytes(new JsonObject { ["format"] = Format, ["program"] = release }.ToJsonString()), Readable);
+            DurableFile.Write(
+                path,
+                Encoding.UTF8.GetBytes(new JsonObject { ["format"] = Format, ["program"] = release }.ToJsonString()),
+                Readable
+            );
         }
     }
 
@@ -46,9 +52,13 @@ internal static class DataVersion
             var json = JsonNode.Parse(File.ReadAllBytes(path));
             return ((int)json!["format"]!, (string?)json["program"] ?? throw new FormatException("it names no program."));
         }
-        catch (Exception damage) when (damage is JsonException or NullReferenceException or InvalidOperationException or FormatException)
+        catch (Exception damage)
+            when (damage is JsonException or NullReferenceException or InvalidOperationException or FormatException)
         {
-            throw new StartupException($"{path} is damaged: {damage.Message} If this version of pryvd was the last to run here, delete that file.", damage);
+            throw new StartupException(
+                $"{path} is damaged: {damage.Message} If this version of pryvd was the last to run here, delete that file.",
+                damage
+            );
         }
     }
 }

@@ -50,7 +50,10 @@ internal static class DirectoryTree
             return;
         }
 
-        Run(["chown", "-hRP", "--", string.Create(CultureInfo.InvariantCulture, $"{user}:{group}"), folder], ChownFailedText(folder));
+        Run(
+            ["chown", "-hRP", "--", string.Create(CultureInfo.InvariantCulture, $"{user}:{group}"), folder],
+            ChownFailedText(folder)
+        );
     }
 
     /// <summary>Changes only the files that have the previous owner or group, and the folder itself last.</summary>
@@ -61,7 +64,8 @@ internal static class DirectoryTree
         Run(["chown", "-hRP", $"--from=:{previous.Group}", "--", $":{group}", folder], ChownFailedText(folder));
     }
 
-    private static string ChownFailedText(string folder) => $"The owner of {folder} could not be changed to the user that the component runs as";
+    private static string ChownFailedText(string folder) =>
+        $"The owner of {folder} could not be changed to the user that the component runs as";
 
     private static void Run(string[] command, string failed)
     {
@@ -82,11 +86,31 @@ internal static class DirectoryTree
     public static long Size(string folder)
     {
         // A file with several hard links counts once.
-        using var find = Process.Start(new ProcessStartInfo("find", [folder, "-ignore_readdir_race", "(", "-type", "d", "-o", "-links", "1", ")", "-printf", @"%b\n", "-o", "-printf", @"%b %D:%i\n"])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+        using var find = Process.Start(
+            new ProcessStartInfo(
+                "find",
+                [
+                    folder,
+                    "-ignore_readdir_race",
+                    "(",
+                    "-type",
+                    "d",
+                    "-o",
+                    "-links",
+                    "1",
+                    ")",
+                    "-printf",
+                    @"%b\n",
+                    "-o",
+                    "-printf",
+                    @"%b %D:%i\n",
+                ]
+            )
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        )!;
         find.ErrorDataReceived += (_, _) => { };
         find.BeginErrorReadLine();
         var (blocks, hasOutput, seen) = (0L, false, new HashSet<string>(StringComparer.Ordinal));

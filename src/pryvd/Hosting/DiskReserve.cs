@@ -45,7 +45,9 @@ internal sealed class DiskReserve
     private DiskReserve(string folder)
     {
         _folder = folder;
-        _chunks = Directory.Exists(folder) ? [.. Enumerable.Range(0, ChunkCount).Where(number => File.Exists(PathOf(number)))] : [];
+        _chunks = Directory.Exists(folder)
+            ? [.. Enumerable.Range(0, ChunkCount).Where(number => File.Exists(PathOf(number)))]
+            : [];
     }
 
     /// <summary>The reserve of this process's data folder, or null in a process without one.</summary>
@@ -91,7 +93,8 @@ internal sealed class DiskReserve
     /// Releases a chunk if the write failed because the disk is full. Returns whether the write should be retried.
     /// </summary>
     /// <param name="tries">Number of attempts so far.</param>
-    public static bool TryReleaseFor(IOException failure, int tries) => IsFull(failure.HResult) && tries < MaxAttempts && Current?.TryRelease(Urgency.Now) == true;
+    public static bool TryReleaseFor(IOException failure, int tries) =>
+        IsFull(failure.HResult) && tries < MaxAttempts && Current?.TryRelease(Urgency.Now) == true;
 
     /// <summary>Frees <see cref="ChunkBytes"/> of disk space. Returns false if no chunk is available for this urgency.</summary>
     public bool TryRelease(Urgency urgency)
@@ -132,7 +135,13 @@ internal sealed class DiskReserve
             // Operators may have deleted chunks to free space.
             _chunks.RemoveWhere(number => !File.Exists(PathOf(number)));
             Directory.CreateDirectory(_folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            for (var number = 0; number < ChunkCount && _chunks.Count < ChunkCount && new DriveInfo(_folder).AvailableFreeSpace > MinFreeBytes + ChunkBytes; number++)
+            for (
+                var number = 0;
+                number < ChunkCount
+                    && _chunks.Count < ChunkCount
+                    && new DriveInfo(_folder).AvailableFreeSpace > MinFreeBytes + ChunkBytes;
+                number++
+            )
             {
                 if (!_chunks.Contains(number))
                 {
@@ -146,12 +155,15 @@ internal sealed class DiskReserve
     [SupportedOSPlatform("linux")]
     private static void CreateChunk(string path)
     {
-        using var file = new FileStream(path, new FileStreamOptions
-        {
-            Mode = FileMode.Create,
-            Access = FileAccess.Write,
-            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        });
+        using var file = new FileStream(
+            path,
+            new FileStreamOptions
+            {
+                Mode = FileMode.Create,
+                Access = FileAccess.Write,
+                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            }
+        );
         if (Libc.Allocate(file.SafeFileHandle, 0, ChunkBytes) is not 0 and var error)
         {
             file.Dispose();

@@ -19,9 +19,7 @@ public static class DurableFile
     public static void Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode, Action<string>? finish = null)
     {
         var temporary = path + TemporarySuffix;
-        for (var tries = 1; !TryWriteNew(temporary, content, mode, tries); tries++)
-        {
-        }
+        for (var tries = 1; !TryWriteNew(temporary, content, mode, tries); tries++) { }
 
         finish?.Invoke(temporary);
         DiskReserve.RetryIfFull(() => File.Move(temporary, path, overwrite: true));
@@ -45,9 +43,11 @@ public static class DurableFile
     /// <summary>Creates a folder that only its owner can access, including any missing parents.</summary>
     public static void CreateFolder(string path)
     {
-        DiskReserve.RetryIfFull(() => _ = OperatingSystem.IsWindows()
-            ? Directory.CreateDirectory(path)
-            : Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute));
+        DiskReserve.RetryIfFull(() =>
+            _ = OperatingSystem.IsWindows()
+                ? Directory.CreateDirectory(path)
+                : Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute)
+        );
         Flush(FolderOf(path));
     }
 

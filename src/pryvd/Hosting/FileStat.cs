@@ -78,7 +78,8 @@ public sealed record FileStat(uint Owner, uint Group, UnixFileMode Mode, bool Is
             MemoryMarshal.Read<uint>(record.AsSpan(OwnerOffset)),
             MemoryMarshal.Read<uint>(record.AsSpan(GroupOffset)),
             (UnixFileMode)(mode & PermissionBits),
-            (mode & KindBits) == SocketKind)
+            (mode & KindBits) == SocketKind
+        )
         {
             IsFile = (mode & KindBits) == FileKind,
             IsMountPoint = (MemoryMarshal.Read<ulong>(record.AsSpan(AttributesOffset)) & MountRoot) != 0,

@@ -31,22 +31,30 @@ internal static class FileSystem
         }
 
         var block = Number(FragmentOffset);
-        return new DiskSpace(block * Number(BlocksOffset), block * Number(AvailableOffset), Number(FilesOffset), Number(AvailableFilesOffset));
+        return new DiskSpace(
+            block * Number(BlocksOffset),
+            block * Number(AvailableOffset),
+            Number(FilesOffset),
+            Number(AvailableFilesOffset)
+        );
 
         long Number(int offset) => MemoryMarshal.Read<long>(record.AsSpan(offset));
     }
 
     /// <summary>Returns an explanation if the path is on a read-only mount, otherwise null.</summary>
-    public static string? WhyNotWritable(string path) => MountOf(path) is { IsReadOnly: true } mount
-        ? $"{mount.Point} is mounted read-only. The kernel does that after a disk error: check its log ('dmesg'), repair the disk, and mount it writable"
-        : null;
+    public static string? WhyNotWritable(string path) =>
+        MountOf(path) is { IsReadOnly: true } mount
+            ? $"{mount.Point} is mounted read-only. The kernel does that after a disk error: check its log ('dmesg'), repair the disk, and mount it writable"
+            : null;
 
     /// <summary>Returns an explanation if the path is on a noexec mount, otherwise null.</summary>
-    public static string? WhyNotExecutable(string path) => MountOf(path) is { IsNoExec: true } mount
-        ? $"{mount.Point} is mounted with noexec. Mount it without that option ('mount -o remount,exec {mount.Point}' and /etc/fstab), or give pryvd a data folder elsewhere"
-        : null;
+    public static string? WhyNotExecutable(string path) =>
+        MountOf(path) is { IsNoExec: true } mount
+            ? $"{mount.Point} is mounted with noexec. Mount it without that option ('mount -o remount,exec {mount.Point}' and /etc/fstab), or give pryvd a data folder elsewhere"
+            : null;
 
-    private static Mount? MountOf(string path) => File.Exists(Mounts) ? Find(File.ReadLines(Mounts), Path.GetFullPath(path)) : null;
+    private static Mount? MountOf(string path) =>
+        File.Exists(Mounts) ? Find(File.ReadLines(Mounts), Path.GetFullPath(path)) : null;
 
     /// <param name="lines">As in /proc/self/mountinfo. If several mounts have the same mount point, the last one applies.</param>
     /// <param name="path">An absolute path.</param>
@@ -56,7 +64,10 @@ internal static class FileSystem
         foreach (var fields in lines.Select(line => line.Split(' ')).Where(fields => fields.Length > OptionsField))
         {
             var point = fields[MountPointField].Replace("\\040", " ", StringComparison.Ordinal);
-            if ((path == point || point == "/" || path.StartsWith(point + "/", StringComparison.Ordinal)) && point.Length >= (found?.Point.Length ?? 0))
+            if (
+                (path == point || point == "/" || path.StartsWith(point + "/", StringComparison.Ordinal))
+                && point.Length >= (found?.Point.Length ?? 0)
+            )
             {
                 // The first list has the options of this mount. The last has those of the whole file system, which the kernel may
                 // turn read-only.

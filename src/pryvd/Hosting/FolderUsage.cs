@@ -20,7 +20,18 @@ internal sealed record FolderUsage(long Bytes, long LastWriteMs)
             return null;
         }
 
-        string[] arguments = ["-H", folder, "-xdev", "-ignore_readdir_race", "!", "-name", ignoredName, "-printf", @"%y %b %T@ %n %i\n"];
+        string[] arguments =
+        [
+            "-H",
+            folder,
+            "-xdev",
+            "-ignore_readdir_race",
+            "!",
+            "-name",
+            ignoredName,
+            "-printf",
+            @"%y %b %T@ %n %i\n",
+        ];
         var start = new ProcessStartInfo("find", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
         using var find = Process.Start(start)!;
         using var stop = cancel.Register(find.Kill);
@@ -31,8 +42,10 @@ internal sealed record FolderUsage(long Bytes, long LastWriteMs)
         while (await find.StandardOutput.ReadLineAsync(CancellationToken.None) is { } line && !cancel.IsCancellationRequested)
         {
             // A file with several names counts once.
-            if (line.Split(' ') is not [var type, var blocks, var seconds, var links, var inode]
-                || (type == "f" && links != "1" && !linked.Add(inode)))
+            if (
+                line.Split(' ') is not [var type, var blocks, var seconds, var links, var inode]
+                || (type == "f" && links != "1" && !linked.Add(inode))
+            )
             {
                 continue;
             }

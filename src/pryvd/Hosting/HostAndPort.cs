@@ -31,10 +31,13 @@ public sealed record HostAndPort(string Host, int Port)
         if (host.StartsWith('[') && host.EndsWith(']'))
         {
             var inner = host[1..^1];
-            return IPAddress.TryParse(inner, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? inner : null;
+            return IPAddress.TryParse(inner, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6
+                ? inner
+                : null;
         }
 
-        var isName = host.Length is > 0 and <= MaxHostLength && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
+        var isName =
+            host.Length is > 0 and <= MaxHostLength && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
         return isName ? host : null;
     }
 

@@ -13,7 +13,11 @@ internal sealed class JournalFormatter(ITextFormatter lines) : ITextFormatter
 
     /// <summary>Uses a terse format, because the journal records time and level itself and is read by humans.</summary>
     public static JournalFormatter Create(LogFormat format) =>
-        new(format == LogFormat.Text ? new TextLineFormatter(colours: false, hasTime: false) : new JsonLineFormatter(isTerse: true));
+        new(
+            format == LogFormat.Text
+                ? new TextLineFormatter(colours: false, hasTime: false)
+                : new JsonLineFormatter(isTerse: true)
+        );
 
     public void Format(LogEvent logEvent, TextWriter output)
     {
@@ -37,18 +41,21 @@ internal sealed class JournalFormatter(ITextFormatter lines) : ITextFormatter
     /// Whether the file descriptor is connected to journald. It may have been redirected since systemd set JOURNAL_STREAM.
     /// </summary>
     public static bool IsJournal(int descriptor) =>
-        Environment.GetEnvironmentVariable(StreamVariable) is { } stream && IsJournal(stream, File.ResolveLinkTarget($"/proc/self/fd/{descriptor}", returnFinalTarget: false)?.Name);
+        Environment.GetEnvironmentVariable(StreamVariable) is { } stream
+        && IsJournal(stream, File.ResolveLinkTarget($"/proc/self/fd/{descriptor}", returnFinalTarget: false)?.Name);
 
     /// <param name="stream">The value of JOURNAL_STREAM: device and inode.</param>
     /// <param name="file">The link target of the file descriptor.</param>
-    public static bool IsJournal(string stream, string? file) => stream.Split(':') is [_, var inode] && file == $"socket:[{inode}]";
+    public static bool IsJournal(string stream, string? file) =>
+        stream.Split(':') is [_, var inode] && file == $"socket:[{inode}]";
 
-    public static string PriorityOf(LogEventLevel level) => level switch
-    {
-        LogEventLevel.Verbose or LogEventLevel.Debug => "<7>",
-        LogEventLevel.Information => "<6>",
-        LogEventLevel.Warning => "<4>",
-        LogEventLevel.Error => "<3>",
-        _ => "<2>",
-    };
+    public static string PriorityOf(LogEventLevel level) =>
+        level switch
+        {
+            LogEventLevel.Verbose or LogEventLevel.Debug => "<7>",
+            LogEventLevel.Information => "<6>",
+            LogEventLevel.Warning => "<4>",
+            LogEventLevel.Error => "<3>",
+            _ => "<2>",
+        };
 }

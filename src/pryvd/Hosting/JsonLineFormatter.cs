@@ -70,5 +70,6 @@ internal sealed class JsonLineFormatter(bool isTerse = false) : ITextFormatter
 
     /// <summary>The source context is redundant too, because it is always pryvd.</summary>
     private static bool IsRedundant(string name, MessageTemplate template) =>
-        name == Constants.SourceContextPropertyName || template.Tokens.Any(token => token is PropertyToken property && property.PropertyName == name);
+        name == Constants.SourceContextPropertyName
+        || template.Tokens.Any(token => token is PropertyToken property && property.PropertyName == name);
 }

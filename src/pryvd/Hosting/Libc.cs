@@ -23,7 +23,12 @@ internal static class Libc
     public const int PathOnly = 0x200000;
 
     /// <summary>O_NOFOLLOW: does not follow a symbolic link. The value depends on the architecture.</summary>
-    public static readonly int NoFollow = RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm or Architecture.Ppc64le ? 0x8000 : 0x20000;
+    public static readonly int NoFollow = RuntimeInformation.ProcessArchitecture
+        is Architecture.Arm64
+            or Architecture.Arm
+            or Architecture.Ppc64le
+        ? 0x8000
+        : 0x20000;
 
     /// <summary>AT_SYMLINK_NOFOLLOW, for calls that would otherwise follow a symbolic link.</summary>
     public const int SymlinkNoFollow = 0x100;
@@ -93,7 +98,8 @@ internal static class Libc
         [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
         int flags,
         uint mask,
-        [Out] byte[] record);
+        [Out] byte[] record
+    );
 
     [DllImport(Library, EntryPoint = "statvfs", SetLastError = true)]
     public static extern int Statvfs([MarshalAs(UnmanagedType.LPUTF8Str)] string path, [Out] byte[] record);

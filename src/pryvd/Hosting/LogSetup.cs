@@ -15,8 +15,13 @@ public static class LogSetup
     /// <param name="extraSink">An additional sink that receives every entry.</param>
     public static Logger Create(LoggingLevelSwitch level, LogFormat format, ILogEventSink extraSink)
     {
-        var lines = JournalFormatter.IsJournal(StandardOutput) ? JournalFormatter.Create(format) : Formatter(format, isTerminal: !Console.IsOutputRedirected);
-        return Configure(level).WriteTo.Sink(new BackgroundSink(lines, Console.OpenStandardOutput().Write)).WriteTo.Sink(extraSink).CreateLogger();
+        var lines = JournalFormatter.IsJournal(StandardOutput)
+            ? JournalFormatter.Create(format)
+            : Formatter(format, isTerminal: !Console.IsOutputRedirected);
+        return Configure(level)
+            .WriteTo.Sink(new BackgroundSink(lines, Console.OpenStandardOutput().Write))
+            .WriteTo.Sink(extraSink)
+            .CreateLogger();
     }
 
     /// <summary>Configures everything except the sinks.</summary>
@@ -28,11 +33,12 @@ public static class LogSetup
             .MinimumLevel.Override("Grpc", LogEventLevel.Fatal)
             .Enrich.FromLogContext();
 
-    internal static ITextFormatter Formatter(LogFormat format, bool isTerminal) => (format, isTerminal) switch
-    {
-        (LogFormat.Json, _) or (LogFormat.Auto, false) => new JsonLineFormatter(),
-        _ => new TextLineFormatter(colours: isTerminal),
-    };
+    internal static ITextFormatter Formatter(LogFormat format, bool isTerminal) =>
+        (format, isTerminal) switch
+        {
+            (LogFormat.Json, _) or (LogFormat.Auto, false) => new JsonLineFormatter(),
+            _ => new TextLineFormatter(colours: isTerminal),
+        };
 
     /// <summary>Routes ASP.NET Core's log output to the same logger.</summary>
     public static ILoggingBuilder UseSerilog(this ILoggingBuilder builder, Serilog.ILogger log)

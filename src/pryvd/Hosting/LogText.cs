@@ -7,17 +7,19 @@ namespace Pryvd.Hosting;
 /// <summary>Helpers shared by both log formats: level names and single-line messages.</summary>
 internal static class LogText
 {
-    public static string LevelName(LogEventLevel level) => level switch
-    {
-        LogEventLevel.Verbose => "trace",
-        LogEventLevel.Debug => "debug",
-        LogEventLevel.Information => "info",
-        LogEventLevel.Warning => "warning",
-        LogEventLevel.Error => "error",
-        _ => "fatal",
-    };
+    public static string LevelName(LogEventLevel level) =>
+        level switch
+        {
+            LogEventLevel.Verbose => "trace",
+            LogEventLevel.Debug => "debug",
+            LogEventLevel.Information => "info",
+            LogEventLevel.Warning => "warning",
+            LogEventLevel.Error => "error",
+            _ => "fatal",
+        };
 
-    public static string MessageOf(LogEvent entry) => CompactLogEntry.From(entry)?.Message ?? entry.RenderMessage(CultureInfo.InvariantCulture);
+    public static string MessageOf(LogEvent entry) =>
+        CompactLogEntry.From(entry)?.Message ?? entry.RenderMessage(CultureInfo.InvariantCulture);
 
     public static string CategoryOf(LogEvent entry)
     {

@@ -19,7 +19,8 @@ internal sealed partial class MountTable
     private readonly Dictionary<string, Parent> _parents = new(StringComparer.Ordinal);
 
     /// <param name="lines">In the format of /proc/self/mountinfo.</param>
-    public MountTable(IEnumerable<string> lines) => _points = [.. lines.Select(line => Unescape(line.Split(' ')[MountPointField]))];
+    public MountTable(IEnumerable<string> lines) =>
+        _points = [.. lines.Select(line => Unescape(line.Split(' ')[MountPointField]))];
 
     /// <exception cref="IOException">The table cannot be read.</exception>
     public static MountTable Read() => new(File.ReadLines(MountInfo));
@@ -29,7 +30,9 @@ internal sealed partial class MountTable
     {
         if (Read().FindIn(path) is { } point)
         {
-            throw new IOException($"{path} cannot be renamed or deleted while a file system is mounted at {point}. Unmount it first.");
+            throw new IOException(
+                $"{path} cannot be renamed or deleted while a file system is mounted at {point}. Unmount it first."
+            );
         }
     }
 

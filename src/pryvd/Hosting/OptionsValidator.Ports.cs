@@ -14,7 +14,10 @@ internal sealed partial class OptionsValidator
         if (endPoint is not null && !isSecured && !IPAddress.IsLoopback(endPoint.Address))
         {
             var fallback = new IPEndPoint(IPAddress.Loopback, DaemonOptions.DefaultHttpPort);
-            Report(One("http")!, $"'http' cannot listen on '{endPoint}' without 'http_certificate' and 'http_token_file': without authentication it serves this machine only, for example on {fallback}. From elsewhere: ssh -L {fallback.Port}:{fallback} NODE.");
+            Report(
+                One("http")!,
+                $"'http' cannot listen on '{endPoint}' without 'http_certificate' and 'http_token_file': without authentication it serves this machine only, for example on {fallback}. From elsewhere: ssh -L {fallback.Port}:{fallback} NODE."
+            );
         }
 
         if (!isSecured && (One("http_certificate") ?? One("http_token_file")) is { } half)
@@ -50,7 +53,10 @@ internal sealed partial class OptionsValidator
             return null;
         }
 
-        if (item.Text == "on" || (ushort.TryParse(item.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0))
+        if (
+            item.Text == "on"
+            || (ushort.TryParse(item.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0)
+        )
         {
             return item.Text == "on" ? DaemonOptions.DefaultStatsdPort : int.Parse(item.Text, CultureInfo.InvariantCulture);
         }
@@ -66,7 +72,10 @@ internal sealed partial class OptionsValidator
             return null;
         }
 
-        if (Uri.TryCreate(item.Text, UriKind.Absolute, out var address) && address is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" })
+        if (
+            Uri.TryCreate(item.Text, UriKind.Absolute, out var address)
+            && address is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }
+        )
         {
             return address;
         }

@@ -46,7 +46,11 @@ internal sealed partial class OptionsValidator
     /// <param name="settings">At most one for each key.</param>
     /// <param name="known">Errors that were found while reading the settings.</param>
     /// <param name="hostName">Its first label is the default node name.</param>
-    public static ConfigResult Validate(IReadOnlyDictionary<string, Setting> settings, IReadOnlyList<ConfigError> known, string hostName)
+    public static ConfigResult Validate(
+        IReadOnlyDictionary<string, Setting> settings,
+        IReadOnlyList<ConfigError> known,
+        string hostName
+    )
     {
         var validator = new OptionsValidator(settings, known);
         var options = validator.Build(hostName);
@@ -135,7 +139,10 @@ internal sealed partial class OptionsValidator
     private HostAndPort? Address(SettingItem item)
     {
         var address = HostAndPort.Parse(item.Text, DaemonOptions.DefaultPeerPort);
-        if (address is null || (IPAddress.TryParse(address.Host, out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any))))
+        if (
+            address is null
+            || (IPAddress.TryParse(address.Host, out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)))
+        )
         {
             Report(item, $"'{item.Text}' is not an address that peers can reach; HOST or HOST:PORT is needed.");
             return null;
@@ -151,7 +158,10 @@ internal sealed partial class OptionsValidator
             return One(key)?.Text;
         }
 
-        Report(item, $"'{key}' must be 1 to 63 lower-case letters, digits, '-', '_' and '.', beginning with a letter or digit, not '{item.Text}'.");
+        Report(
+            item,
+            $"'{key}' must be 1 to 63 lower-case letters, digits, '-', '_' and '.', beginning with a letter or digit, not '{item.Text}'."
+        );
         return null;
     }
 
@@ -172,10 +182,17 @@ internal sealed partial class OptionsValidator
         foreach (var item in Many("tags", max))
         {
             var pair = item.Text.Split('=', 2);
-            var valid = pair.Length == 2 && NamePattern().IsMatch(pair[0]) && pair[1].Length <= MaxTagValue && !pair[1].Any(char.IsControl);
+            var valid =
+                pair.Length == 2
+                && NamePattern().IsMatch(pair[0])
+                && pair[1].Length <= MaxTagValue
+                && !pair[1].Any(char.IsControl);
             if (!valid)
             {
-                Report(item, $"'{item.Text}' is not a valid tag: use a name of lower-case letters, digits, '-', '_', '.', and a value of at most {MaxTagValue} characters.");
+                Report(
+                    item,
+                    $"'{item.Text}' is not a valid tag: use a name of lower-case letters, digits, '-', '_', '.', and a value of at most {MaxTagValue} characters."
+                );
             }
             else if (!tags.TryAdd(pair[0], pair[1]))
             {
@@ -199,7 +216,10 @@ internal sealed partial class OptionsValidator
             var position = Duties.AllNames.ToList().IndexOf(item.Text);
             if (position < 0)
             {
-                Report(item, $"'{item.Text}' is not a valid duty; use {string.Join(", ", Duties.AllNames)}.{SpellingSuggestion.Hint(item.Text, Duties.AllNames)}");
+                Report(
+                    item,
+                    $"'{item.Text}' is not a valid duty; use {string.Join(", ", Duties.AllNames)}.{SpellingSuggestion.Hint(item.Text, Duties.AllNames)}"
+                );
             }
 
             duties.Add((Duty)position);
@@ -212,7 +232,14 @@ internal sealed partial class OptionsValidator
 
     private int Number(string key, int fallback, int min, int max)
     {
-        if (One(key) is not { } item || (int.TryParse(item.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max))
+        if (
+            One(key) is not { } item
+            || (
+                int.TryParse(item.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+                && number >= min
+                && number <= max
+            )
+        )
         {
             return One(key) is { } configured ? int.Parse(configured.Text, CultureInfo.InvariantCulture) : fallback;
         }
@@ -233,7 +260,10 @@ internal sealed partial class OptionsValidator
             return value;
         }
 
-        Report(item, $"'{key}' must be {string.Join(", ", known.Keys)}, not '{item.Text}'.{SpellingSuggestion.Hint(item.Text, known.Keys)}");
+        Report(
+            item,
+            $"'{key}' must be {string.Join(", ", known.Keys)}, not '{item.Text}'.{SpellingSuggestion.Hint(item.Text, known.Keys)}"
+        );
         return fallback;
     }
 

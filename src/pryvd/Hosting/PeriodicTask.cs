@@ -9,9 +9,7 @@ public sealed record PeriodicTask(string Name, TimeSpan Interval, Func<Cancellat
         {
             run();
             return Task.CompletedTask;
-        })
-    {
-    }
+        }) { }
 
     /// <summary>Whether the first run waits for one interval. By default it starts at once.</summary>
     public bool DelaysFirstRun { get; init; }

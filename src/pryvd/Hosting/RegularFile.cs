@@ -20,7 +20,12 @@ internal static class RegularFile
         using var found = Libc.Open(path, Libc.PathOnly | Libc.CloseOnExec | (followsLink ? 0 : Libc.NoFollow));
         return found.IsInvalid || FileStat.FromHandle(found) is not { IsFile: true } stat || !isExpected(stat)
             ? null
-            : File.OpenHandle($"/proc/self/fd/{found.DangerousGetHandle()}", FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            : File.OpenHandle(
+                $"/proc/self/fd/{found.DangerousGetHandle()}",
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite | FileShare.Delete
+            );
     }
 
     /// <returns>The content, or null if the path is not a regular file or exceeds the limit.</returns>
@@ -35,7 +40,7 @@ internal static class RegularFile
 
         var content = new byte[RandomAccess.GetLength(file)];
         var read = 0;
-        for (int more; read < content.Length && (more = RandomAccess.Read(file, content.AsSpan(read), read)) > 0;)
+        for (int more; read < content.Length && (more = RandomAccess.Read(file, content.AsSpan(read), read)) > 0; )
         {
             read += more;
         }

@@ -27,9 +27,15 @@ internal sealed class SafeChown
         var names = new Dictionary<ulong, (uint Seen, uint All)>();
 
         // Scan the folder last, because a copy can be deleted in the meantime.
-        foreach (var line in copies.Append(folder).SelectMany(root => Find(root, ["!", "-type", "d", "-links", "+1", "-printf", @"%i %n\0"])))
+        foreach (
+            var line in copies
+                .Append(folder)
+                .SelectMany(root => Find(root, ["!", "-type", "d", "-links", "+1", "-printf", @"%i %n\0"]))
+        )
         {
-            var (inode, all) = line.Split(' ') is [var number, var count] ? (ulong.Parse(number, CultureInfo.InvariantCulture), uint.Parse(count, CultureInfo.InvariantCulture)) : default;
+            var (inode, all) = line.Split(' ') is [var number, var count]
+                ? (ulong.Parse(number, CultureInfo.InvariantCulture), uint.Parse(count, CultureInfo.InvariantCulture))
+                : default;
             names[inode] = (names.GetValueOrDefault(inode).Seen + 1, all);
         }
 
@@ -71,7 +77,10 @@ internal sealed class SafeChown
     private void Chown(SafeFileHandle file, string path, uint user, uint group)
     {
         var stat = FileStat.FromHandle(file);
-        if ((stat.IsFolder || stat.Links <= 1 || _inside.Contains(stat.Inode)) && Libc.ChangeOwnerIn(file, NoName, user, group, EmptyPath) != 0)
+        if (
+            (stat.IsFolder || stat.Links <= 1 || _inside.Contains(stat.Inode))
+            && Libc.ChangeOwnerIn(file, NoName, user, group, EmptyPath) != 0
+        )
         {
             throw new IOException($"The owner of {_folder}/{path} could not be changed to user {user}: {Libc.LastError()}.");
         }
@@ -82,7 +91,7 @@ internal sealed class SafeChown
         using var find = Process.Start(new ProcessStartInfo("find", [root, .. what]) { RedirectStandardOutput = true })!;
         using var found = new StreamReader(find.StandardOutput.BaseStream, Encoding.Latin1);
         var text = new StringBuilder();
-        for (int read; (read = found.Read()) >= 0;)
+        for (int read; (read = found.Read()) >= 0; )
         {
             if (read > 0)
             {

@@ -38,7 +38,8 @@ public sealed class ServiceManager
         var interval = IntervalOf(
             Environment.GetEnvironmentVariable("WATCHDOG_USEC"),
             Environment.GetEnvironmentVariable("WATCHDOG_PID"),
-            Environment.ProcessId);
+            Environment.ProcessId
+        );
         var manager = new ServiceManager(interval, log);
         Environment.SetEnvironmentVariable(SocketVariable, null);
         return manager;
@@ -63,10 +64,13 @@ public sealed class ServiceManager
     /// </summary>
     /// <param name="isAlive">Must return immediately.</param>
     public IDisposable? StartWatchdog(Func<bool> isAlive, TimeProvider clock) =>
-        IsEnabled && WatchdogInterval is { } interval ? clock.CreateTimer(_ => PingWatchdog(isAlive), null, TimeSpan.Zero, interval) : null;
+        IsEnabled && WatchdogInterval is { } interval
+            ? clock.CreateTimer(_ => PingWatchdog(isAlive), null, TimeSpan.Zero, interval)
+            : null;
 
     /// <summary>Builds the message that extends systemd's stop timeout to this long from now.</summary>
-    internal static string ExtensionOf(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"EXTEND_TIMEOUT_USEC={(long)time.TotalMicroseconds}");
+    internal static string ExtensionOf(TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"EXTEND_TIMEOUT_USEC={(long)time.TotalMicroseconds}");
 
     /// <summary>
     /// Returns half of the watchdog timeout, so that one late ping does no harm. Null if the watchdog is meant for another

@@ -25,13 +25,29 @@ public sealed record SettingKey(string Key, SettingKind Kind, string Help, strin
         new("peers", SettingKind.List, "HOST[:PORT] of members to join automatically", "peer"),
         new("token_file", SettingKind.Path, "file with the token for the automatic join"),
         new("tag_plugins", SettingKind.Path, "folder of executables that print tags of this node (default /etc/pryvd/tags.d)"),
-        new("http", SettingKind.Text, "dashboard and read-only API for this machine: on (127.0.0.1:7412), off or IP:PORT (default off)"),
+        new(
+            "http",
+            SettingKind.Text,
+            "dashboard and read-only API for this machine: on (127.0.0.1:7412), off or IP:PORT (default off)"
+        ),
         new("http_certificate", SettingKind.Path, "PEM file with certificate and key, required to serve http to other machines"),
         new("http_token_file", SettingKind.Path, "file with a name, a role and a token on each line, for access over http"),
         new("dns", SettingKind.Text, "answers host names of routes over DNS: on (127.0.0.1:7453), off or IP:PORT (default off)"),
-        new("statsd", SettingKind.Text, "receives metrics from instances on this machine: on (UDP port 8125), off or a port (default off)"),
-        new("otlp", SettingKind.Text, "sends metrics to an OpenTelemetry receiver, for example http://localhost:4318 (default off)"),
-        new("container_engine", SettingKind.Path, "socket of the container engine (default /run/docker.sock or /run/podman/podman.sock)"),
+        new(
+            "statsd",
+            SettingKind.Text,
+            "receives metrics from instances on this machine: on (UDP port 8125), off or a port (default off)"
+        ),
+        new(
+            "otlp",
+            SettingKind.Text,
+            "sends metrics to an OpenTelemetry receiver, for example http://localhost:4318 (default off)"
+        ),
+        new(
+            "container_engine",
+            SettingKind.Path,
+            "socket of the container engine (default /run/docker.sock or /run/podman/podman.sock)"
+        ),
         new("artifact_space_mb", SettingKind.Text, "space for artifacts of components, in MB (default 10240)"),
     ];
 

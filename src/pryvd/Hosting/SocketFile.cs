@@ -39,7 +39,8 @@ public sealed class SocketFile : IDisposable
             return LockFile.TryAcquire(path + ".lock", out var holder) is { } lockFile
                 ? new SocketFile(path, group, lockFile)
                 : throw new StartupException(
-                    $"The socket {path} is served by another pryvd (pid {holder}). Stop it, or give this one its own --socket.");
+                    $"The socket {path} is served by another pryvd (pid {holder}). Stop it, or give this one its own --socket."
+                );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -86,7 +87,9 @@ public sealed class SocketFile : IDisposable
     {
         if (FileStat.FromPath(path) is { IsSocket: false })
         {
-            throw new StartupException($"{path} exists and is not a socket, so it is left alone. Move it away, or set another --socket.");
+            throw new StartupException(
+                $"{path} exists and is not a socket, so it is left alone. Move it away, or set another --socket."
+            );
         }
     }
 }

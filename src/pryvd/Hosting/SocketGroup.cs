@@ -30,13 +30,17 @@ internal static class SocketGroup
         var group = Find(configured ?? Default);
         if (group is null && configured is not null)
         {
-            throw new StartupException($"The group '{configured}' of the socket does not exist. Create it (groupadd {configured}), or set socket_group.");
+            throw new StartupException(
+                $"The group '{configured}' of the socket does not exist. Create it (groupadd {configured}), or set socket_group."
+            );
         }
 
         // Without privileges, setting the default group may fail. The socket then keeps the daemon's own group.
         if (group is { } id && Libc.ChangeOwner(path, uint.MaxValue, id) != 0 && configured is not null)
         {
-            throw new StartupException($"The group of the socket cannot be set to '{configured}': {Libc.LastError()}. Start as root or as a member of that group.");
+            throw new StartupException(
+                $"The group of the socket cannot be set to '{configured}': {Libc.LastError()}. Start as root or as a member of that group."
+            );
         }
     }
 }

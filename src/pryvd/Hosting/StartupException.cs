@@ -4,12 +4,8 @@ namespace Pryvd.Hosting;
 public sealed class StartupException : Exception
 {
     public StartupException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     public StartupException(string message, Exception inner)
-        : base(message, inner)
-    {
-    }
+        : base(message, inner) { }
 }

@@ -19,7 +19,7 @@ internal sealed class TextLineFormatter(bool colours, bool hasTime = true) : ITe
         {
             var colour = colours ? ColourOf(logEvent.Level) : null;
             output.Write(logEvent.Timestamp.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture));
-            output.Write($" {colour}{LogText.LevelName(logEvent.Level),-7}{(colour is null ? null : Reset)} ");
+            output.Write($" {colour}{LogText.LevelName(logEvent.Level), -7}{(colour is null ? null : Reset)} ");
         }
 
         var category = LogText.CategoryOf(logEvent);
@@ -31,10 +31,11 @@ internal sealed class TextLineFormatter(bool colours, bool hasTime = true) : ITe
         }
     }
 
-    private static string? ColourOf(LogEventLevel level) => level switch
-    {
-        LogEventLevel.Warning => Yellow,
-        LogEventLevel.Error or LogEventLevel.Fatal => Red,
-        _ => null,
-    };
+    private static string? ColourOf(LogEventLevel level) =>
+        level switch
+        {
+            LogEventLevel.Warning => Yellow,
+            LogEventLevel.Error or LogEventLevel.Fatal => Red,
+            _ => null,
+        };
 }

@@ -23,7 +23,10 @@ internal static class CertificateFile
         }
         catch (CryptographicException e)
         {
-            throw new IdentityException($"{path} is not a certificate (PEM); restore it from a backup, or join again with a new token.", e);
+            throw new IdentityException(
+                $"{path} is not a certificate (PEM); restore it from a backup, or join again with a new token.",
+                e
+            );
         }
     }
 
@@ -36,7 +39,10 @@ internal static class CertificateFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new IdentityException($"{path} cannot be read: {e.Message} Restore it from a backup, or join again with a new token.", e);
+            throw new IdentityException(
+                $"{path} cannot be read: {e.Message} Restore it from a backup, or join again with a new token.",
+                e
+            );
         }
     }
 }

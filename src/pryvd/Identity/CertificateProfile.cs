@@ -66,7 +66,8 @@ internal static class CertificateProfile
     public static string SerialOf(X509Certificate2 certificate) => certificate.SerialNumber.ToLowerInvariant();
 
     public static bool Allows(X509Certificate2 certificate, string use) =>
-        certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+        certificate
+            .Extensions.OfType<X509EnhancedKeyUsageExtension>()
             .Any(extension => extension.EnhancedKeyUsages.Cast<Oid>().Any(oid => oid.Value == use));
 
     /// <summary>The encoded authority that a node's certificate carries; null when it carries none.</summary>

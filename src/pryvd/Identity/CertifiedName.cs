@@ -17,7 +17,8 @@ public sealed record CertifiedName
         if (!IsId(clusterId) || !IsId(nodeId))
         {
             throw new ArgumentException(
-                $"Cluster id '{clusterId}' or node id '{nodeId}' is not 1 to {MaxIdLength} lower-case letters, digits and hyphens.");
+                $"Cluster id '{clusterId}' or node id '{nodeId}' is not 1 to {MaxIdLength} lower-case letters, digits and hyphens."
+            );
         }
 
         (ClusterId, NodeId) = (clusterId, nodeId);
@@ -37,7 +38,9 @@ public sealed record CertifiedName
     public static CertifiedName? Parse(string uri)
     {
         var segments = uri.StartsWith(Scheme, StringComparison.Ordinal) ? uri[Scheme.Length..].Split(NodePart) : [];
-        return segments.Length == 2 && IsId(segments[0]) && IsId(segments[1]) ? new CertifiedName(segments[0], segments[1]) : null;
+        return segments.Length == 2 && IsId(segments[0]) && IsId(segments[1])
+            ? new CertifiedName(segments[0], segments[1])
+            : null;
     }
 
     /// <summary>Reads the URI of an authority's certificate; null when the text is anything else.</summary>
@@ -50,7 +53,8 @@ public sealed record CertifiedName
 
     public static bool IsId(string text) =>
         text.Length is > 0 and <= MaxIdLength
-        && text[0] != '-' && text[^1] != '-'
+        && text[0] != '-'
+        && text[^1] != '-'
         && text.All(c => c is '-' or (>= 'a' and <= 'z') or (>= '0' and <= '9'));
 
     public override string ToString() => Uri;

@@ -42,7 +42,8 @@ public sealed class ClusterAuthority : IDisposable
         if (clusterName.Length is 0 or > MaxClusterNameLength || !CertifiedName.IsId(clusterId))
         {
             throw new ArgumentException(
-                $"A cluster's name has 1 to {MaxClusterNameLength} characters and its id is lower-case letters, digits and hyphens.");
+                $"A cluster's name has 1 to {MaxClusterNameLength} characters and its id is lower-case letters, digits and hyphens."
+            );
         }
 
         var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -57,7 +58,9 @@ public sealed class ClusterAuthority : IDisposable
         var key = PrivateKeys.ReadSigning(privateKey, "the authority's key");
         if (!PrivateKeys.Match(key, certificate))
         {
-            throw new IdentityException("The authority's key does not match its certificate; restore identity/custody/ from another voter.");
+            throw new IdentityException(
+                "The authority's key does not match its certificate; restore identity/custody/ from another voter."
+            );
         }
 
         return new ClusterAuthority(key, certificate, ClusterIdOf(certificate));
@@ -78,7 +81,12 @@ public sealed class ClusterAuthority : IDisposable
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(validity, TimeSpan.Zero);
         var read = NodeCertificateRequest.Read(request);
         using var certificate = Sign(read.PublicKey, name, validity, now);
-        return new IssuedCertificate(certificate.RawData, CertificateProfile.SerialOf(certificate), read.KeyHash, certificate.NotAfter);
+        return new IssuedCertificate(
+            certificate.RawData,
+            CertificateProfile.SerialOf(certificate),
+            read.KeyHash,
+            certificate.NotAfter
+        );
     }
 
     /// <summary>
@@ -126,7 +134,12 @@ public sealed class ClusterAuthority : IDisposable
         // The authority's own validity period is deliberately not applied: it is permanently wrong if the cluster was created
         // with a wrong clock.
         return request.Create(
-            Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(_key), now - Backdating, now + validity, NewSerial());
+            Certificate.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(_key),
+            now - Backdating,
+            now + validity,
+            NewSerial()
+        );
     }
 
     private void RequireOwnName(CertifiedName name)

@@ -11,7 +11,8 @@ public sealed record ClusterFile(
     [property: JsonRequired] string ClusterId,
     [property: JsonRequired] string ClusterName,
     [property: JsonRequired] string NodeId,
-    [property: JsonRequired] string NodeName)
+    [property: JsonRequired] string NodeName
+)
 {
     [JsonIgnore]
     public CertifiedName Name => new(ClusterId, NodeId);
@@ -34,7 +35,9 @@ public sealed record ClusterFile(
             throw new IdentityException($"{path} is damaged; restore it from a backup, or join again with a new token.", e);
         }
 
-        throw new IdentityException($"{path} names no cluster and node; restore it from a backup, or join again with a new token.");
+        throw new IdentityException(
+            $"{path} names no cluster and node; restore it from a backup, or join again with a new token."
+        );
     }
 }
 

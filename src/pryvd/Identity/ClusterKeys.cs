@@ -41,7 +41,11 @@ public sealed class ClusterKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new SealException(SealFault.Unknown, "The wrapped keys were decrypted, but this build cannot read their format.", e);
+            throw new SealException(
+                SealFault.Unknown,
+                "The wrapped keys were decrypted, but this build cannot read their format.",
+                e
+            );
         }
         finally
         {

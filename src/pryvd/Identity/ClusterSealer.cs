@@ -28,7 +28,9 @@ public sealed class ClusterSealer : IDisposable
     {
         if (key.Length != KeyBytes)
         {
-            throw new IdentityException($"The cluster's sealing key has {key.Length} bytes instead of {KeyBytes}; restore identity/custody/ from another voter.");
+            throw new IdentityException(
+                $"The cluster's sealing key has {key.Length} bytes instead of {KeyBytes}; restore identity/custody/ from another voter."
+            );
         }
 
         _key = key.ToArray();
@@ -43,8 +45,7 @@ public sealed class ClusterSealer : IDisposable
     public byte[] Seal(ReadOnlySpan<byte> plaintext, SealContext context)
     {
         var salt = RandomNumberGenerator.GetBytes(SaltBytes);
-        return SealBox.Seal(
-            [SealBox.Version, Kind, .. _keyId, .. salt], new KeyDerivation(_key, salt, Info), plaintext, context);
+        return SealBox.Seal([SealBox.Version, Kind, .. _keyId, .. salt], new KeyDerivation(_key, salt, Info), plaintext, context);
     }
 
     /// <exception cref="SealException">The envelope is truncated, modified, or sealed under another key or for another
@@ -56,7 +57,8 @@ public sealed class ClusterSealer : IDisposable
         {
             throw new SealException(
                 SealFault.OtherKey,
-                $"The value was sealed under key {Convert.ToHexStringLower(envelope[2..SaltOffset])}, this node holds {Convert.ToHexStringLower(_keyId)}; restore identity/custody/ from another voter.");
+                $"The value was sealed under key {Convert.ToHexStringLower(envelope[2..SaltOffset])}, this node holds {Convert.ToHexStringLower(_keyId)}; restore identity/custody/ from another voter."
+            );
         }
 
         return SealBox.Open(envelope, HeaderBytes, new KeyDerivation(_key, envelope[SaltOffset..HeaderBytes], Info), context);

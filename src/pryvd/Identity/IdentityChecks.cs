@@ -11,14 +11,16 @@ internal static class IdentityChecks
         if (ClusterAuthority.ClusterIdOf(authority) != cluster.ClusterId)
         {
             throw new IdentityException(
-                $"In {folder}, ca.crt belongs to cluster {ClusterAuthority.ClusterIdOf(authority)} and cluster.json to {cluster.ClusterId}; restore both from one backup.");
+                $"In {folder}, ca.crt belongs to cluster {ClusterAuthority.ClusterIdOf(authority)} and cluster.json to {cluster.ClusterId}; restore both from one backup."
+            );
         }
 
         var check = new PeerCertificates(authority, _ => false).CheckServer(certificate, cluster.NodeId);
         if (!check.IsMember)
         {
             throw new IdentityException(
-                $"In {folder}, node.crt does not fit ca.crt and cluster.json. {check.Reason} Restore all from one backup, or join again with a new token.");
+                $"In {folder}, node.crt does not fit ca.crt and cluster.json. {check.Reason} Restore all from one backup, or join again with a new token."
+            );
         }
     }
 }

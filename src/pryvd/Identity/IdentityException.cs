@@ -4,12 +4,8 @@ namespace Pryvd.Identity;
 public sealed class IdentityException : Exception
 {
     public IdentityException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     public IdentityException(string message, Exception inner)
-        : base(message, inner)
-    {
-    }
+        : base(message, inner) { }
 }

@@ -36,7 +36,8 @@ public sealed class IdentityFolder(string path)
     public ECDsa NextKey() => PrivateKeys.ReadSigning(ReadOrCreate(NextKeyPath, CreateSigningKey), NextKeyPath);
 
     /// <summary>Returns the key that secrets for this node are sealed to. It is created on first use.</summary>
-    public ECDiffieHellman SealingKey() => PrivateKeys.ReadAgreement(ReadOrCreate(SealingKeyPath, CreateAgreementKey), SealingKeyPath);
+    public ECDiffieHellman SealingKey() =>
+        PrivateKeys.ReadAgreement(ReadOrCreate(SealingKeyPath, CreateAgreementKey), SealingKeyPath);
 
     /// <summary>Completes an init or a join; the certificate must be for <see cref="NextKey"/>.</summary>
     public void Install(ClusterFile cluster, byte[] certificate, byte[] authority)
@@ -109,7 +110,8 @@ public sealed class IdentityFolder(string path)
         }
 
         throw new IdentityException(
-            $"No key in {Path} belongs to {CertificatePath}; restore both from one backup, or join again with a new token.");
+            $"No key in {Path} belongs to {CertificatePath}; restore both from one backup, or join again with a new token."
+        );
     }
 
     private static ECDsa? Matching(string path, X509Certificate2 certificate)
@@ -141,7 +143,9 @@ public sealed class IdentityFolder(string path)
     {
         if (Directory.Exists(target))
         {
-            throw new IdentityException($"The identity cannot be kept in {target}: that folder already exists. Move it away first.");
+            throw new IdentityException(
+                $"The identity cannot be kept in {target}: that folder already exists. Move it away first."
+            );
         }
 
         DurableFile.CreateFolder(target);

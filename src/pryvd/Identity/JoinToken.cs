@@ -39,10 +39,12 @@ public sealed class JoinToken
 
     public AuthorityFingerprint Authority { get; }
 
-    public static JoinToken Create(AuthorityFingerprint authority) => new(
-        RandomNumberGenerator.GetString(IdAlphabet, IdLength),
-        Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(SecretBytes)),
-        authority);
+    public static JoinToken Create(AuthorityFingerprint authority) =>
+        new(
+            RandomNumberGenerator.GetString(IdAlphabet, IdLength),
+            Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(SecretBytes)),
+            authority
+        );
 
     /// <summary>Derives the token from a request id, so that any voter that answers a retry produces the same token.</summary>
     /// <param name="clusterKey">The cluster's sealing key. Without it, the request id reveals nothing about the token.</param>
@@ -88,16 +90,19 @@ public sealed class JoinToken
 
     public override string ToString() => $"{Prefix}.{Id}.***";
 
-    private static string? FindError(string text, string[] segments) => text switch
-    {
-        "" => "The join token is empty.",
-        { Length: > MaxLength } => $"The join token has {text.Length} characters; a token has at most {MaxLength}.",
-        _ when segments[0] != Prefix => PrefixError(segments[0]),
-        _ when !text.All(IsTokenCharacter) => "The join token contains invalid characters; copy it again, on one line.",
-        _ when !HasExpectedLengths(segments) => "The join token is cut off or has parts missing; copy it again, to the last character.",
-        _ when segments[4] != ChecksumOf(text[..^(ChecksumLength + 1)]) => "The join token was mistyped (its checksum does not match); copy it again.",
-        _ => null,
-    };
+    private static string? FindError(string text, string[] segments) =>
+        text switch
+        {
+            "" => "The join token is empty.",
+            { Length: > MaxLength } => $"The join token has {text.Length} characters; a token has at most {MaxLength}.",
+            _ when segments[0] != Prefix => PrefixError(segments[0]),
+            _ when !text.All(IsTokenCharacter) => "The join token contains invalid characters; copy it again, on one line.",
+            _ when !HasExpectedLengths(segments) =>
+                "The join token is cut off or has parts missing; copy it again, to the last character.",
+            _ when segments[4] != ChecksumOf(text[..^(ChecksumLength + 1)]) =>
+                "The join token was mistyped (its checksum does not match); copy it again.",
+            _ => null,
+        };
 
     private static string PrefixError(string prefix) =>
         prefix.StartsWith("pryvd", StringComparison.Ordinal)
@@ -107,8 +112,11 @@ public sealed class JoinToken
     private static string Bounded(string text) => text.Length <= ShownLength ? text : text[..ShownLength] + "…";
 
     private static bool HasExpectedLengths(string[] segments) =>
-        segments.Length == 5 && segments[1].Length == IdLength && segments[2].Length == SecretLength
-        && segments[3].Length == FingerprintLength && segments[4].Length == ChecksumLength;
+        segments.Length == 5
+        && segments[1].Length == IdLength
+        && segments[2].Length == SecretLength
+        && segments[3].Length == FingerprintLength
+        && segments[4].Length == ChecksumLength;
 
     private static bool IsTokenCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_';
 

@@ -11,8 +11,12 @@ internal static class KeyFile
     private const int MaxBytes = 64 * 1024;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode GroupOrOthers =
-        UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
-        | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+        UnixFileMode.GroupRead
+        | UnixFileMode.GroupWrite
+        | UnixFileMode.GroupExecute
+        | UnixFileMode.OtherRead
+        | UnixFileMode.OtherWrite
+        | UnixFileMode.OtherExecute;
 
     private const string KeyLabel = "PRIVATE KEY";
 
@@ -28,7 +32,9 @@ internal static class KeyFile
         var text = System.Text.Encoding.ASCII.GetString(Read(path));
         return PemEncoding.TryFind(text, out var found) && text[found.Label] == KeyLabel
             ? Convert.FromBase64String(text[found.Base64Data])
-            : throw new IdentityException($"{path} holds no private key (PKCS#8 PEM); restore it from a backup, or join again with a new token.");
+            : throw new IdentityException(
+                $"{path} holds no private key (PKCS#8 PEM); restore it from a backup, or join again with a new token."
+            );
     }
 
     /// <exception cref="IdentityException">The file is missing, too large, or accessible to other users.</exception>

@@ -45,7 +45,9 @@ public sealed class NodeCertificateRequest
         catch (Exception e) when (PrivateKeys.IsInvalidKeyError(e))
         {
             throw new IdentityException(
-                "The certificate request is malformed or was not signed by its own key; the node must create a new one.", e);
+                "The certificate request is malformed or was not signed by its own key; the node must create a new one.",
+                e
+            );
         }
     }
 }

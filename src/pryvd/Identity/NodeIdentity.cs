@@ -9,7 +9,11 @@ namespace Pryvd.Identity;
 /// <param name="Authority">The cluster authority's certificate, without a private key.</param>
 /// <param name="SealingKey">Decrypts the secrets that the cluster seals for this node.</param>
 public sealed record NodeIdentity(
-    ClusterFile Cluster, X509Certificate2 Certificate, X509Certificate2 Authority, ECDiffieHellman SealingKey) : IDisposable
+    ClusterFile Cluster,
+    X509Certificate2 Certificate,
+    X509Certificate2 Authority,
+    ECDiffieHellman SealingKey
+) : IDisposable
 {
     public CertifiedName Name => Cluster.Name;
 

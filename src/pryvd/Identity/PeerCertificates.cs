@@ -20,19 +20,23 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
     public PeerCheck CheckServer(X509Certificate2? certificate, string? expectedNode) =>
         Check(certificate, CertificateProfile.ServerUse, expectedNode);
 
-    private PeerCheck Check(X509Certificate2? certificate, string use, string? expectedNode) => certificate switch
-    {
-        null => new PeerCheck(PeerVerdict.Missing, null, null, "The peer showed no certificate; only a join needs none."),
-        _ => CheckTrust(certificate, use) ?? CheckName(certificate, expectedNode) ?? CheckRevocation(certificate),
-    };
+    private PeerCheck Check(X509Certificate2? certificate, string use, string? expectedNode) =>
+        certificate switch
+        {
+            null => new PeerCheck(PeerVerdict.Missing, null, null, "The peer showed no certificate; only a join needs none."),
+            _ => CheckTrust(certificate, use) ?? CheckName(certificate, expectedNode) ?? CheckRevocation(certificate),
+        };
 
     private PeerCheck? CheckTrust(X509Certificate2 certificate, string use)
     {
         if (!IsIssuedByAuthority(certificate))
         {
             return Reject(
-                PeerVerdict.UntrustedAuthority, certificate, null,
-                $"was not issued by the authority of cluster {_clusterId}; the peer belongs to another cluster or was reinstalled");
+                PeerVerdict.UntrustedAuthority,
+                certificate,
+                null,
+                $"was not issued by the authority of cluster {_clusterId}; the peer belongs to another cluster or was reinstalled"
+            );
         }
 
         return CertificateProfile.Allows(certificate, use)
@@ -40,23 +44,41 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
             : Reject(PeerVerdict.WrongUse, certificate, null, "is not meant for this end of a connection between nodes");
     }
 
-    private PeerCheck? CheckName(X509Certificate2 certificate, string? expectedNode) => NameOf(certificate) switch
-    {
-        null => Reject(PeerVerdict.Nameless, certificate, null, "names no node"),
-        var name when name.ClusterId != _clusterId => Reject(
-            PeerVerdict.WrongCluster, certificate, name, $"names cluster {name.ClusterId}, this is cluster {_clusterId}"),
-        var name when expectedNode is not null && name.NodeId != expectedNode => Reject(
-            PeerVerdict.WrongNode, certificate, name,
-            $"names node {name.NodeId} where {expectedNode} was expected; the address now belongs to another node"),
-        _ => null,
-    };
+    private PeerCheck? CheckName(X509Certificate2 certificate, string? expectedNode) =>
+        NameOf(certificate) switch
+        {
+            null => Reject(PeerVerdict.Nameless, certificate, null, "names no node"),
+            var name when name.ClusterId != _clusterId => Reject(
+                PeerVerdict.WrongCluster,
+                certificate,
+                name,
+                $"names cluster {name.ClusterId}, this is cluster {_clusterId}"
+            ),
+            var name when expectedNode is not null && name.NodeId != expectedNode => Reject(
+                PeerVerdict.WrongNode,
+                certificate,
+                name,
+                $"names node {name.NodeId} where {expectedNode} was expected; the address now belongs to another node"
+            ),
+            _ => null,
+        };
 
     private PeerCheck CheckRevocation(X509Certificate2 certificate)
     {
         var name = NameOf(certificate);
         return isRevoked(CertificateProfile.SerialOf(certificate))
-            ? Reject(PeerVerdict.Revoked, certificate, name, "was revoked; the node was removed and must join again with a new token")
-            : new PeerCheck(PeerVerdict.Accepted, name, CertificateProfile.SerialOf(certificate), $"The certificate names {name} and is valid.");
+            ? Reject(
+                PeerVerdict.Revoked,
+                certificate,
+                name,
+                "was revoked; the node was removed and must join again with a new token"
+            )
+            : new PeerCheck(
+                PeerVerdict.Accepted,
+                name,
+                CertificateProfile.SerialOf(certificate),
+                $"The certificate names {name} and is valid."
+            );
     }
 
     private bool IsIssuedByAuthority(X509Certificate2 certificate)
@@ -77,7 +99,12 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
         CertificateProfile.Uris(certificate) is [var uri] ? CertifiedName.Parse(uri) : null;
 
     private static PeerCheck Reject(PeerVerdict verdict, X509Certificate2 certificate, CertifiedName? name, string finding) =>
-        new(verdict, name, CertificateProfile.SerialOf(certificate), $"The peer's certificate {CertificateProfile.SerialOf(certificate)} {finding}.");
+        new(
+            verdict,
+            name,
+            CertificateProfile.SerialOf(certificate),
+            $"The peer's certificate {CertificateProfile.SerialOf(certificate)} {finding}."
+        );
 }
 
 /// <summary>The result of validating a peer's certificate.</summary>

@@ -17,7 +17,11 @@ public static class PeerTls
     /// <param name="own">This node's certificate with its key.</param>
     /// <param name="onRejected">Called for each rejected peer, for the security log.</param>
     public static SslServerAuthenticationOptions Server(
-        X509Certificate2 own, PeerCertificates peers, Action<PeerCheck> onRejected) => new()
+        X509Certificate2 own,
+        PeerCertificates peers,
+        Action<PeerCheck> onRejected
+    ) =>
+        new()
         {
             ServerCertificateContext = ContextOf(own),
             ClientCertificateRequired = true,
@@ -27,7 +31,11 @@ public static class PeerTls
             AllowRenegotiation = false,
             AllowTlsResume = false,
             RemoteCertificateValidationCallback = (_, certificate, _, _) =>
-                Decide(peers.CheckClient(certificate as X509Certificate2), c => c.IsMember || c.Verdict == PeerVerdict.Missing, onRejected),
+                Decide(
+                    peers.CheckClient(certificate as X509Certificate2),
+                    c => c.IsMember || c.Verdict == PeerVerdict.Missing,
+                    onRejected
+                ),
         };
 
     /// <summary>Options for calls from one member to another.</summary>
@@ -36,9 +44,16 @@ public static class PeerTls
     /// <param name="onRejected">Called for each rejected peer, so that the caller can report more than "handshake failed".</param>
     /// <param name="protocol">The ALPN protocol; HTTP/2 by default.</param>
     public static SslClientAuthenticationOptions Client(
-        X509Certificate2 own, PeerCertificates peers, string? expectedNode, Action<PeerCheck> onRejected, SslApplicationProtocol? protocol = null)
+        X509Certificate2 own,
+        PeerCertificates peers,
+        string? expectedNode,
+        Action<PeerCheck> onRejected,
+        SslApplicationProtocol? protocol = null
+    )
     {
-        var options = ClientBase(certificate => Decide(peers.CheckServer(certificate, expectedNode), c => c.IsMember, onRejected));
+        var options = ClientBase(certificate =>
+            Decide(peers.CheckServer(certificate, expectedNode), c => c.IsMember, onRejected)
+        );
         options.ClientCertificateContext = ContextOf(own);
         options.ApplicationProtocols = protocol is { } other ? [other] : options.ApplicationProtocols;
         return options;
@@ -48,18 +63,24 @@ public static class PeerTls
     /// Options for a joining node, which has no certificate yet and verifies the server by the token's fingerprint.
     /// </summary>
     public static SslClientAuthenticationOptions Joiner(
-        AuthorityFingerprint authority, TimeProvider clock, Action<PeerCheck> onRejected) =>
-        ClientBase(certificate => Decide(PinnedAuthority.CheckServer(certificate, authority, clock), c => c.IsMember, onRejected));
+        AuthorityFingerprint authority,
+        TimeProvider clock,
+        Action<PeerCheck> onRejected
+    ) =>
+        ClientBase(certificate =>
+            Decide(PinnedAuthority.CheckServer(certificate, authority, clock), c => c.IsMember, onRejected)
+        );
 
-    private static SslClientAuthenticationOptions ClientBase(Func<X509Certificate2?, bool> accept) => new()
-    {
-        EnabledSslProtocols = SslProtocols.Tls13,
-        CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-        ApplicationProtocols = [SslApplicationProtocol.Http2],
-        AllowRenegotiation = false,
-        AllowTlsResume = false,
-        RemoteCertificateValidationCallback = (_, certificate, _, _) => accept(certificate as X509Certificate2),
-    };
+    private static SslClientAuthenticationOptions ClientBase(Func<X509Certificate2?, bool> accept) =>
+        new()
+        {
+            EnabledSslProtocols = SslProtocols.Tls13,
+            CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+            ApplicationProtocols = [SslApplicationProtocol.Http2],
+            AllowRenegotiation = false,
+            AllowTlsResume = false,
+            RemoteCertificateValidationCallback = (_, certificate, _, _) => accept(certificate as X509Certificate2),
+        };
 
     private static bool Decide(PeerCheck check, Func<PeerCheck, bool> isAcceptable, Action<PeerCheck> onRejected)
     {

@@ -14,15 +14,27 @@ public static class PinnedAuthority
     {
         if (certificate is null)
         {
-            return new PeerCheck(PeerVerdict.Missing, null, null, "The peer showed no certificate; is this the peer port of a pryvd node?");
+            return new PeerCheck(
+                PeerVerdict.Missing,
+                null,
+                null,
+                "The peer showed no certificate; is this the peer port of a pryvd node?"
+            );
         }
 
         using var authority = Find(certificate, expected);
         return authority is null
             ? new PeerCheck(
-                PeerVerdict.UntrustedAuthority, null, CertificateProfile.SerialOf(certificate),
-                "The peer's authority is not the one that the token names; the token is for another cluster, or the connection is being intercepted.")
-            : CheckExpiry(certificate, new PeerCertificates(authority, _ => false).CheckServer(certificate, null), clock.GetUtcNow());
+                PeerVerdict.UntrustedAuthority,
+                null,
+                CertificateProfile.SerialOf(certificate),
+                "The peer's authority is not the one that the token names; the token is for another cluster, or the connection is being intercepted."
+            )
+            : CheckExpiry(
+                certificate,
+                new PeerCertificates(authority, _ => false).CheckServer(certificate, null),
+                clock.GetUtcNow()
+            );
     }
 
     private static PeerCheck CheckExpiry(X509Certificate2 certificate, PeerCheck check, DateTimeOffset now) =>
@@ -30,7 +42,8 @@ public static class PinnedAuthority
             ? check with
             {
                 Verdict = PeerVerdict.Expired,
-                Reason = $"The peer's certificate {check.Serial} expired at {certificate.NotAfter.ToUniversalTime():u} and it is {now:u} here; set the clocks of both nodes, or ask a node that is still in the cluster.",
+                Reason =
+                    $"The peer's certificate {check.Serial} expired at {certificate.NotAfter.ToUniversalTime():u} and it is {now:u} here; set the clocks of both nodes, or ask a node that is still in the cluster.",
             }
             : check;
 

@@ -64,11 +64,9 @@ public static class PublicKeySealer
     {
         try
         {
-            using var ephemeral = ECDiffieHellman.Create(new ECParameters
-            {
-                Curve = ECCurve.NamedCurves.nistP256,
-                Q = ReadPoint(point),
-            });
+            using var ephemeral = ECDiffieHellman.Create(
+                new ECParameters { Curve = ECCurve.NamedCurves.nistP256, Q = ReadPoint(point) }
+            );
             return privateKey.DeriveRawSecretAgreement(ephemeral.PublicKey);
         }
         catch (CryptographicException e)

@@ -27,7 +27,8 @@ public sealed class RecoveryKey : IDisposable
         if (text.Length > MaxTextLength || !PemEncoding.TryFind(text, out var found) || text[found.Label] != Label)
         {
             throw new IdentityException(
-                "This is not a recovery key: a block from '-----BEGIN PRIVATE KEY-----' to '-----END PRIVATE KEY-----' is expected, as init wrote it.");
+                "This is not a recovery key: a block from '-----BEGIN PRIVATE KEY-----' to '-----END PRIVATE KEY-----' is expected, as init wrote it."
+            );
         }
 
         var pkcs8 = Convert.FromBase64String(text[found.Base64Data]);
@@ -44,11 +45,11 @@ public sealed class RecoveryKey : IDisposable
     /// <summary>Returns the text for the operator: a short explanation and the key as PEM.</summary>
     public string Write(string clusterName, string clusterId) =>
         $"""
-        Recovery key of the pryvd cluster {clusterName} ({clusterId}).
-        It opens every secret of the cluster. Put it away, off these machines; it is not kept anywhere else.
-        {_key.ExportPkcs8PrivateKeyPem()}
+            Recovery key of the pryvd cluster {clusterName} ({clusterId}).
+            It opens every secret of the cluster. Put it away, off these machines; it is not kept anywhere else.
+            {_key.ExportPkcs8PrivateKeyPem()}
 
-        """;
+            """;
 
     public byte[] Open(ReadOnlySpan<byte> envelope, SealContext context) => PublicKeySealer.Open(_key, envelope, context);
 

@@ -27,7 +27,12 @@ internal static class SealBox
         var derived = secret.Derive(KeyBytes + NonceBytes);
         using var cipher = new AesGcm(derived.AsSpan(0, KeyBytes), TagBytes);
         cipher.Encrypt(
-            derived.AsSpan(KeyBytes), plaintext, body[..plaintext.Length], body[plaintext.Length..], [.. header, .. context.Bytes]);
+            derived.AsSpan(KeyBytes),
+            plaintext,
+            body[..plaintext.Length],
+            body[plaintext.Length..],
+            [.. header, .. context.Bytes]
+        );
         CryptographicOperations.ZeroMemory(derived);
         return envelope;
     }
@@ -42,7 +47,12 @@ internal static class SealBox
         {
             using var cipher = new AesGcm(derived.AsSpan(0, KeyBytes), TagBytes);
             cipher.Decrypt(
-                derived.AsSpan(KeyBytes), body[..^TagBytes], body[^TagBytes..], plaintext, [.. header, .. context.Bytes]);
+                derived.AsSpan(KeyBytes),
+                body[..^TagBytes],
+                body[^TagBytes..],
+                plaintext,
+                [.. header, .. context.Bytes]
+            );
             return plaintext;
         }
         catch (AuthenticationTagMismatchException e)
@@ -68,18 +78,26 @@ internal static class SealBox
         {
             throw new SealException(
                 SealFault.Unknown,
-                $"The sealed value has version {envelope[0]}, kind {envelope[1]}; expected version {Version}, kind {kind}.");
+                $"The sealed value has version {envelope[0]}, kind {envelope[1]}; expected version {Version}, kind {kind}."
+            );
         }
     }
 
     public static SealException Tampered(Exception cause) =>
-        new(SealFault.Tampered, "The sealed value cannot be decrypted: it was modified, moved to another place, or sealed for another key.", cause);
+        new(
+            SealFault.Tampered,
+            "The sealed value cannot be decrypted: it was modified, moved to another place, or sealed for another key.",
+            cause
+        );
 
     private static void RequireBounded(int length, int bound)
     {
         if (length > bound)
         {
-            throw new SealException(SealFault.TooLarge, $"The value has {length} bytes; at most {bound} can be sealed or opened.");
+            throw new SealException(
+                SealFault.TooLarge,
+                $"The value has {length} bytes; at most {bound} can be sealed or opened."
+            );
         }
     }
 }

@@ -30,8 +30,12 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
 
     public void Register(LeaderCalls leader)
     {
-        leader.Register<AdmitRequest, AdmitReply>("/pryv.internal.v1.Admission/Admit", (request, actor, cancel) => SerializedAsync(() => AdmitAsync(request, actor), cancel));
-        leader.Register<RejoinRequest, RejoinReply>("/pryv.internal.v1.Peer/Rejoin", (request, actor, cancel) => SerializedAsync(() => RejoinAsync(request, actor), cancel));
+        leader.Register<AdmitRequest, AdmitReply>("/pryv.internal.v1.Admission/Admit", (request, actor, cancel) =>
+            SerializedAsync(() => AdmitAsync(request, actor), cancel)
+        );
+        leader.Register<RejoinRequest, RejoinReply>("/pryv.internal.v1.Peer/Rejoin", (request, actor, cancel) =>
+            SerializedAsync(() => RejoinAsync(request, actor), cancel)
+        );
         leader.Register<RenewRequest, RenewReply>("/pryv.internal.v1.Peer/Renew", RenewAsync);
     }
 
@@ -67,21 +71,34 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         }
 
         record.Id = known?.Id.Value ?? MemberIds.NewNodeId();
-        record.Member = IsManager(state, record) && IsMember(session, state, state.Tokens[token.Id].Role, record.Id) ? record.Member : "";
+        record.Member =
+            IsManager(state, record) && IsMember(session, state, state.Tokens[token.Id].Role, record.Id) ? record.Member : "";
         using var authority = OpenAuthority(session);
         var issued = authority.Issue(
-            request.CertificateRequest.ToByteArray(), new CertifiedName(session.Identity.Cluster.ClusterId, record.Id),
-            ClusterAuthority.DefaultValidity, session.Time.Now);
+            request.CertificateRequest.ToByteArray(),
+            new CertifiedName(session.Identity.Cluster.ClusterId, record.Id),
+            ClusterAuthority.DefaultValidity,
+            session.Time.Now
+        );
         record.Certificate = LocalNodeInfo.CertificateOf(issued);
 
-        var command = new AdmitNode { TokenId = token.Id, TokenHash = ByteString.CopyFrom(token.Hash()), Node = record };
+        var command = new AdmitNode
+        {
+            TokenId = token.Id,
+            TokenHash = ByteString.CopyFrom(token.Hash()),
+            Node = record,
+        };
         command.Vars.AddRange(VarWrites.ForNode(request.Vars, record.Name));
         SealedWrites.SealIfSecret(host, command.Vars);
         var envelope = RequestIds.Envelope("", actor, "join");
         envelope.AdmitNode = command;
         var reply = await LeaderCalls.ProposeAsync(session, envelope);
         await AddMemberAsync(session, reply.Node);
-        host.Logger.LogInformation("Node {Node} was admitted as {Member}", reply.Node.Name, reply.Node.Member.Length > 0 ? $"member {reply.Node.Member}" : "an observer");
+        host.Logger.LogInformation(
+            "Node {Node} was admitted as {Member}",
+            reply.Node.Name,
+            reply.Node.Member.Length > 0 ? $"member {reply.Node.Member}" : "an observer"
+        );
         return Answer(session, reply.Node);
     }
 
@@ -92,12 +109,19 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
             ?? throw Errors.NotFound($"The cluster knows no node {request.NodeId}; join with a new token.");
         if (request.Candidate && node.Role == NodeRole.Observer)
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {node.Name} joined as an observer and cannot become a voter."));
+            throw new RpcException(
+                new Status(StatusCode.PermissionDenied, $"Node {node.Name} joined as an observer and cannot become a voter.")
+            );
         }
 
-        var diskMs = CommandVersions.FindNodeBehind(session.Store.Read().State, CommandVersions.Fourth) is null ? request.DiskMs : 0;
+        var diskMs = CommandVersions.FindNodeBehind(session.Store.Read().State, CommandVersions.Fourth) is null
+            ? request.DiskMs
+            : 0;
         var isObserver = node.Member.IsNone && !request.Candidate;
-        var member = isObserver && diskMs == 0 ? "" : await ReadmitAsync(session, node, request, isObserver ? "" : request.NewMember, diskMs, actor);
+        var member =
+            isObserver && diskMs == 0
+                ? ""
+                : await ReadmitAsync(session, node, request, isObserver ? "" : request.NewMember, diskMs, actor);
         var answer = new RejoinReply
         {
             ClusterId = session.Identity.Cluster.ClusterId,
@@ -115,8 +139,11 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         var session = host.RequireMember();
         using var authority = OpenAuthority(session);
         var issued = authority.Issue(
-            request.CertificateRequest.ToByteArray(), new CertifiedName(session.Identity.Cluster.ClusterId, request.NodeId),
-            ClusterAuthority.DefaultValidity, session.Time.Now);
+            request.CertificateRequest.ToByteArray(),
+            new CertifiedName(session.Identity.Cluster.ClusterId, request.NodeId),
+            ClusterAuthority.DefaultValidity,
+            session.Time.Now
+        );
         var envelope = RequestIds.Envelope("", actor, "renewal");
         envelope.RenewCertificate = new RenewCertificate
         {
@@ -129,7 +156,14 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>Gives the node a new member id and returns it. Empty for an observer.</summary>
-    private async Task<string> ReadmitAsync(MemberSession session, Node node, RejoinRequest request, string newMember, long diskMs, Actor actor)
+    private async Task<string> ReadmitAsync(
+        MemberSession session,
+        Node node,
+        RejoinRequest request,
+        string newMember,
+        long diskMs,
+        Actor actor
+    )
     {
         var cause = request switch
         {
@@ -165,27 +199,37 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     /// <summary>
     /// Returns the snapshot times of the standbys of a node's instances, as far as the standby nodes have reported them.
     /// </summary>
-    private Dictionary<string, long> StandbysOf(MemberSession session, NodeId node) => (
-        from assignment in session.Store.Read().State.Running.Assignments.On(node)
-        where assignment.Standby is not null
-        let copy = leaderLoop.Input?.View.Find(assignment.Standby!.Value)?.Standbys.GetValueOrDefault(assignment.Instance)
-        where copy is not null
-        select (assignment.Instance, copy!.SnapshotTimeMs)).ToDictionary(item => $"{item.Instance}", item => item.SnapshotTimeMs);
+    private Dictionary<string, long> StandbysOf(MemberSession session, NodeId node) =>
+        (
+            from assignment in session.Store.Read().State.Running.Assignments.On(node)
+            where assignment.Standby is not null
+            let copy = leaderLoop.Input?.View.Find(assignment.Standby!.Value)?.Standbys.GetValueOrDefault(assignment.Instance)
+            where copy is not null
+            select (assignment.Instance, copy!.SnapshotTimeMs)
+        ).ToDictionary(item => $"{item.Instance}", item => item.SnapshotTimeMs);
 
     /// <summary>Tags stored for the node's name take precedence over those that the node reports.</summary>
     private static bool IsManager(ClusterState state, NodeRecord record) =>
-        Duties.Has(TagSet.From(record.Tags), state.Commissioned.GetValueOrDefault(record.Name)?.Tags ?? TagSet.Empty, Duty.Manager);
+        Duties.Has(
+            TagSet.From(record.Tags),
+            state.Commissioned.GetValueOrDefault(record.Name)?.Tags ?? TagSet.Empty,
+            Duty.Manager
+        );
 
     /// <summary>
     /// A node that joins as an observer is never a member, and one that joins as a voter or witness always is. Others become
     /// members while there is a free slot.
     /// </summary>
-    private static bool IsMember(MemberSession session, ClusterState state, NodeRole role, string node) => role switch
-    {
-        NodeRole.Observer => false,
-        NodeRole.Auto => session.Configuration.Members.Values.Where(m => m.Node != node && m.Wanted != WantedRole.Observer).DistinctBy(m => m.Node).Count() < state.Settings.Members,
-        _ => true,
-    };
+    private static bool IsMember(MemberSession session, ClusterState state, NodeRole role, string node) =>
+        role switch
+        {
+            NodeRole.Observer => false,
+            NodeRole.Auto => session
+                .Configuration.Members.Values.Where(m => m.Node != node && m.Wanted != WantedRole.Observer)
+                .DistinctBy(m => m.Node)
+                .Count() < state.Settings.Members,
+            _ => true,
+        };
 
     private async Task AddMemberAsync(MemberSession session, NodeRecord node)
     {
@@ -245,7 +289,12 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     private static IEnumerable<PeerAddress> PeersOf(MemberSession session) =>
-        session.Runner.Status.Configuration.All.Select(m => new PeerAddress { NodeId = m.Node, Member = m.Id.ToString(), Address = m.Address });
+        session.Runner.Status.Configuration.All.Select(m => new PeerAddress
+        {
+            NodeId = m.Node,
+            Member = m.Id.ToString(),
+            Address = m.Address,
+        });
 
     private static JoinToken ParseToken(string text)
     {
@@ -278,7 +327,12 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     {
         if (!state.Tokens.TryGetValue(token.Id, out var stored) || !token.Matches(stored.Hash.Span))
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, "The cluster knows no such token; create one on a member with 'pryvd token create'."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.PermissionDenied,
+                    "The cluster knows no such token; create one on a member with 'pryvd token create'."
+                )
+            );
         }
 
         var tokenState = stored.StateAt(nowMs);
@@ -286,8 +340,12 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         if (tokenState != "usable" && !isRepeat)
         {
             var by = stored.IsUsed ? $", by node {stored.UsedByName}" : "";
-            throw new RpcException(new Status(
-                StatusCode.PermissionDenied, $"Token {token.Id} is {tokenState}{by}; create a new one on a member with 'pryvd token create'."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.PermissionDenied,
+                    $"Token {token.Id} is {tokenState}{by}; create a new one on a member with 'pryvd token create'."
+                )
+            );
         }
     }
 
@@ -297,7 +355,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     /// </summary>
     private static void RequireNewMember(MemberSession session, Node? known, NodeCertificateRequest request, string member)
     {
-        var isRepeat = known is not null && known.MemberText == member && known.Certificate.KeyHash.Span.SequenceEqual(request.KeyHash);
+        var isRepeat =
+            known is not null && known.MemberText == member && known.Certificate.KeyHash.Span.SequenceEqual(request.KeyHash);
         if (MemberId.TryParse(member, out var id) && session.Configuration.Find(id) is not null && !isRepeat)
         {
             throw Errors.Conflict($"Member id {member} is in use; a node takes a new one each time its log is new.");
@@ -317,9 +376,12 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         var isResponsive = progress is { EverHeard: true } ? progress.SilentTicks < 100 : leaderLoop.IsReporting(known.Id);
         if (known.Member == session.LogIdentity.Member || isResponsive)
         {
-            throw new RpcException(new Status(
-                StatusCode.AlreadyExists,
-                $"Node {known.Name} at {known.Address} belongs to the cluster and is responding. Choose another name with --name, or decommission it first."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.AlreadyExists,
+                    $"Node {known.Name} at {known.Address} belongs to the cluster and is responding. Choose another name with --name, or decommission it first."
+                )
+            );
         }
     }
 

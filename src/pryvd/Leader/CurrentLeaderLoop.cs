@@ -22,10 +22,12 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
     public bool IsReporting(NodeId node) => RecentView(node) is not null;
 
     /// <summary>Whether the node has recently reported and has caught up with the log.</summary>
-    public bool HasCaughtUp(NodeId node) => RecentView(node) is { } known && FailureDetector.HasCaughtUp(known, host.RequireSession().Store.Applied.Value);
+    public bool HasCaughtUp(NodeId node) =>
+        RecentView(node) is { } known && FailureDetector.HasCaughtUp(known, host.RequireSession().Store.Applied.Value);
 
     /// <summary>Time since the node's last report, or null while failure verdicts are paused.</summary>
-    public TimeSpan? SilenceOf(NodeId node) => Paused is null && _runner?.Input is { } input ? input.View.SilenceOf(node, input.Now) : null;
+    public TimeSpan? SilenceOf(NodeId node) =>
+        Paused is null && _runner?.Input is { } input ? input.View.SilenceOf(node, input.Now) : null;
 
     /// <summary>Looks up the score that each node reports. Null while this leader has no view yet.</summary>
     public Func<NodeId, int?>? ScoreOf => _runner?.Input is { } input ? node => input.View.Find(node)?.Score : null;
@@ -38,7 +40,11 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
 
     public void Register(LeaderCalls leader)
     {
-        leader.Register<AgentReport>("/pryv.internal.v1.Peer/ReportAgent", async (report, actor, cancel) => await ReportAsync(report, actor, cancel), runsInline: false);
+        leader.Register<AgentReport>(
+            "/pryv.internal.v1.Peer/ReportAgent",
+            async (report, actor, cancel) => await ReportAsync(report, actor, cancel),
+            runsInline: false
+        );
         leader.Register<ReadIndexRequest>(ReadIndexClient.Method, async (_, _, _) => await ReadIndexAsync(), runsInline: true);
     }
 
@@ -50,12 +56,15 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
     }
 
     /// <summary>Returns the index that an observer must have applied before it answers a linearizable read.</summary>
-    private async Task<ReadIndexReply> ReadIndexAsync() => await host.RequireSession().ReadIndexAsync() is { } index
-        ? new ReadIndexReply { Index = index.Value }
-        : throw new NotLeaderException();
+    private async Task<ReadIndexReply> ReadIndexAsync() =>
+        await host.RequireSession().ReadIndexAsync() is { } index
+            ? new ReadIndexReply { Index = index.Value }
+            : throw new NotLeaderException();
 
     private NodeView? RecentView(NodeId node) =>
-        _runner?.Input is { } input && input.View.SilenceOf(node, input.Now) < HealthTiming.From(input.State).Unreachable ? input.View.Find(node) : null;
+        _runner?.Input is { } input && input.View.SilenceOf(node, input.Now) < HealthTiming.From(input.State).Unreachable
+            ? input.View.Find(node)
+            : null;
 
     private async Task<AgentReportReply> ReportAsync(AgentReport report, Actor actor, CancellationToken cancel)
     {
@@ -66,7 +75,12 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
             _ = await session.ReadIndexAsync().WaitAsync(cancel) ?? throw new NotLeaderException();
             if (!IsOwnReport(session, report, actor))
             {
-                throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} reported for node {Clip.To(report.NodeId, Names.MaxName)}; a node may only report for itself."));
+                throw new RpcException(
+                    new Status(
+                        StatusCode.PermissionDenied,
+                        $"Node {actor.Node} reported for node {Clip.To(report.NodeId, Names.MaxName)}; a node may only report for itself."
+                    )
+                );
             }
         }
 
@@ -85,5 +99,11 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
 
     /// <summary>The leader loop's last view combined with the current state, for answering calls to the leader.</summary>
     /// <exception cref="NotLeaderException">There is no view yet.</exception>
-    public PlanInput InputNow => _runner?.Input is { } input ? input with { State = host.RequireSession().Store.Read().State } : throw new NotLeaderException();
+    public PlanInput InputNow =>
+        _runner?.Input is { } input
+            ? input with
+            {
+                State = host.RequireSession().Store.Read().State,
+            }
+            : throw new NotLeaderException();
 }

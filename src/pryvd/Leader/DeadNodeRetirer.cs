@@ -63,9 +63,16 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
 
     private async Task RetireAsync(ClusterState state, Node node)
     {
-        var cause = string.Create(CultureInfo.InvariantCulture, $"dead for longer than {SettingRule.RetireAfterMinutes.Key} ({state.Settings.RetireAfterMinutes}) allows");
+        var cause = string.Create(
+            CultureInfo.InvariantCulture,
+            $"dead for longer than {SettingRule.RetireAfterMinutes.Key} ({state.Settings.RetireAfterMinutes}) allows"
+        );
         await members.DismissAsync(node.Id.Value, "decommissioned", cause, Self);
-        session.Context.Logger.LogWarning("Node {Node} was retired: {Reason}. It can join again with a new token", node.Name, cause);
+        session.Context.Logger.LogWarning(
+            "Node {Node} was retired: {Reason}. It can join again with a new token",
+            node.Name,
+            cause
+        );
     }
 
     private async Task KeepAsync(Node node, string obstacle)
@@ -73,7 +80,12 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
         var envelope = RequestIds.Envelope("", Self, obstacle);
         envelope.KeepNode = new KeepNode { NodeId = node.Id.Value };
         await LeaderCalls.ProposeAsync(session, envelope);
-        session.Context.Logger.LogWarning("Node {Node} has been dead for longer than {Setting} allows, but is not retired: {Reason}", node.Name, SettingRule.RetireAfterMinutes.Key, obstacle);
+        session.Context.Logger.LogWarning(
+            "Node {Node} has been dead for longer than {Setting} allows, but is not retired: {Reason}",
+            node.Name,
+            SettingRule.RetireAfterMinutes.Key,
+            obstacle
+        );
         _reportedObstacles[node.Id] = obstacle;
     }
 

@@ -19,7 +19,13 @@ internal static class DecisionMessages
             CopyMomentMs = decision.CopyMomentMs,
             PrimaryChanged = decision.Primary?.Changed.Value ?? 0,
         };
-        message.NodeId = decision.Action is DecisionAction.Place or DecisionAction.Standby or DecisionAction.CopyKept or DecisionAction.StandbyReady ? decision.Node.Value : "";
+        message.NodeId = decision.Action
+            is DecisionAction.Place
+                or DecisionAction.Standby
+                or DecisionAction.CopyKept
+                or DecisionAction.StandbyReady
+            ? decision.Node.Value
+            : "";
         foreach (var (name, number) in decision.Ports)
         {
             message.Ports.Add(name, number);
@@ -28,21 +34,23 @@ internal static class DecisionMessages
         return message;
     }
 
-    public static Pryv.Internal.V1.UpdateStep ToProto(Planning.UpdateStep step) => new()
-    {
-        Component = step.Component,
-        Action = step.Action == UpdateAction.RollBack ? "roll_back" : step.Action.ToString().ToLowerInvariant(),
-        Reason = step.Reason,
-        ComponentVersion = step.Version,
-        ToVersion = step.RollbackVersion,
-    };
+    public static Pryv.Internal.V1.UpdateStep ToProto(Planning.UpdateStep step) =>
+        new()
+        {
+            Component = step.Component,
+            Action = step.Action == UpdateAction.RollBack ? "roll_back" : step.Action.ToString().ToLowerInvariant(),
+            Reason = step.Reason,
+            ComponentVersion = step.Version,
+            ToVersion = step.RollbackVersion,
+        };
 
-    public static string Word(DecisionAction action) => action switch
-    {
-        DecisionAction.CopyKept => "copy_kept",
-        DecisionAction.StandbyReady => "standby_ready",
-        DecisionAction.InSync => "in_sync",
-        DecisionAction.OutOfSync => "out_of_sync",
-        _ => action.ToString().ToLowerInvariant(),
-    };
+    public static string Word(DecisionAction action) =>
+        action switch
+        {
+            DecisionAction.CopyKept => "copy_kept",
+            DecisionAction.StandbyReady => "standby_ready",
+            DecisionAction.InSync => "in_sync",
+            DecisionAction.OutOfSync => "out_of_sync",
+            _ => action.ToString().ToLowerInvariant(),
+        };
 }

@@ -31,14 +31,27 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
             (_schedule, _term) = (new PollSchedule(), session.Term);
         }
 
-        foreach (var source in _schedule.TakeDue(state.Settings.Sources.Where(source => IsIdle(source.Name)), Stopwatch.GetElapsedTime(_started)))
+        foreach (
+            var source in _schedule.TakeDue(
+                state.Settings.Sources.Where(source => IsIdle(source.Name)),
+                Stopwatch.GetElapsedTime(_started)
+            )
+        )
         {
             _polls[source.Name] = TryAsync(source.Name, () => PollAsync(source));
         }
 
-        foreach (var name in state.Sources.Keys.Where(name => IsIdle(name) && state.Settings.Sources.All(source => source.Name != name)))
+        foreach (
+            var name in state.Sources.Keys.Where(name =>
+                IsIdle(name) && state.Settings.Sources.All(source => source.Name != name)
+            )
+        )
         {
-            _polls[name] = TryAsync(name, () => ProposeAsync("it is no longer a source", envelope => envelope.RecordSource = new RecordSource { Name = name, Removed = true }));
+            _polls[name] = TryAsync(name, () =>
+                ProposeAsync("it is no longer a source", envelope =>
+                    envelope.RecordSource = new RecordSource { Name = name, Removed = true }
+                )
+            );
         }
     }
 
@@ -56,7 +69,11 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
         }
         catch (RpcException rejection)
         {
-            session.Context.Logger.LogWarning("The machines of source {Source} could not be recorded: {Reason}", source, rejection.Status.Detail);
+            session.Context.Logger.LogWarning(
+                "The machines of source {Source} could not be recorded: {Reason}",
+                source,
+                rejection.Status.Detail
+            );
         }
     }
 
@@ -79,7 +96,12 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
 
         foreach (var (machine, rule) in MatchingRules(source, found))
         {
-            var command = new CommissionNode { Name = machine.Name, Group = rule.Group, Tags = { rule.Tags.Items.ToDictionary() } };
+            var command = new CommissionNode
+            {
+                Name = machine.Name,
+                Group = rule.Group,
+                Tags = { rule.Tags.Items.ToDictionary() },
+            };
             await ProposeAsync($"a rule of source {source.Name}", envelope => envelope.CommissionNode = command);
         }
     }
@@ -96,7 +118,11 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
     {
         if (found.Error.Length > 0 && known.Error.Length == 0)
         {
-            session.Context.Logger.LogWarning("Discovery source {Source} has a problem: {Problem}. Its previous list is kept", found.Name, found.Error);
+            session.Context.Logger.LogWarning(
+                "Discovery source {Source} has a problem: {Problem}. Its previous list is kept",
+                found.Name,
+                found.Error
+            );
         }
         else if (found.Error.Length == 0 && known.Error.Length > 0)
         {
@@ -104,12 +130,22 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
         }
     }
 
-    private static RecordSource ToProto(MachineSource source) => new()
-    {
-        Name = source.Name,
-        Problem = source.Error,
-        Machines = { source.Machines.Values.Select(machine => new MachineRecord { Name = machine.Name, Address = machine.Address, Tags = { machine.Tags.Items.ToDictionary() }, MissingMs = machine.MissingMs }) },
-    };
+    private static RecordSource ToProto(MachineSource source) =>
+        new()
+        {
+            Name = source.Name,
+            Problem = source.Error,
+            Machines =
+            {
+                source.Machines.Values.Select(machine => new MachineRecord
+                {
+                    Name = machine.Name,
+                    Address = machine.Address,
+                    Tags = { machine.Tags.Items.ToDictionary() },
+                    MissingMs = machine.MissingMs,
+                }),
+            },
+        };
 
     private Task ProposeAsync(string cause, Action<CommandEnvelope> fill)
     {

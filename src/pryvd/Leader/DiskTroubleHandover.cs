@@ -20,7 +20,11 @@ internal sealed class DiskTroubleHandover(NodeHost host, MemberSession session)
 
     public async Task CheckAsync()
     {
-        if (host.Condition is not { PreventsLeading: true } condition || (_triedAt != 0 && Stopwatch.GetElapsedTime(_triedAt) < RetryInterval) || FindSuccessor() is not { } successor)
+        if (
+            host.Condition is not { PreventsLeading: true } condition
+            || (_triedAt != 0 && Stopwatch.GetElapsedTime(_triedAt) < RetryInterval)
+            || FindSuccessor() is not { } successor
+        )
         {
             return;
         }
@@ -34,8 +38,12 @@ internal sealed class DiskTroubleHandover(NodeHost host, MemberSession session)
     private Node? FindSuccessor()
     {
         var (state, status) = (session.Store.Read().State, session.Runner.Status);
-        return status.Members
-            .Where(member => member.Id != status.Self && status.Configuration.Find(member.Id) is { Role: MemberRole.Voter } && member is { EverHeard: true, State: ReplicationState.Replicate, SilentTicks: < MaxSilentTicks })
+        return status
+            .Members.Where(member =>
+                member.Id != status.Self
+                && status.Configuration.Find(member.Id) is { Role: MemberRole.Voter }
+                && member is { EverHeard: true, State: ReplicationState.Replicate, SilentTicks: < MaxSilentTicks }
+            )
             .OrderByDescending(member => member.Match)
             .Select(member => state.Nodes.FindMember(member.Id))
             .FirstOrDefault(node => node is { IsUnresponsive: false, Condition: null or { PreventsLeading: false } });

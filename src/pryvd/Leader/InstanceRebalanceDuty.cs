@@ -27,7 +27,11 @@ internal sealed class InstanceRebalanceDuty(MemberSession session, Func<PlanInpu
 
     public async Task RunAsync(ClusterState state)
     {
-        if (state.Settings.InstanceMovesPerHour == 0 || input() is not { } now || (_lastCheck != 0 && Stopwatch.GetElapsedTime(_lastCheck) < CheckInterval))
+        if (
+            state.Settings.InstanceMovesPerHour == 0
+            || input() is not { } now
+            || (_lastCheck != 0 && Stopwatch.GetElapsedTime(_lastCheck) < CheckInterval)
+        )
         {
             return;
         }
@@ -35,8 +39,14 @@ internal sealed class InstanceRebalanceDuty(MemberSession session, Func<PlanInpu
         _lastCheck = Stopwatch.GetTimestamp();
         var overloaded = PressureTracker.HasNoActiveMove(state) ? InstanceRebalancer.OverloadedNodes(now) : [];
         _pressure.Update([.. overloaded.Select(node => node.Id)]);
-        if (PressureTracker.CountMovesInLastHour(state, MoveJob.Kind.Name) < state.Settings.InstanceMovesPerHour
-            && overloaded.Where(node => _pressure.IsSustained(node.Id)).Select(node => InstanceRebalancer.ChooseMove(now, node)).FirstOrDefault(move => move.To is not null) is { } due)
+        if (
+            PressureTracker.CountMovesInLastHour(state, MoveJob.Kind.Name) < state.Settings.InstanceMovesPerHour
+            && overloaded
+                .Where(node => _pressure.IsSustained(node.Id))
+                .Select(node => InstanceRebalancer.ChooseMove(now, node))
+                .FirstOrDefault(move => move.To is not null)
+                is { } due
+        )
         {
             var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), PressureTracker.Cause + due.Reason);
             envelope.PutJob = JobRecords.ToProto(new JobChange(MoveJob.Create(due.Instance, due.To!.Name), []));

@@ -21,7 +21,13 @@ namespace Pryvd.Leader;
 /// The housekeeping that a leader repeats while it leads: the bootstrap command, new epochs, keys for future voters, marking
 /// nodes ready, expiring unfinished joins, and the cluster version. Each step works from the current state.
 /// </summary>
-internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members members, CurrentLeaderLoop leaderLoop, RunCommand run)
+internal sealed class LeaderDuties(
+    NodeHost host,
+    MemberSession session,
+    Members members,
+    CurrentLeaderLoop leaderLoop,
+    RunCommand run
+)
 {
     private const int JoinTimeoutTicks = 12_000;
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
@@ -109,7 +115,9 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         await TryAsync("backups that are due", () => _backupScheduler.RunAsync(state));
         await TryAsync("users who left long ago", () => _tombstonePruner.RunAsync(state));
         await TryAsync("users on nodes that are short of resources", () => _userRebalancer.RunAsync(state));
-        await TryAsync("instances on nodes that are short of resources", () => _instanceRebalancer.RunAsync(session.Store.Read().State));
+        await TryAsync("instances on nodes that are short of resources", () =>
+            _instanceRebalancer.RunAsync(session.Store.Read().State)
+        );
         _discovery.StartDuePolls(state);
         return state.Nodes.Active.All(node => node is { State: NodeState.Ready, Member.IsNone: false });
     }
@@ -122,7 +130,9 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         {
             host.Logger.LogWarning(
                 "The nodes' clocks differ by days from the cluster's time, {Time:u}; this node's clock says {Clock:u}. The cluster keeps its own time for an hour, in case the clocks are wrong: check their time servers",
-                session.Time.Now, host.Clock.GetUtcNow());
+                session.Time.Now,
+                host.Clock.GetUtcNow()
+            );
         }
     }
 
@@ -134,7 +144,9 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         if (session.Time.BackToMs is { } correctMs && CommandVersions.FindNodeBehind(state, CommandVersions.Second) is null)
         {
             session.Time.SetFromLeader(correctMs);
-            await ProposeAsync("the nodes' clocks are behind the cluster's time", e => e.SetTimeBack = new SetTimeBack { TimeMs = correctMs });
+            await ProposeAsync("the nodes' clocks are behind the cluster's time", e =>
+                e.SetTimeBack = new SetTimeBack { TimeMs = correctMs }
+            );
         }
     }
 
@@ -145,7 +157,8 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         {
             await action();
         }
-        catch (Exception failure) when (failure is RpcException or NotLeaderException or IdentityException or Store.StoreException or TimeoutException)
+        catch (Exception failure)
+            when (failure is RpcException or NotLeaderException or IdentityException or Store.StoreException or TimeoutException)
         {
             host.Logger.LogDebug("A leader's duty will be retried ({Duty}): {Reason}", duty, failure.Message);
         }
@@ -187,12 +200,12 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         if (own is not null && own.Member != session.LogIdentity.Member)
         {
             await ProposeAsync("recovery", e => e.RejoinNode = new RejoinNode
-            {
-                NodeId = session.NodeId,
-                OldMember = own.Member.ToString(),
-                NewMember = session.LogIdentity.Member.ToString(),
-                Address = host.Address,
-            });
+                {
+                    NodeId = session.NodeId,
+                    OldMember = own.Member.ToString(),
+                    NewMember = session.LogIdentity.Member.ToString(),
+                    Address = host.Address,
+                });
         }
 
         await ProposeAsync("recovery", e => e.BeginEpoch = command);
@@ -213,9 +226,18 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
             return;
         }
 
-        var isVoterWanted = voters.Count < state.Settings.Voters || voters.Any(v => !IsResponsive(v)) || configuration.Members.Values.Any(m => m is { Wanted: WantedRole.Voter, Votes: false } or { Wanted: WantedRole.Observer, Votes: true });
-        var waiting = configuration.Members.Values
-            .Where(m => (m.Votes || (isVoterWanted && m.Wanted != WantedRole.Observer)) && !_keys.Known.Contains(m.Id) && IsResponsive(m.Id))
+        var isVoterWanted =
+            voters.Count < state.Settings.Voters
+            || voters.Any(v => !IsResponsive(v))
+            || configuration.Members.Values.Any(m =>
+                m is { Wanted: WantedRole.Voter, Votes: false } or { Wanted: WantedRole.Observer, Votes: true }
+            );
+        var waiting = configuration
+            .Members.Values.Where(m =>
+                (m.Votes || (isVoterWanted && m.Wanted != WantedRole.Observer))
+                && !_keys.Known.Contains(m.Id)
+                && IsResponsive(m.Id)
+            )
             .ToList();
         var recipients = await Task.WhenAll(waiting.Select(m => SendKeysAsync(m, keyStore)));
         _keys.Add(recipients.OfType<MemberId>());
@@ -226,8 +248,10 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         try
         {
             using var keys = keyStore.Load();
-            await session.Channels.Client(member.Node, member.Address)
-                .TakeCustodyAsync(keys.ToMessage(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(3)).ResponseAsync;
+            await session
+                .Channels.Client(member.Node, member.Address)
+                .TakeCustodyAsync(keys.ToMessage(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(3))
+                .ResponseAsync;
             return member.Id;
         }
         catch (RpcException failure)
@@ -239,10 +263,22 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
 
     private void SetPolicy(ClusterState state)
     {
-        var zones = session.Runner.Status.Configuration.Members.Values
-            .ToImmutableDictionary(m => m.Id, m => state.Nodes.Find(new NodeId(m.Node))?.Datacenter ?? "");
-        var policy = new AutopilotPolicy { TargetVoters = state.Settings.Voters, Prepared = _keys.Known, Zones = zones };
-        if (_policy is null || _policy.TargetVoters != policy.TargetVoters || !_policy.Prepared!.SetEquals(_keys.Known) || !_policy.Zones.SequenceEqual(zones))
+        var zones = session.Runner.Status.Configuration.Members.Values.ToImmutableDictionary(
+            m => m.Id,
+            m => state.Nodes.Find(new NodeId(m.Node))?.Datacenter ?? ""
+        );
+        var policy = new AutopilotPolicy
+        {
+            TargetVoters = state.Settings.Voters,
+            Prepared = _keys.Known,
+            Zones = zones,
+        };
+        if (
+            _policy is null
+            || _policy.TargetVoters != policy.TargetVoters
+            || !_policy.Prepared!.SetEquals(_keys.Known)
+            || !_policy.Zones.SequenceEqual(zones)
+        )
         {
             _policy = policy;
             session.Runner.SetPolicy(policy);
@@ -259,17 +295,19 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         foreach (var node in state.Nodes.Active.Where(n => n.State == NodeState.Commissioning))
         {
             var progress = status.Members.FirstOrDefault(m => m.Id == node.Member);
-            var hasAll = node.Member == status.Self
+            var hasAll =
+                node.Member == status.Self
                 || (node.Member.IsNone && leaderLoop.HasCaughtUp(node.Id))
-                || progress is { EverHeard: true, State: ReplicationState.Replicate, SilentTicks: < 50 } && status.Commit - progress.Match < 256;
+                || progress is { EverHeard: true, State: ReplicationState.Replicate, SilentTicks: < 50 }
+                    && status.Commit - progress.Match < 256;
             if (hasAll)
             {
                 await ProposeAsync("caught up", e => e.ChangeNodeState = new ChangeNodeState
-                {
-                    Node = node.Id.Value,
-                    From = node.State.Word(),
-                    To = node.StateOnReturn.Word(),
-                });
+                    {
+                        Node = node.Id.Value,
+                        From = node.State.Word(),
+                        To = node.StateOnReturn.Word(),
+                    });
             }
         }
     }
@@ -284,9 +322,11 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         {
             if (state.Nodes.FindMember(member.Id) is { } node && UpdatedMember(node, member) != member)
             {
-                await members.ChangeAsync(session, () => session.Runner.Status.Configuration.Members.TryGetValue(member.Id, out var now)
-                    ? [new MemberChange.Put(UpdatedMember(node, now))]
-                    : []);
+                await members.ChangeAsync(session, () =>
+                    session.Runner.Status.Configuration.Members.TryGetValue(member.Id, out var now)
+                        ? [new MemberChange.Put(UpdatedMember(node, now))]
+                        : []
+                );
             }
         }
     }
@@ -303,7 +343,11 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
             wanted = Enum.Parse<WantedRole>(node.Role.Word(), ignoreCase: true);
         }
 
-        return member with { Address = node.Address, Wanted = wanted };
+        return member with
+        {
+            Address = node.Address,
+            Wanted = wanted,
+        };
     }
 
     /// <summary>
@@ -316,7 +360,9 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         // a member.
         var configuration = session.Runner.Status.Configuration;
         var state = session.Store.Read().State;
-        foreach (var node in state.Nodes.Active.Where(n => n.State == NodeState.Decommissioning && !members.IsLeaving(n.Id)).ToList())
+        foreach (
+            var node in state.Nodes.Active.Where(n => n.State == NodeState.Decommissioning && !members.IsLeaving(n.Id)).ToList()
+        )
         {
             await members.FinishLeavingAsync(session, node, "decommissioned", "", new Model.Actor(session.NodeName, -1, 0));
         }
@@ -336,10 +382,14 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         foreach (var node in state.Nodes.Active.Where(n => n is { State: NodeState.Commissioning, Transitions: <= 1 }))
         {
             var isResponsive = node.Member.IsNone ? leaderLoop.IsReporting(node.Id) : IsResponsive(node.Member);
-            _silentTicks[node.Id] = isResponsive ? 0 : _silentTicks.GetValueOrDefault(node.Id) + (int)(RoundInterval.TotalMilliseconds / 10);
+            _silentTicks[node.Id] = isResponsive
+                ? 0
+                : _silentTicks.GetValueOrDefault(node.Id) + (int)(RoundInterval.TotalMilliseconds / 10);
             if (_silentTicks[node.Id] > JoinTimeoutTicks)
             {
-                await ProposeAsync("the join was never completed", e => e.DismissNode = new DismissNode { Node = node.Id.Value, Why = "expired" });
+                await ProposeAsync("the join was never completed", e =>
+                    e.DismissNode = new DismissNode { Node = node.Id.Value, Why = "expired" }
+                );
             }
         }
     }
@@ -350,15 +400,25 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     /// </summary>
     private async Task PurgeAsync(ClusterState state)
     {
-        if (session.Time.NowMs - state.TimeMs >= Deletions.WriteIntervalMs && state.Running.Deleted.Values.Any(item => item.ExpiresMs > 0))
+        if (
+            session.Time.NowMs - state.TimeMs >= Deletions.WriteIntervalMs
+            && state.Running.Deleted.Values.Any(item => item.ExpiresMs > 0)
+        )
         {
             await ProposeAsync("deleted components are waiting to expire", e => e.PassTime = new PassTime());
             return;
         }
 
-        foreach (var deleted in state.Running.Deleted.Values.Where(item => item.ExpiresMs > 0 && item.ExpiresMs <= session.Time.NowMs))
+        foreach (
+            var deleted in state.Running.Deleted.Values.Where(item => item.ExpiresMs > 0 && item.ExpiresMs <= session.Time.NowMs)
+        )
         {
-            await ProposeAsync("its retention period after the deletion has expired", e => e.DeleteComponent = new DeleteComponent { Name = deleted.Name, IfVersion = deleted.Version, Data = DataRetention.Purged.Word() });
+            await ProposeAsync("its retention period after the deletion has expired", e => e.DeleteComponent = new DeleteComponent
+                {
+                    Name = deleted.Name,
+                    IfVersion = deleted.Version,
+                    Data = DataRetention.Purged.Word(),
+                });
         }
     }
 

@@ -5,9 +5,7 @@ namespace Pryvd.Leader;
 /// <summary>An action that the leader loop asks its runner to carry out.</summary>
 public abstract record LeaderEffect
 {
-    private LeaderEffect()
-    {
-    }
+    private LeaderEffect() { }
 
     /// <summary>
     /// Asks a quorum to confirm that this node is the leader. The result arrives as <see cref="LeaderEvent.Confirmed"/>.

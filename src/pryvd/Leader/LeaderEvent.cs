@@ -7,9 +7,7 @@ namespace Pryvd.Leader;
 /// <summary>An input to the leader loop.</summary>
 public abstract record LeaderEvent
 {
-    private LeaderEvent()
-    {
-    }
+    private LeaderEvent() { }
 
     /// <summary>This node is the leader, has committed an entry of its own term, and has applied all earlier entries.</summary>
     public sealed record LeadershipGained(ClusterState State, LogIndex Applied, Epoch Epoch) : LeaderEvent

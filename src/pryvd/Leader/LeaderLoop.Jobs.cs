@@ -67,12 +67,24 @@ public sealed partial class LeaderLoop
 
         _lastAutoStart = _now;
         var yielding = AutomaticSwitchovers.Due(_state, TimeMs).ToList();
-        var moving = DrainMoves.Due(_state, TimeMs).Where(assignment => Destinations.Choose(Input!, assignment, null).Node is not null).Select(DrainMoves.CreateJob);
-        var failing = AutomaticFailovers.Due(_state, node => _view.SilenceOf(node, _now), Input!.StandbyOf, TimeMs).Where(ClearForFailover).Select(AutomaticFailovers.CreateJob);
+        var moving = DrainMoves
+            .Due(_state, TimeMs)
+            .Where(assignment => Destinations.Choose(Input!, assignment, null).Node is not null)
+            .Select(DrainMoves.CreateJob);
+        var failing = AutomaticFailovers
+            .Due(_state, node => _view.SilenceOf(node, _now), Input!.StandbyOf, TimeMs)
+            .Where(ClearForFailover)
+            .Select(AutomaticFailovers.CreateJob);
         var returning = DataRollbackScheduler.Due(_state, Input!.StandbyOf, TimeMs);
         foreach (var job in yielding.Concat(moving).Concat(failing).Concat(returning).ToList())
         {
-            _steps.Add(Propose($"{job.Subjects[0].Split('/', 2)[^1]} {(job.Kind == RestoreJob.Kind.Name ? "gets its data from before the update" : "has to leave its node")}", envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))), 0);
+            _steps.Add(
+                Propose(
+                    $"{job.Subjects[0].Split('/', 2)[^1]} {(job.Kind == RestoreJob.Kind.Name ? "gets its data from before the update" : "has to leave its node")}",
+                    envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))
+                ),
+                0
+            );
         }
     }
 
@@ -129,13 +141,30 @@ public sealed partial class LeaderLoop
             Waited = _now - _jobs[job.Id].Since,
             NowMs = TimeMs,
             Leader = self,
-            MayHandOver = _handOvers < MaxHandOvers && _state.Nodes.Active.Any(node => node.Id != self && !node.Member.IsNone && node.Role != NodeRole.Witness),
-            IsResponsive = node => _view.Find(node) is { Stopping: false, MachineEnds: false } known && _view.SilenceOf(node, _now) < Timing.Suspect && FailureDetector.HasCaughtUp(known, _applied.Value),
-            HasReported = assignment => _view.Find(assignment.Node) is { IsPartial: false } known && known.Applied >= assignment.Changed.Value && !known.Differing.Contains(assignment.Instance),
-            HasStopped = assignment => Input is { } input && (input.IsStopped(assignment) || (!assignment.Wanted && _state.Nodes.Find(assignment.Node) is null or { IsRemoved: true })) && HasLeaseEnded(input, assignment),
+            MayHandOver =
+                _handOvers < MaxHandOvers
+                && _state.Nodes.Active.Any(node => node.Id != self && !node.Member.IsNone && node.Role != NodeRole.Witness),
+            IsResponsive = node =>
+                _view.Find(node) is { Stopping: false, MachineEnds: false } known
+                && _view.SilenceOf(node, _now) < Timing.Suspect
+                && FailureDetector.HasCaughtUp(known, _applied.Value),
+            HasReported = assignment =>
+                _view.Find(assignment.Node) is { IsPartial: false } known
+                && known.Applied >= assignment.Changed.Value
+                && !known.Differing.Contains(assignment.Instance),
+            HasStopped = assignment =>
+                Input is { } input
+                && (
+                    input.IsStopped(assignment)
+                    || (!assignment.Wanted && _state.Nodes.Find(assignment.Node) is null or { IsRemoved: true })
+                )
+                && HasLeaseEnded(input, assignment),
             PositionOf = copy => Input?.PositionOf(copy),
             StandbyOf = assignment => Input?.StandbyOf(assignment),
-            IsFenced = assignment => _state.Nodes.Find(assignment.Node) is null or { IsRemoved: true } or { State: NodeState.Dead } && Input is { } input && HasLeaseEnded(input, assignment),
+            IsFenced = assignment =>
+                _state.Nodes.Find(assignment.Node) is null or { IsRemoved: true } or { State: NodeState.Dead }
+                && Input is { } input
+                && HasLeaseEnded(input, assignment),
             HomeOf = HomeOf,
             DestinationOf = (assignment, node) => Destinations.Choose(Input!, assignment, node),
             ResultOf = work => _view.Find(work.Node)?.Work.FirstOrDefault(result => result.Id == work.Id),

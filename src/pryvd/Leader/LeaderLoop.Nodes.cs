@@ -30,14 +30,18 @@ public sealed partial class LeaderLoop
         }
 
         _paused = judgement.Paused;
-        foreach (var verdict in judgement.Verdicts.Where(verdict => !_verdicts.ContainsValue(verdict.Node.Id)).Take(MaxPendingVerdicts - _verdicts.Count))
+        foreach (
+            var verdict in judgement
+                .Verdicts.Where(verdict => !_verdicts.ContainsValue(verdict.Node.Id))
+                .Take(MaxPendingVerdicts - _verdicts.Count)
+        )
         {
             var proposal = Propose(verdict.Cause, envelope => envelope.ChangeNodeState = new ChangeNodeState
-            {
-                Node = verdict.Node.Id.Value,
-                From = verdict.Node.State.Word(),
-                To = verdict.To.Word(),
-            });
+                {
+                    Node = verdict.Node.Id.Value,
+                    From = verdict.Node.State.Word(),
+                    To = verdict.To.Word(),
+                });
             _verdicts.Add(proposal, verdict.Node.Id);
         }
     }
@@ -141,9 +145,15 @@ public sealed partial class LeaderLoop
     /// </summary>
     private void SettleDeadTimeout()
     {
-        if (_previousDeadTimeout is { } previous && _settleProposal is null && _freshAsOf >= previous.Since + HealthTiming.WaitFor(Timing.MaxLease))
+        if (
+            _previousDeadTimeout is { } previous
+            && _settleProposal is null
+            && _freshAsOf >= previous.Since + HealthTiming.WaitFor(Timing.MaxLease)
+        )
         {
-            _settleProposal = Propose("the former dead timeout is over", envelope => envelope.SettleDeadTimeout = new SettleDeadTimeout { FormerMs = previous.Ms });
+            _settleProposal = Propose("the former dead timeout is over", envelope =>
+                envelope.SettleDeadTimeout = new SettleDeadTimeout { FormerMs = previous.Ms }
+            );
         }
     }
 
@@ -151,7 +161,8 @@ public sealed partial class LeaderLoop
     /// Returns true if a stop report of the node is waiting for its reply, whose leases will be extended by the grace period.
     /// </summary>
     private bool HasPendingStop(NodeId node) =>
-        _waiting.GetValueOrDefault(node) is { Report.Stopping: true } || _inRound.GetValueOrDefault(node) is { Report.Stopping: true };
+        _waiting.GetValueOrDefault(node) is { Report.Stopping: true }
+        || _inRound.GetValueOrDefault(node) is { Report.Stopping: true };
 
     /// <summary>
     /// Returns true if the node's restarted daemon has applied the grace period, claims all of its leased instances, and reports
@@ -159,9 +170,20 @@ public sealed partial class LeaderLoop
     /// index.
     /// </summary>
     private bool IsBackFromStop(NodeId node, long applied) =>
-        _view.Find(node) is { Stopping: false, LeaseRemaining: { } remainingLease } view && view.Applied >= applied && remainingLease <= Timing.MaxLease
-        && _state.Running.Assignments.On(node).All(assignment => !assignment.IsLeased || !assignment.Wanted || assignment.Changed.Value > view.Applied || view.Claimed.Contains(assignment.Instance));
+        _view.Find(node) is { Stopping: false, LeaseRemaining: { } remainingLease } view
+        && view.Applied >= applied
+        && remainingLease <= Timing.MaxLease
+        && _state
+            .Running.Assignments.On(node)
+            .All(assignment =>
+                !assignment.IsLeased
+                || !assignment.Wanted
+                || assignment.Changed.Value > view.Applied
+                || view.Claimed.Contains(assignment.Instance)
+            );
 
-    private long ProposeGrace(NodeId node, TimeSpan grace, string cause) => Propose(cause, envelope =>
-        envelope.SetGrace = new SetGrace { NodeId = node.Value, GraceMs = (long)grace.TotalMilliseconds });
+    private long ProposeGrace(NodeId node, TimeSpan grace, string cause) =>
+        Propose(cause, envelope =>
+            envelope.SetGrace = new SetGrace { NodeId = node.Value, GraceMs = (long)grace.TotalMilliseconds }
+        );
 }

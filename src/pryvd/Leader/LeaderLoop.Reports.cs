@@ -47,16 +47,19 @@ public sealed partial class LeaderLoop
         StartRound(isNeeded: true);
     }
 
-    private string? Validate(AgentReport report) => _state.Nodes.Find(new NodeId(report.NodeId)) is not { IsRemoved: false }
-        ? $"node {Clip.To(report.NodeId, Names.MaxName)} is unknown or was removed from the cluster"
-        : ReportReader.Validate(report);
+    private string? Validate(AgentReport report) =>
+        _state.Nodes.Find(new NodeId(report.NodeId)) is not { IsRemoved: false }
+            ? $"node {Clip.To(report.NodeId, Names.MaxName)} is unknown or was removed from the cluster"
+            : ReportReader.Validate(report);
 
     private void Observe(NodeReport report)
     {
         var before = _view.Find(report.Node);
         _view = _view.Observe(report, _now, _applied.Value, Timing.Suspect);
         _leases = _leases.Release(report, _state.Running.Assignments).Shorten(report, _now);
-        _isDirty |= _waits && (before is null || !before.IsEquivalentTo(_view.Find(report.Node)!) || _now - before.ReceivedAt >= Timing.Suspect);
+        _isDirty |=
+            _waits
+            && (before is null || !before.IsEquivalentTo(_view.Find(report.Node)!) || _now - before.ReceivedAt >= Timing.Suspect);
     }
 
     private void QueueStatuses(NodeReport report, List<StatusRecord> news)
@@ -65,8 +68,12 @@ public sealed partial class LeaderLoop
 
         // These statuses request a restart or another port, change which instance may take over, or finish a scheduled run. Plan
         // again as soon as they are recorded.
-        _waits |= news.Any(status => ReportReader.NoteOf(status) is StatusReason.RestartAwaited or StatusReason.PortTaken
-            || _state.Running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal)) is { Role: InstanceRole.Follower } or { Spec.Schedule: not null });
+        _waits |= news.Any(status =>
+            ReportReader.NoteOf(status) is StatusReason.RestartAwaited or StatusReason.PortTaken
+            || _state.Running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal))
+                is { Role: InstanceRole.Follower }
+                    or { Spec.Schedule: not null }
+        );
         ProposeStatuses();
     }
 
@@ -103,7 +110,9 @@ public sealed partial class LeaderLoop
         _inRound.Clear();
         if (!confirmed.Leads)
         {
-            reports.ForEach(item => _effects.Add(new LeaderEffect.Refuse(item.Ticket, "a quorum did not confirm that this node is the leader")));
+            reports.ForEach(item =>
+                _effects.Add(new LeaderEffect.Refuse(item.Ticket, "a quorum did not confirm that this node is the leader"))
+            );
             return;
         }
 
@@ -115,7 +124,9 @@ public sealed partial class LeaderLoop
 
     private void Answer(PendingReport waiting)
     {
-        var grace = waiting.Report.Stopping ? TimeSpan.FromMilliseconds(_state.Running.Graces.GetValueOrDefault(waiting.Report.Node)) : TimeSpan.Zero;
+        var grace = waiting.Report.Stopping
+            ? TimeSpan.FromMilliseconds(_state.Running.Graces.GetValueOrDefault(waiting.Report.Node))
+            : TimeSpan.Zero;
         if (grace > TimeSpan.Zero)
         {
             _graces[waiting.Report.Node] = (_now, _applied.Value);
@@ -126,7 +137,15 @@ public sealed partial class LeaderLoop
         foreach (var claim in waiting.Report.Claims.Where(claim => IsValid(claim, waiting.Report.Node)))
         {
             _leases = _leases.Grant(claim, waiting.Report, waiting.ReceivedAt, ttl);
-            reply.Leases.Add(new LeaseGrant { Component = claim.Instance.Component, Ordinal = claim.Instance.Number, Generation = claim.Generation, TtlMs = (long)ttl.TotalMilliseconds });
+            reply.Leases.Add(
+                new LeaseGrant
+                {
+                    Component = claim.Instance.Component,
+                    Ordinal = claim.Instance.Number,
+                    Generation = claim.Generation,
+                    TtlMs = (long)ttl.TotalMilliseconds,
+                }
+            );
         }
 
         _effects.Add(new LeaderEffect.Reply(waiting.Ticket, reply));
@@ -135,15 +154,18 @@ public sealed partial class LeaderLoop
     /// <summary>Returns true if the claimed instance is assigned to the node and no pending decision may take it away.</summary>
     private bool IsValid(Claim claim, NodeId node) =>
         _state.Running.Assignments.Find(claim.Instance) is { IsLeased: true } assignment
-        && assignment.Node == node && assignment.Generation == claim.Generation && !_undecided.Contains(claim.Instance);
+        && assignment.Node == node
+        && assignment.Generation == claim.Generation
+        && !_undecided.Contains(claim.Instance);
 
-    private AgentReportReply Reply(NodeId node) => new()
-    {
-        HomesMark = _view.Find(node) is { Homes: { IsKnown: true } homes } ? homes.Hash : 0,
-        IntervalMs = (int)Timing.ReportInterval.TotalMilliseconds,
-        Epoch = _epoch.Value,
-        Applied = _applied.Value,
-    };
+    private AgentReportReply Reply(NodeId node) =>
+        new()
+        {
+            HomesMark = _view.Find(node) is { Homes: { IsKnown: true } homes } ? homes.Hash : 0,
+            IntervalMs = (int)Timing.ReportInterval.TotalMilliseconds,
+            Epoch = _epoch.Value,
+            Applied = _applied.Value,
+        };
 
     private void RejectOlderReport(Dictionary<NodeId, PendingReport> reports, NodeId node)
     {

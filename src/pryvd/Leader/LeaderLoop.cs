@@ -77,7 +77,18 @@ public sealed partial class LeaderLoop(NodeId self)
     public bool Leads { get; private set; }
 
     /// <summary>The current input of the planner, or null if this node is not the leader.</summary>
-    public PlanInput? Input => Leads ? new() { State = _state, View = _view, Leases = _leases, Now = _now, FreshAsOf = _freshAsOf, TimeMs = TimeMs } : null;
+    public PlanInput? Input =>
+        Leads
+            ? new()
+            {
+                State = _state,
+                View = _view,
+                Leases = _leases,
+                Now = _now,
+                FreshAsOf = _freshAsOf,
+                TimeMs = TimeMs,
+            }
+            : null;
 
     /// <summary>The reason why node failure detection is paused, or null if it is running.</summary>
     public string? Paused => _paused;
@@ -114,14 +125,29 @@ public sealed partial class LeaderLoop(NodeId self)
     {
         switch (loopEvent)
         {
-            case LeaderEvent.LeadershipGained led: OnLeadershipGained(led); break;
-            case LeaderEvent.LeadershipLost: OnLeadershipLost(); break;
-            case LeaderEvent.Reported reported: OnReported(reported); break;
-            case var _ when !Leads: break;
-            case LeaderEvent.Changed changed: OnChanged(changed.State, changed.Applied); break;
-            case LeaderEvent.Confirmed confirmed: OnConfirmed(confirmed); break;
-            case LeaderEvent.Answered answered: OnAnswered(answered); break;
-            default: OnTick(); break;
+            case LeaderEvent.LeadershipGained led:
+                OnLeadershipGained(led);
+                break;
+            case LeaderEvent.LeadershipLost:
+                OnLeadershipLost();
+                break;
+            case LeaderEvent.Reported reported:
+                OnReported(reported);
+                break;
+            case var _ when !Leads:
+                break;
+            case LeaderEvent.Changed changed:
+                OnChanged(changed.State, changed.Applied);
+                break;
+            case LeaderEvent.Confirmed confirmed:
+                OnConfirmed(confirmed);
+                break;
+            case LeaderEvent.Answered answered:
+                OnAnswered(answered);
+                break;
+            default:
+                OnTick();
+                break;
         }
     }
 
@@ -130,7 +156,10 @@ public sealed partial class LeaderLoop(NodeId self)
     {
         if (Leads && now - _now >= Timing.Suspect)
         {
-            Log(warning: true, $"this leader was stalled for {(now - _now).TotalSeconds:F1} s; that time does not count toward any node's timeout");
+            Log(
+                warning: true,
+                $"this leader was stalled for {(now - _now).TotalSeconds:F1} s; that time does not count toward any node's timeout"
+            );
             _view = _view.ExcludePause(now - _now);
         }
 
@@ -183,7 +212,8 @@ public sealed partial class LeaderLoop(NodeId self)
     /// assignments always do.
     /// </summary>
     private bool AffectsPlan(ClusterState before, ClusterState now) =>
-        !ReferenceEquals(before.Nodes, now.Nodes) || !ReferenceEquals(before.Settings, now.Settings)
+        !ReferenceEquals(before.Nodes, now.Nodes)
+        || !ReferenceEquals(before.Settings, now.Settings)
         || (!ReferenceEquals(before.Running, now.Running) && (_waits || !before.Running.HasSameDesiredState(now.Running)));
 
     /// <summary>
@@ -193,7 +223,13 @@ public sealed partial class LeaderLoop(NodeId self)
     private bool HasNewFailure()
     {
         var now = _state.Running.Statuses;
-        if (!ReferenceEquals(_checkedStatuses, now) && now.Values.Any(status => status.State is InstanceState.DataLost or InstanceState.CrashLoop && _checkedStatuses.GetValueOrDefault(status.Instance)?.State != status.State))
+        if (
+            !ReferenceEquals(_checkedStatuses, now)
+            && now.Values.Any(status =>
+                status.State is InstanceState.DataLost or InstanceState.CrashLoop
+                && _checkedStatuses.GetValueOrDefault(status.Instance)?.State != status.State
+            )
+        )
         {
             return true;
         }
@@ -211,7 +247,15 @@ public sealed partial class LeaderLoop(NodeId self)
         ProposeStatuses();
         PruneLeases();
         DriveJobs();
-        if (MayDecide() && (_isDirty || _waitsForTime || TimeMs >= _dueMs || _now - _plannedAt >= (_waits || HasNewFailure() ? BusyPlanInterval : IdlePlanInterval)))
+        if (
+            MayDecide()
+            && (
+                _isDirty
+                || _waitsForTime
+                || TimeMs >= _dueMs
+                || _now - _plannedAt >= (_waits || HasNewFailure() ? BusyPlanInterval : IdlePlanInterval)
+            )
+        )
         {
             Decide();
         }
@@ -237,12 +281,20 @@ public sealed partial class LeaderLoop(NodeId self)
     /// would get all instances. Dead nodes are waited for too, because a site that boots after a shutdown has many of them.
     /// </summary>
     private bool HaveAllNodesReported() =>
-        _now - _leases.LedSince >= 2 * Timing.ReportInterval || FailureDetector.Watched(_state).All(node => _view.Find(node.Id) is not null);
+        _now - _leases.LedSince >= 2 * Timing.ReportInterval
+        || FailureDetector.Watched(_state).All(node => _view.Find(node.Id) is not null);
 
     private void Decide()
     {
         var input = Input!;
-        (_isDirty, _checkedStatuses, _plannedAt, _waits, _waitsForTime, _dueMs) = (false, _state.Running.Statuses, _now, true, false, null);
+        (_isDirty, _checkedStatuses, _plannedAt, _waits, _waitsForTime, _dueMs) = (
+            false,
+            _state.Running.Statuses,
+            _now,
+            true,
+            false,
+            null
+        );
         Plan? result = null;
         TryDo("planning where instances run", () => result = Planner.Plan(input));
         if (result is not { } plan)
@@ -251,7 +303,11 @@ public sealed partial class LeaderLoop(NodeId self)
         }
 
         Plans++;
-        (_waits, _waitsForTime, _dueMs) = (plan.IsWatching || plan.Waits.Any(wait => wait.Bucket is not (Bucket.WaitForHome or Bucket.Lost)), plan.ByTime, plan.DueMs);
+        (_waits, _waitsForTime, _dueMs) = (
+            plan.IsWatching || plan.Waits.Any(wait => wait.Bucket is not (Bucket.WaitForHome or Bucket.Lost)),
+            plan.ByTime,
+            plan.DueMs
+        );
         if (plan.IsEmpty)
         {
             return;
@@ -265,14 +321,34 @@ public sealed partial class LeaderLoop(NodeId self)
 
         foreach (var decisions in plan.Decisions.Chunk(MaxDecisionsPerCommand).Take(MaxCommandsPerPlan))
         {
-            _undecided.UnionWith(decisions.Where(decision => decision.Action is DecisionAction.Place or DecisionAction.Remove).Select(decision => decision.Instance));
-            _undecided.UnionWith(decisions.Where(decision => decision.Action == DecisionAction.Promote).Select(decision => decision.Primary?.Instance).OfType<InstanceId>());
-            _deciding.Add(Propose("plan", envelope => envelope.Decide = new Decide { Decisions = { decisions.Select(DecisionMessages.ToProto) } }));
+            _undecided.UnionWith(
+                decisions
+                    .Where(decision => decision.Action is DecisionAction.Place or DecisionAction.Remove)
+                    .Select(decision => decision.Instance)
+            );
+            _undecided.UnionWith(
+                decisions
+                    .Where(decision => decision.Action == DecisionAction.Promote)
+                    .Select(decision => decision.Primary?.Instance)
+                    .OfType<InstanceId>()
+            );
+            _deciding.Add(
+                Propose("plan", envelope =>
+                    envelope.Decide = new Decide { Decisions = { decisions.Select(DecisionMessages.ToProto) } }
+                )
+            );
         }
 
         if (plan.Steps.Count > 0)
         {
-            _deciding.Add(Propose("update", envelope => envelope.Decide = new Decide { Steps = { plan.Steps.Take(MaxDecisionsPerCommand).Select(DecisionMessages.ToProto) } }));
+            _deciding.Add(
+                Propose("update", envelope =>
+                    envelope.Decide = new Decide
+                    {
+                        Steps = { plan.Steps.Take(MaxDecisionsPerCommand).Select(DecisionMessages.ToProto) },
+                    }
+                )
+            );
         }
     }
 
@@ -353,5 +429,6 @@ public sealed partial class LeaderLoop(NodeId self)
         return _lastProposal;
     }
 
-    private void Log(bool warning, FormattableString message) => _effects.Add(new LeaderEffect.Log(warning, FormattableString.Invariant(message)));
+    private void Log(bool warning, FormattableString message) =>
+        _effects.Add(new LeaderEffect.Log(warning, FormattableString.Invariant(message)));
 }

@@ -27,10 +27,15 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     /// </summary>
     private const int IdleFactor = 5;
 
-    private readonly Channel<LeaderEvent> _inbox = Channel.CreateBounded<LeaderEvent>(new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
+    private readonly Channel<LeaderEvent> _inbox = Channel.CreateBounded<LeaderEvent>(
+        new BoundedChannelOptions(InboxCapacity) { SingleReader = true }
+    );
     private readonly Dictionary<long, TaskCompletionSource<AgentReportReply>> _tickets = [];
     private readonly Lock _gate = new();
-    private readonly LeaderLoop _loop = new(new Model.NodeId(session.NodeId)) { HomeOf = (component, key) => session.Store.Users.Get(component, key)?.Instance };
+    private readonly LeaderLoop _loop = new(new Model.NodeId(session.NodeId))
+    {
+        HomeOf = (component, key) => session.Store.Users.Get(component, key)?.Instance,
+    };
     private readonly long _started = Stopwatch.GetTimestamp();
     private long _lastTicket;
     private (bool Leads, Term Term) _leadership;
@@ -84,7 +89,12 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         if (!_inbox.Writer.TryWrite(new LeaderEvent.Reported(ticket, report)))
         {
             TakeTicket(ticket);
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The leader's queue is full ({InboxCapacity} reports and replies). The node will retry."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.ResourceExhausted,
+                    $"The leader's queue is full ({InboxCapacity} reports and replies). The node will retry."
+                )
+            );
         }
 
         return await answer.Task.WaitAsync(cancel);
@@ -134,14 +144,24 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         if (now.Leads && await session.ReadIndexAsync() is not null && session.Leads && session.Term == now.Term)
         {
             _leadership = now;
-            Step(new LeaderEvent.LeadershipGained(session.Store.Read().State, session.Store.Applied, session.Epoch) { TimeMs = session.Time.NowMs });
+            Step(
+                new LeaderEvent.LeadershipGained(session.Store.Read().State, session.Store.Applied, session.Epoch)
+                {
+                    TimeMs = session.Time.NowMs,
+                }
+            );
         }
     }
 
     /// <summary>Refreshes the state in the event at delivery, so that the loop never sees the state go backwards.</summary>
-    private LeaderEvent WithCurrentState(LeaderEvent loopEvent) => loopEvent is LeaderEvent.Confirmed confirmed
-        ? confirmed with { State = session.Store.Read().State, Applied = session.Store.Applied }
-        : loopEvent;
+    private LeaderEvent WithCurrentState(LeaderEvent loopEvent) =>
+        loopEvent is LeaderEvent.Confirmed confirmed
+            ? confirmed with
+            {
+                State = session.Store.Read().State,
+                Applied = session.Store.Applied,
+            }
+            : loopEvent;
 
     private void Step(LeaderEvent loopEvent)
     {
@@ -162,27 +182,48 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     {
         switch (effect)
         {
-            case LeaderEffect.Confirm confirm: _ = ConfirmAsync(confirm.Round); break;
-            case LeaderEffect.Propose propose: _ = ProposeAsync(propose); break;
-            case LeaderEffect.Reply reply: TakeTicket(reply.Ticket)?.TrySetResult(reply.Message); break;
-            case LeaderEffect.Refuse refuse: TakeTicket(refuse.Ticket)?.TrySetException(new NotLeaderException()); break;
-            case LeaderEffect.HandOver: _ = HandOverAsync(); break;
-            case LeaderEffect.Fault fault: session.Faults.Record(fault.Work, fault.Failure); break;
-            case LeaderEffect.Log { Warning: true } log: logger.LogWarning("Leader: {Message}", log.Message); break;
-            case LeaderEffect.Log log: logger.LogInformation("Leader: {Message}", log.Message); break;
+            case LeaderEffect.Confirm confirm:
+                _ = ConfirmAsync(confirm.Round);
+                break;
+            case LeaderEffect.Propose propose:
+                _ = ProposeAsync(propose);
+                break;
+            case LeaderEffect.Reply reply:
+                TakeTicket(reply.Ticket)?.TrySetResult(reply.Message);
+                break;
+            case LeaderEffect.Refuse refuse:
+                TakeTicket(refuse.Ticket)?.TrySetException(new NotLeaderException());
+                break;
+            case LeaderEffect.HandOver:
+                _ = HandOverAsync();
+                break;
+            case LeaderEffect.Fault fault:
+                session.Faults.Record(fault.Work, fault.Failure);
+                break;
+            case LeaderEffect.Log { Warning: true } log:
+                logger.LogWarning("Leader: {Message}", log.Message);
+                break;
+            case LeaderEffect.Log log:
+                logger.LogInformation("Leader: {Message}", log.Message);
+                break;
         }
     }
 
     private async Task HandOverAsync()
     {
         var isDone = await LeaveFlow.HandOverAsync(session, CancellationToken.None);
-        logger.LogInformation("A job needs this node: leadership {Outcome}", isDone ? "was handed over" : "could not be handed over, because no other voter took over in time");
+        logger.LogInformation(
+            "A job needs this node: leadership {Outcome}",
+            isDone ? "was handed over" : "could not be handed over, because no other voter took over in time"
+        );
     }
 
     private async Task ConfirmAsync(long round)
     {
         var index = await session.ReadIndexAsync();
-        await EnqueueAsync(new LeaderEvent.Confirmed(round, index is not null, session.Store.Read().State, session.Store.Applied));
+        await EnqueueAsync(
+            new LeaderEvent.Confirmed(round, index is not null, session.Store.Read().State, session.Store.Applied)
+        );
     }
 
     private async Task ProposeAsync(LeaderEffect.Propose propose)
@@ -196,16 +237,25 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
             ProposalStatus.Unknown => ProposalOutcome.Unknown,
             _ => ProposalOutcome.Rejected,
         };
-        await EnqueueAsync(new LeaderEvent.Answered(propose.Proposal, outcome, result.Index, RejectionMessage(result.Result as CommandReply) ?? result.Reason ?? ""));
+        await EnqueueAsync(
+            new LeaderEvent.Answered(
+                propose.Proposal,
+                outcome,
+                result.Index,
+                RejectionMessage(result.Result as CommandReply) ?? result.Reason ?? ""
+            )
+        );
     }
 
-    private static string? RejectionMessage(CommandReply? reply) => reply switch
-    {
-        null => null,
-        { Code: not ReplyCodes.Ok } => reply.Message,
-        { Refused.Count: > 0 } => $"{reply.Refused.Count} of its items: {string.Join("; ", reply.Refused.Take(3).Select(item => item.Reason))}",
-        _ => "",
-    };
+    private static string? RejectionMessage(CommandReply? reply) =>
+        reply switch
+        {
+            null => null,
+            { Code: not ReplyCodes.Ok } => reply.Message,
+            { Refused.Count: > 0 } =>
+                $"{reply.Refused.Count} of its items: {string.Join("; ", reply.Refused.Take(3).Select(item => item.Reason))}",
+            _ => "",
+        };
 
     /// <summary>
     /// Waits for space in the inbox. Space always becomes available, because there is only one result per pending proposal or

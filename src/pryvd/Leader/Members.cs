@@ -33,10 +33,12 @@ internal sealed class Members(NodeHost host)
 
     public void Register(LeaderCalls leader)
     {
-        leader.Register<LeaveRequest, WriteReply>("/pryv.v1.Cluster/Leave", (_, actor, _) => DismissAsync(actor.Node, "left", "", actor));
-        leader.Register<DecommissionNodeRequest, WriteReply>(
-            "/pryv.v1.Nodes/DecommissionNode",
-            (request, actor, _) => DismissAsync(request.Node, "decommissioned", request.Cause, actor, request.RequestId));
+        leader.Register<LeaveRequest, WriteReply>("/pryv.v1.Cluster/Leave", (_, actor, _) =>
+            DismissAsync(actor.Node, "left", "", actor)
+        );
+        leader.Register<DecommissionNodeRequest, WriteReply>("/pryv.v1.Nodes/DecommissionNode", (request, actor, _) =>
+            DismissAsync(request.Node, "decommissioned", request.Cause, actor, request.RequestId)
+        );
         leader.Register<RemoveMemberRequest, WriteReply>("/pryv.v1.Raft/RemoveMember", RemoveAsync);
     }
 
@@ -90,14 +92,20 @@ internal sealed class Members(NodeHost host)
     private static async Task WaitForInstancesToStopAsync(MemberSession session, NodeId node)
     {
         var deadline = Deadline.In(InstanceStopTimeout);
-        while (!deadline.IsExpired && session.Store.Read().State.Running is var running && running.Assignments.On(node).Any(assignment => MayRun(assignment, running.StatusOf(assignment))))
+        while (
+            !deadline.IsExpired
+            && session.Store.Read().State.Running is var running
+            && running.Assignments.On(node).Any(assignment => MayRun(assignment, running.StatusOf(assignment)))
+        )
         {
             await Task.Delay(RetryDelay);
         }
     }
 
     private static bool MayRun(Assignment assignment, InstanceStatus? status) =>
-        assignment.Spec.KeepsData && !RunOnce.IsDone(assignment, status) && (assignment.Wanted || status is { State: not InstanceState.Stopped });
+        assignment.Spec.KeepsData
+        && !RunOnce.IsDone(assignment, status)
+        && (assignment.Wanted || status is { State: not InstanceState.Stopped });
 
     /// <summary>
     /// Marks the node as decommissioning first, so that the next leader can finish the removal. The certificate is revoked last,
@@ -108,13 +116,25 @@ internal sealed class Members(NodeHost host)
         if (node.State != NodeState.Decommissioning && NodeLifecycle.Allows(node.State, NodeState.Decommissioning))
         {
             var envelope = RequestIds.Envelope("", actor, cause);
-            envelope.ChangeNodeState = new ChangeNodeState { Node = node.Id.Value, From = node.State.Word(), To = NodeState.Decommissioning.Word() };
+            envelope.ChangeNodeState = new ChangeNodeState
+            {
+                Node = node.Id.Value,
+                From = node.State.Word(),
+                To = NodeState.Decommissioning.Word(),
+            };
             await LeaderCalls.ProposeAsync(session, envelope);
         }
     }
 
     /// <summary>Removes the node's member, then revokes its certificate. Idempotent.</summary>
-    public async Task<WriteReply> FinishLeavingAsync(MemberSession session, Node node, string why, string cause, Actor actor, string requestId = "")
+    public async Task<WriteReply> FinishLeavingAsync(
+        MemberSession session,
+        Node node,
+        string why,
+        string cause,
+        Actor actor,
+        string requestId = ""
+    )
     {
         foreach (var member in session.Configuration.All.Where(m => m.Node == node.Id.Value).ToList())
         {
@@ -127,8 +147,10 @@ internal sealed class Members(NodeHost host)
         {
             return new WriteReply { Index = (await LeaderCalls.ProposeAsync(session, envelope)).Index };
         }
-        catch (RpcException rejection) when (rejection.StatusCode == StatusCode.FailedPrecondition
-            && session.Store.Read().State.Nodes.Find(node.Id) is { IsRemoved: true } removed)
+        catch (RpcException rejection)
+            when (rejection.StatusCode == StatusCode.FailedPrecondition
+                && session.Store.Read().State.Nodes.Find(node.Id) is { IsRemoved: true } removed
+            )
         {
             // The leader's duties finished the same removal first.
             return new WriteReply { Index = removed.Changed.Value };
@@ -139,7 +161,10 @@ internal sealed class Members(NodeHost host)
     {
         var session = host.RequireMember();
         var member = Find(session, request.Member);
-        if (session.Store.Read().State.Nodes.Find(new NodeId(member.Node)) is { IsRemoved: false } node && node.Member == member.Id)
+        if (
+            session.Store.Read().State.Nodes.Find(new NodeId(member.Node)) is { IsRemoved: false } node
+            && node.Member == member.Id
+        )
         {
             // Decommission the node too. Otherwise it would stay ready without a member.
             return await DismissAsync(node.Name, "decommissioned", "its member was removed", actor);
@@ -156,17 +181,24 @@ internal sealed class Members(NodeHost host)
         var configuration = session.Runner.Status.Configuration;
         var found = MemberId.TryParse(text, out var id) ? configuration.Find(id) : null;
         return found
-            ?? (node is null ? null : configuration.Find(node.Member) ?? configuration.All.FirstOrDefault(m => m.Node == node.Id.Value))
+            ?? (
+                node is null
+                    ? null
+                    : configuration.Find(node.Member) ?? configuration.All.FirstOrDefault(m => m.Node == node.Id.Value)
+            )
             ?? throw Errors.NotFound($"No member {text} in the configuration; see 'pryvd raft peers'.");
     }
 
     private static void RequireOtherVoter(MemberSession session, MemberId leaving)
     {
-        if (!session.Runner.Status.Configuration.Voters.Any(m => m.Role == MemberRole.Voter && m.Id != leaving)
-            && session.Runner.Status.Configuration.IsVoter(leaving))
+        if (
+            !session.Runner.Status.Configuration.Voters.Any(m => m.Role == MemberRole.Voter && m.Id != leaving)
+            && session.Runner.Status.Configuration.IsVoter(leaving)
+        )
         {
             throw Errors.Conflict(
-                "This is the only voter that can lead; without it the cluster ends. Add nodes and wait until one votes, or end the cluster with 'pryvd leave --force' on it.");
+                "This is the only voter that can lead; without it the cluster ends. Add nodes and wait until one votes, or end the cluster with 'pryvd leave --force' on it."
+            );
         }
     }
 
@@ -184,7 +216,9 @@ internal sealed class Members(NodeHost host)
                     await Task.Delay(RetryDelay);
                     break;
                 case ProposalStatus.Invalid:
-                    throw new RpcException(new Status(StatusCode.FailedPrecondition, $"The members cannot be changed: {result.Reason}"));
+                    throw new RpcException(
+                        new Status(StatusCode.FailedPrecondition, $"The members cannot be changed: {result.Reason}")
+                    );
                 default:
                     throw new NotLeaderException();
             }

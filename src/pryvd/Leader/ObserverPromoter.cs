@@ -43,22 +43,31 @@ internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop 
     private Node? Choose(ClusterState state)
     {
         var members = session.Configuration.Members.Values.ToList();
-        var interrupted = state.Nodes.Active.FirstOrDefault(n => members.Any(m => m.Id == n.Member && !IsResponsive(m.Id)) && IsEligible(n));
-        if (interrupted is not null || members.Count(m => m.Wanted != WantedRole.Observer && IsResponsive(m.Id)) >= state.Settings.Members || members.Count >= Configuration.MaxMembers)
+        var interrupted = state.Nodes.Active.FirstOrDefault(n =>
+            members.Any(m => m.Id == n.Member && !IsResponsive(m.Id)) && IsEligible(n)
+        );
+        if (
+            interrupted is not null
+            || members.Count(m => m.Wanted != WantedRole.Observer && IsResponsive(m.Id)) >= state.Settings.Members
+            || members.Count >= Configuration.MaxMembers
+        )
         {
             // A node that is configured as a member but still runs as an observer was interrupted during its promotion.
             return interrupted;
         }
 
-        var inZone = members.GroupBy(m => state.Nodes.Find(new NodeId(m.Node))?.Datacenter ?? "").ToDictionary(g => g.Key, g => g.Count(), StringComparer.Ordinal);
-        return state.Nodes.Active
-            .Where(n => n.Member.IsNone && n.State == NodeState.Ready && IsEligible(n))
+        var inZone = members
+            .GroupBy(m => state.Nodes.Find(new NodeId(m.Node))?.Datacenter ?? "")
+            .ToDictionary(g => g.Key, g => g.Count(), StringComparer.Ordinal);
+        return state
+            .Nodes.Active.Where(n => n.Member.IsNone && n.State == NodeState.Ready && IsEligible(n))
             .OrderBy(n => inZone.GetValueOrDefault(n.Datacenter))
             .ThenBy(n => n.Id.Value, StringComparer.Ordinal)
             .FirstOrDefault();
     }
 
-    private bool IsEligible(Node node) => node.Role != NodeRole.Observer && node.Has(Duty.Manager) && leaderLoop.HasCaughtUp(node.Id);
+    private bool IsEligible(Node node) =>
+        node.Role != NodeRole.Observer && node.Has(Duty.Manager) && leaderLoop.HasCaughtUp(node.Id);
 
     private bool IsResponsive(Pryv.Consensus.MemberId member) =>
         member == session.LogIdentity.Member
@@ -68,13 +77,19 @@ internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop 
     {
         try
         {
-            await session.Channels.Client(node.Id.Value, node.Address)
-                .BecomeCandidateAsync(new BecomeCandidateRequest(), deadline: DateTime.UtcNow + RequestTimeout).ResponseAsync;
+            await session
+                .Channels.Client(node.Id.Value, node.Address)
+                .BecomeCandidateAsync(new BecomeCandidateRequest(), deadline: DateTime.UtcNow + RequestTimeout)
+                .ResponseAsync;
             session.Context.Logger.LogInformation("Observer {Node} was asked to become a candidate", node.Name);
         }
         catch (RpcException failure)
         {
-            session.Context.Logger.LogInformation("Observer {Node} cannot become a candidate now: {Reason}", node.Name, failure.Status.Detail);
+            session.Context.Logger.LogInformation(
+                "Observer {Node} cannot become a candidate now: {Reason}",
+                node.Name,
+                failure.Status.Detail
+            );
         }
     }
 }

@@ -33,7 +33,8 @@ internal sealed class PressureTracker(TimeSpan minDuration)
         }
     }
 
-    public bool IsSustained(NodeId node) => _since.TryGetValue(node, out var since) && Stopwatch.GetElapsedTime(since) >= minDuration;
+    public bool IsSustained(NodeId node) =>
+        _since.TryGetValue(node, out var since) && Stopwatch.GetElapsedTime(since) >= minDuration;
 
     /// <summary>
     /// Returns true if no rebalancing move is in progress. A user move counts as finished once the user is at the new home.
@@ -42,7 +43,9 @@ internal sealed class PressureTracker(TimeSpan minDuration)
         !Moves(state).Any(job => job.IsOpen && (UserMoveJob.Read(job) is null || job.Step != UserMoveJob.RetentionStep));
 
     /// <summary>Counts the replicated jobs, so that the hourly limit survives a change of leader.</summary>
-    public static int CountMovesInLastHour(ClusterState state, string kind) => Moves(state).Count(job => job.Kind == kind && state.PastMs(job.StartedMs) > state.TimeMs - HourMs);
+    public static int CountMovesInLastHour(ClusterState state, string kind) =>
+        Moves(state).Count(job => job.Kind == kind && state.PastMs(job.StartedMs) > state.TimeMs - HourMs);
 
-    private static IEnumerable<Job> Moves(ClusterState state) => state.Jobs.Values.Where(job => job.Cause.StartsWith(Cause, StringComparison.Ordinal));
+    private static IEnumerable<Job> Moves(ClusterState state) =>
+        state.Jobs.Values.Where(job => job.Cause.StartsWith(Cause, StringComparison.Ordinal));
 }

@@ -29,7 +29,13 @@ internal static class ReportReader
     /// <summary>Returns an error message, or null if the report is valid.</summary>
     public static string? Validate(AgentReport report)
     {
-        if (report.Statuses.Count > MaxItems || report.Claims.Count > MaxItems || report.Homes.Count > MaxItems || report.Tags.Count > TagSet.MaxTags || report.RunId.Length > Names.MaxName)
+        if (
+            report.Statuses.Count > MaxItems
+            || report.Claims.Count > MaxItems
+            || report.Homes.Count > MaxItems
+            || report.Tags.Count > TagSet.MaxTags
+            || report.RunId.Length > Names.MaxName
+        )
         {
             return $"a report has at most {MaxItems} statuses, claims and homes and {TagSet.MaxTags} tags; this one has {report.Statuses.Count}, {report.Claims.Count}, {report.Homes.Count} and {report.Tags.Count}";
         }
@@ -37,29 +43,63 @@ internal static class ReportReader
         return TagSet.From(report.Tags).Validate();
     }
 
-    public static NodeReport Read(AgentReport report) => new()
-    {
-        Node = new NodeId(report.NodeId),
-        Run = report.RunId,
-        Sequence = report.Sequence,
-        Capacity = new NodeCapacity(Math.Max(0, report.Capacity?.CpuMillis ?? 0), Math.Max(0, report.Capacity?.MemoryMb ?? 0)),
-        Score = Math.Clamp(report.Score, 0, 100),
-        Tags = TagSet.From(report.Tags),
-        Differing = [.. report.Statuses.Select(status => InstanceId.FromNumber(status.Component, status.Ordinal))],
-        IsPartial = report.Statuses.Count >= StatusBatchSize,
-        Claims = [.. report.Claims.Select(claim => new Claim(InstanceId.FromNumber(claim.Component, claim.Ordinal), claim.Generation, claim.HasHeldMs ? TimeSpan.FromMilliseconds(Math.Clamp(claim.HeldMs, 0, MaxLeaseRemainingMs)) : null))],
-        Homes = new HomeList(report.HomesMark, [.. report.Homes.Select(home => InstanceId.FromNumber(home.Component, home.Ordinal))]),
-        Applied = report.Applied,
-        Stopping = report.Stopping,
-        MachineEnds = report.MachineEnds,
-        Positions = report.Positions.Take(MaxItems).DistinctBy(item => (item.Component, item.Ordinal))
-            .ToImmutableDictionary(item => InstanceId.FromNumber(item.Component, item.Ordinal), item => new ReplicaPosition(item.Generation, item.Applied, item.HasPosition ? item.Position : null)),
-        Restarts = report.Restarts.Take(MaxItems).DistinctBy(item => (item.Component, item.Ordinal))
-            .ToImmutableDictionary(item => InstanceId.FromNumber(item.Component, item.Ordinal), item => new Restarts(item.Count, item.LastMs, Clip.To(item.Last, MaxTextLength))),
-        Standbys = report.Standbys.Take(MaxItems).DistinctBy(item => (item.Component, item.Ordinal))
-            .ToImmutableDictionary(item => InstanceId.FromNumber(item.Component, item.Ordinal), item => new StandbyCopy(item.MomentMs, item.HeldMs, Clip.To(item.Problem, MaxTextLength)) { Lineage = item.Lineage, Term = item.Term, PreUpdate = item.KeptVersion > 0 ? new PreUpdateSnapshot(item.KeptVersion, item.KeptMomentMs) : null }),
-        Work = [.. report.Work.Take(MaxWorkResults).Select(Read).OfType<WorkResult>()],
-    };
+    public static NodeReport Read(AgentReport report) =>
+        new()
+        {
+            Node = new NodeId(report.NodeId),
+            Run = report.RunId,
+            Sequence = report.Sequence,
+            Capacity = new NodeCapacity(
+                Math.Max(0, report.Capacity?.CpuMillis ?? 0),
+                Math.Max(0, report.Capacity?.MemoryMb ?? 0)
+            ),
+            Score = Math.Clamp(report.Score, 0, 100),
+            Tags = TagSet.From(report.Tags),
+            Differing = [.. report.Statuses.Select(status => InstanceId.FromNumber(status.Component, status.Ordinal))],
+            IsPartial = report.Statuses.Count >= StatusBatchSize,
+            Claims =
+            [
+                .. report.Claims.Select(claim => new Claim(
+                    InstanceId.FromNumber(claim.Component, claim.Ordinal),
+                    claim.Generation,
+                    claim.HasHeldMs ? TimeSpan.FromMilliseconds(Math.Clamp(claim.HeldMs, 0, MaxLeaseRemainingMs)) : null
+                )),
+            ],
+            Homes = new HomeList(
+                report.HomesMark,
+                [.. report.Homes.Select(home => InstanceId.FromNumber(home.Component, home.Ordinal))]
+            ),
+            Applied = report.Applied,
+            Stopping = report.Stopping,
+            MachineEnds = report.MachineEnds,
+            Positions = report
+                .Positions.Take(MaxItems)
+                .DistinctBy(item => (item.Component, item.Ordinal))
+                .ToImmutableDictionary(
+                    item => InstanceId.FromNumber(item.Component, item.Ordinal),
+                    item => new ReplicaPosition(item.Generation, item.Applied, item.HasPosition ? item.Position : null)
+                ),
+            Restarts = report
+                .Restarts.Take(MaxItems)
+                .DistinctBy(item => (item.Component, item.Ordinal))
+                .ToImmutableDictionary(
+                    item => InstanceId.FromNumber(item.Component, item.Ordinal),
+                    item => new Restarts(item.Count, item.LastMs, Clip.To(item.Last, MaxTextLength))
+                ),
+            Standbys = report
+                .Standbys.Take(MaxItems)
+                .DistinctBy(item => (item.Component, item.Ordinal))
+                .ToImmutableDictionary(
+                    item => InstanceId.FromNumber(item.Component, item.Ordinal),
+                    item => new StandbyCopy(item.MomentMs, item.HeldMs, Clip.To(item.Problem, MaxTextLength))
+                    {
+                        Lineage = item.Lineage,
+                        Term = item.Term,
+                        PreUpdate = item.KeptVersion > 0 ? new PreUpdateSnapshot(item.KeptVersion, item.KeptMomentMs) : null,
+                    }
+                ),
+            Work = [.. report.Work.Take(MaxWorkResults).Select(Read).OfType<WorkResult>()],
+        };
 
     /// <summary>
     /// Returns the reported statuses that belong to a current assignment of the node and differ from the recorded ones.
@@ -69,8 +109,12 @@ internal static class ReportReader
         var changed = new List<StatusRecord>();
         foreach (var status in report.Statuses)
         {
-            if (running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal)) is { } assignment
-                && assignment.Node.Value == report.NodeId && assignment.Generation == status.Generation && Differs(status, assignment, running.StatusOf(assignment)))
+            if (
+                running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal)) is { } assignment
+                && assignment.Node.Value == report.NodeId
+                && assignment.Generation == status.Generation
+                && Differs(status, assignment, running.StatusOf(assignment))
+            )
             {
                 changed.Add(status);
             }
@@ -83,11 +127,16 @@ internal static class ReportReader
         ComponentEnumNames.TryParse<StatusReason>(status.Note, out var note) ? note : LegacyStatusText.Decode(status.Detail);
 
     private static WorkResult? Read(WorkReport work) =>
-        EnumNames.TryParseWorkState(work.State, out var state) ? new WorkResult(work.Id, state, Clip.To(work.Detail, Job.MaxMessage)) : null;
+        EnumNames.TryParseWorkState(work.State, out var state)
+            ? new WorkResult(work.Id, state, Clip.To(work.Detail, Job.MaxMessage))
+            : null;
 
     private static bool Differs(StatusRecord status, Assignment assignment, InstanceStatus? recorded) =>
         recorded is null
         || (status.HomeMade && !assignment.HomeMade)
         || recorded.ReportedNote.WordOrEmpty() != status.Note
-        || recorded.State.Word() != status.State || recorded.Detail != status.Detail || recorded.SpecVersion != status.SpecVersion || recorded.Restart != status.Restart;
+        || recorded.State.Word() != status.State
+        || recorded.Detail != status.Detail
+        || recorded.SpecVersion != status.SpecVersion
+        || recorded.Restart != status.Restart;
 }

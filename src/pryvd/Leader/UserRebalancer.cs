@@ -36,12 +36,25 @@ internal sealed class UserRebalancer(MemberSession session, Func<Func<NodeId, in
         var all = UserRebalancePlanner.Plan(state, scoreOf, UserMoveJob.Hooks);
         _pressure.Update([.. all.Select(move => move.Node).Distinct()]);
         var due = all.FirstOrDefault(move => move.To is not null && _pressure.IsSustained(move.Node));
-        if (due is not null && PressureTracker.HasNoActiveMove(state) && PressureTracker.CountMovesInLastHour(state, UserMoveJob.Kind.Name) < state.Settings.UserMovesPerHour && ChooseUser(state, due) is { } user)
+        if (
+            due is not null
+            && PressureTracker.HasNoActiveMove(state)
+            && PressureTracker.CountMovesInLastHour(state, UserMoveJob.Kind.Name) < state.Settings.UserMovesPerHour
+            && ChooseUser(state, due) is { } user
+        )
         {
             var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), PressureTracker.Cause + due.Reason);
-            envelope.PutJob = JobRecords.ToProto(new JobChange(UserMoveJob.Create(user, due.To!.Value, Retention, FreezeLimit), []));
+            envelope.PutJob = JobRecords.ToProto(
+                new JobChange(UserMoveJob.Create(user, due.To!.Value, Retention, FreezeLimit), [])
+            );
             await LeaderCalls.ProposeAsync(session, envelope);
-            session.Context.Logger.LogInformation("User {User} moves from {From} to {To}: {Reason}", user.Name, due.From, due.To, due.Reason);
+            session.Context.Logger.LogInformation(
+                "User {User} moves from {From} to {To}: {Reason}",
+                user.Name,
+                due.From,
+                due.To,
+                due.Reason
+            );
         }
     }
 
@@ -49,6 +62,8 @@ internal sealed class UserRebalancer(MemberSession session, Func<Func<NodeId, in
     private User? ChooseUser(ClusterState state, UserRebalance move)
     {
         var touched = state.Jobs.Values.SelectMany(job => job.Subjects).Select(UserEvent.KeyOf).ToHashSet(StringComparer.Ordinal);
-        return session.Store.Users.ListAfter(move.From.Component, "", move.From, "", MaxCandidates + 1).FirstOrDefault(user => !touched.Contains(user.Key));
+        return session
+            .Store.Users.ListAfter(move.From.Component, "", move.From, "", MaxCandidates + 1)
+            .FirstOrDefault(user => !touched.Contains(user.Key));
     }
 }

@@ -26,7 +26,11 @@ internal sealed class UserTombstonePruner(MemberSession session)
             return;
         }
 
-        var before = CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null && RetentionSpan.Longest(BackupSettings.From(state.Vars)) is { } maxRetention ? session.Time.NowMs - (long)maxRetention.TotalMilliseconds : 0;
+        var before =
+            CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
+            && RetentionSpan.Longest(BackupSettings.From(state.Vars)) is { } maxRetention
+                ? session.Time.NowMs - (long)maxRetention.TotalMilliseconds
+                : 0;
         var old = before > 0 ? session.Store.Users.RemovedBefore(before, Limits.WritesInCommand) : [];
         if (old.Count == 0)
         {

@@ -67,5 +67,11 @@ internal sealed class Backlog(string folder, string instance) : IBacklog
     }
 
     public CollectedLine CreateNotice(string text, long nowMs) =>
-        new() { TimeMs = nowMs, Instance = instance, Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) };
+        new()
+        {
+            TimeMs = nowMs,
+            Instance = instance,
+            Stream = InstanceLog.OwnStream,
+            Text = ByteString.CopyFromUtf8(text),
+        };
 }

@@ -29,7 +29,11 @@ internal sealed partial class Backlogs
     /// <summary>Returns the current log sources, the daemon's own first.</summary>
     public IReadOnlyList<IBacklog> Find()
     {
-        var found = DaemonLogSink.FoldersOf(_data).Select(folder => (Folder: folder, Instance: "")).Concat(Instances()).ToDictionary(item => item.Folder, item => item.Instance, StringComparer.Ordinal);
+        var found = DaemonLogSink
+            .FoldersOf(_data)
+            .Select(folder => (Folder: folder, Instance: ""))
+            .Concat(Instances())
+            .ToDictionary(item => item.Folder, item => item.Instance, StringComparer.Ordinal);
         foreach (var removed in _all.Keys.Except(found.Keys).Where(key => key != JournalKey).ToList())
         {
             _all.Remove(removed);
@@ -42,7 +46,10 @@ internal sealed partial class Backlogs
 
         if (!_all.ContainsKey(JournalKey) && _hasUnits())
         {
-            _all[JournalKey] = new UnitBacklog(UnitNames.For(GuardFolder.In(_data))) { Position = _savedPositions.GetValueOrDefault(KeyOf(JournalKey), "") };
+            _all[JournalKey] = new UnitBacklog(UnitNames.For(GuardFolder.In(_data)))
+            {
+                Position = _savedPositions.GetValueOrDefault(KeyOf(JournalKey), ""),
+            };
         }
 
         return [.. _all.Values];
@@ -51,7 +58,8 @@ internal sealed partial class Backlogs
     /// <summary>Saves the positions for the next start.</summary>
     public void Save()
     {
-        var positions = _all.Where(item => item.Value.Position.Length > 0).ToDictionary(item => KeyOf(item.Key), item => item.Value.Position);
+        var positions = _all.Where(item => item.Value.Position.Length > 0)
+            .ToDictionary(item => KeyOf(item.Key), item => item.Value.Position);
         File.WriteAllBytes(_file + ".tmp", JsonSerializer.SerializeToUtf8Bytes(positions, Json.Default.DictionaryStringString));
         File.Move(_file + ".tmp", _file, overwrite: true);
     }
@@ -64,8 +72,9 @@ internal sealed partial class Backlogs
     private IEnumerable<(string Folder, string Instance)> Instances()
     {
         var logs = new AgentPaths(_data).Logs;
-        return !Directory.Exists(logs) ? [] :
-            from component in Directory.EnumerateDirectories(logs)
+        return !Directory.Exists(logs)
+            ? []
+            : from component in Directory.EnumerateDirectories(logs)
             from instance in Directory.EnumerateDirectories(component)
             from folder in Directory.EnumerateDirectories(instance).Prepend(instance)
             select (folder, Path.GetRelativePath(logs, folder));

@@ -9,7 +9,11 @@ namespace Pryvd.LogCollection;
 /// Sends logs to one collector. Sources are served round-robin under a shared rate limit, so that a noisy instance does not
 /// starve the others.
 /// </summary>
-internal sealed class CollectorConnection(NodeHost host, Backlogs backlogs, AsyncDuplexStreamingCall<LogBatch, LogBatchStored> call)
+internal sealed class CollectorConnection(
+    NodeHost host,
+    Backlogs backlogs,
+    AsyncDuplexStreamingCall<LogBatch, LogBatchStored> call
+)
 {
     public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
@@ -56,7 +60,12 @@ internal sealed class CollectorConnection(NodeHost host, Backlogs backlogs, Asyn
         var batch = new LogBatch();
         if (next.IsLost)
         {
-            batch.Lines.Add(backlog.CreateNotice("lines are missing here: they were deleted on their node before they were sent", host.Clock.GetUtcNow().ToUnixTimeMilliseconds()));
+            batch.Lines.Add(
+                backlog.CreateNotice(
+                    "lines are missing here: they were deleted on their node before they were sent",
+                    host.Clock.GetUtcNow().ToUnixTimeMilliseconds()
+                )
+            );
             WarnAboutLostLines(backlog.Name);
         }
 
@@ -77,7 +86,11 @@ internal sealed class CollectorConnection(NodeHost host, Backlogs backlogs, Asyn
         if (_lastWarned.GetValueOrDefault(name) + WarningInterval < now)
         {
             _lastWarned[name] = now;
-            host.Logger.LogWarning("Log lines of {Name:l} were deleted before they were sent: it writes more than {Most} MiB/s, or its collector was unreachable for too long", name, BytesPerSecond >> 20);
+            host.Logger.LogWarning(
+                "Log lines of {Name:l} were deleted before they were sent: it writes more than {Most} MiB/s, or its collector was unreachable for too long",
+                name,
+                BytesPerSecond >> 20
+            );
         }
     }
 }

@@ -21,7 +21,13 @@ internal static class Collectors
     {
         var collectors = ForDatacenter(state, datacenter);
         var other = LogSettings.SendTo(state.Vars);
-        return [.. collectors, .. state.Nodes.Active.Where(node => !node.Has(Duty.Logs) && node.KeepsLogs() && (node.Datacenter == datacenter || node.Datacenter == other))];
+        return
+        [
+            .. collectors,
+            .. state.Nodes.Active.Where(node =>
+                !node.Has(Duty.Logs) && node.KeepsLogs() && (node.Datacenter == datacenter || node.Datacenter == other)
+            ),
+        ];
     }
 
     /// <summary>
@@ -29,10 +35,15 @@ internal static class Collectors
     /// is its own last choice, because its logs are needed most when it is down.
     /// </summary>
     public static IReadOnlyList<Node> InPreferredOrder(ClusterState state, string datacenter, NodeId sender) =>
-        [.. ForDatacenter(state, datacenter).OrderBy(node => node.Id == sender).ThenBy(node => XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{sender.Value} {node.Id.Value}")))];
+        [
+            .. ForDatacenter(state, datacenter)
+                .OrderBy(node => node.Id == sender)
+                .ThenBy(node => XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{sender.Value} {node.Id.Value}"))),
+        ];
 
     /// <summary>Whether a collector in one datacenter may accept lines from a node in another.</summary>
-    public static bool MayAccept(ClusterState state, string here, string from) => here == from || LogSettings.SendTo(state.Vars) == here;
+    public static bool MayAccept(ClusterState state, string here, string from) =>
+        here == from || LogSettings.SendTo(state.Vars) == here;
 
     private static List<Node> In(ClusterState state, string datacenter) =>
         [.. state.Nodes.Active.Where(node => node.Datacenter == datacenter && node.Has(Duty.Logs))];

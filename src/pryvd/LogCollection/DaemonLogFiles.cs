@@ -13,7 +13,10 @@ internal sealed class DaemonLogFiles(string data)
     private const long FileBytes = 16 << 20;
     private const int Files = 8;
 
-    private readonly InstanceLog[] _logs = [.. DaemonLogSink.FoldersOf(data).Select(folder => new InstanceLog(folder, FileBytes, Files))];
+    private readonly InstanceLog[] _logs =
+    [
+        .. DaemonLogSink.FoldersOf(data).Select(folder => new InstanceLog(folder, FileBytes, Files)),
+    ];
     private readonly LineSplitter _lines = new();
 
     public void Write(ReadOnlySpan<byte> lines)

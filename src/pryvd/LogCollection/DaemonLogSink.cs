@@ -28,7 +28,8 @@ public sealed class DaemonLogSink : ILogEventSink, IDisposable
     public bool IsEnabled { get; set; }
 
     /// <summary>Returns the log folders, the one for audit and security entries first.</summary>
-    internal static IReadOnlyList<string> FoldersOf(string data) => [Path.Combine(data, "daemon-log", LogCategory.Audit), Path.Combine(data, "daemon-log", LogCategory.Debug)];
+    internal static IReadOnlyList<string> FoldersOf(string data) =>
+        [Path.Combine(data, "daemon-log", LogCategory.Audit), Path.Combine(data, "daemon-log", LogCategory.Debug)];
 
     internal static bool IsImportant(string category) => category is LogCategory.Audit or LogCategory.Security;
 

@@ -33,7 +33,9 @@ internal sealed class LineMatcher
         var isInstance = request.Subject.Contains('/', StringComparison.Ordinal);
         _subjects =
         [
-            .. request.Subject.Length == 0 ? Array.Empty<byte[]>() : [StoredLine.Member("instance", request.Subject + "/", isExact: false)],
+            .. request.Subject.Length == 0
+                ? Array.Empty<byte[]>()
+                : [StoredLine.Member("instance", request.Subject + "/", isExact: false)],
             .. isInstance ? [StoredLine.Member("instance", request.Subject)] : Array.Empty<byte[]>(),
         ];
         _members =
@@ -52,13 +54,23 @@ internal sealed class LineMatcher
         }
 
         var time = line.Slice(TimeMember.Length, StoredLine.TimeFormat.Length);
-        if (time.SequenceCompareTo(_since) < 0 || time.SequenceCompareTo(_until) >= 0 || !HasMembers(line) || line[Math.Max(0, line.IndexOf(TextMember))..].IndexOf(_text) < 0)
+        if (
+            time.SequenceCompareTo(_since) < 0
+            || time.SequenceCompareTo(_until) >= 0
+            || !HasMembers(line)
+            || line[Math.Max(0, line.IndexOf(TextMember))..].IndexOf(_text) < 0
+        )
         {
             return null;
         }
 
         // Check the decoded text again, because the byte search may have matched part of an escape sequence.
-        return StoredLine.Read(line) is { } found && found.Text.ToStringUtf8().Contains(_request.Text, StringComparison.Ordinal) && _mayRead(found.Node) ? found : null;
+        return
+            StoredLine.Read(line) is { } found
+            && found.Text.ToStringUtf8().Contains(_request.Text, StringComparison.Ordinal)
+            && _mayRead(found.Node)
+            ? found
+            : null;
     }
 
     private bool HasMembers(ReadOnlySpan<byte> line)
@@ -83,5 +95,7 @@ internal sealed class LineMatcher
     }
 
     private static byte[] TimeOf(long milliseconds) =>
-        Encoding.ASCII.GetBytes(DateTimeOffset.FromUnixTimeMilliseconds(milliseconds).ToString(StoredLine.TimeFormat, CultureInfo.InvariantCulture));
+        Encoding.ASCII.GetBytes(
+            DateTimeOffset.FromUnixTimeMilliseconds(milliseconds).ToString(StoredLine.TimeFormat, CultureInfo.InvariantCulture)
+        );
 }

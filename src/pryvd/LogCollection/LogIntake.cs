@@ -25,7 +25,12 @@ internal sealed class LogIntake
     public LogStore Store { get; }
 
     /// <param name="caller">The sending node, as identified by its certificate.</param>
-    public async Task ReceiveAsync(NodeId caller, IAsyncStreamReader<LogBatch> batches, IServerStreamWriter<LogBatchStored> answers, ServerCallContext context)
+    public async Task ReceiveAsync(
+        NodeId caller,
+        IAsyncStreamReader<LogBatch> batches,
+        IServerStreamWriter<LogBatchStored> answers,
+        ServerCallContext context
+    )
     {
         var sender = Authorize(caller);
 
@@ -39,7 +44,12 @@ internal sealed class LogIntake
             }
             catch (IOException error)
             {
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Lines of {sender.Name} cannot be stored on {_host.Options.Name}: {error.Message}"));
+                throw new RpcException(
+                    new Status(
+                        StatusCode.ResourceExhausted,
+                        $"Lines of {sender.Name} cannot be stored on {_host.Options.Name}: {error.Message}"
+                    )
+                );
             }
 
             await answers.WriteAsync(new LogBatchStored(), context.CancellationToken);
@@ -50,13 +60,24 @@ internal sealed class LogIntake
     /// Answers a search. A caller from another datacenter, whose logs are sent here by a setting, sees only the lines of its own
     /// datacenter.
     /// </summary>
-    public async Task FindAsync(NodeId caller, FindLogsRequest request, IServerStreamWriter<FoundLogs> answer, ServerCallContext context)
+    public async Task FindAsync(
+        NodeId caller,
+        FindLogsRequest request,
+        IServerStreamWriter<FoundLogs> answer,
+        ServerCallContext context
+    )
     {
         var state = _host.RequireSession().Store.Read().State;
         var datacenter = Authorize(caller).Datacenter;
         var found = await Task.Run(
-            () => new LogSearch(Store).Find(request, node => datacenter == _host.Options.Datacenter || state.Nodes.Find(node)?.Datacenter == datacenter, context.CancellationToken),
-            context.CancellationToken);
+            () =>
+                new LogSearch(Store).Find(
+                    request,
+                    node => datacenter == _host.Options.Datacenter || state.Nodes.Find(node)?.Datacenter == datacenter,
+                    context.CancellationToken
+                ),
+            context.CancellationToken
+        );
         foreach (var lines in found.Lines.Chunk(LinesPerMessage))
         {
             await answer.WriteAsync(new FoundLogs { Lines = { lines } }, context.CancellationToken);
@@ -76,7 +97,12 @@ internal sealed class LogIntake
 
         if (!Collectors.MayAccept(state, _host.Options.Datacenter, node.Datacenter))
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"This node is in datacenter {_host.Options.Datacenter} and does not accept logs from {node.Datacenter}; {LogSettings.SendToKey} can allow it."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.PermissionDenied,
+                    $"This node is in datacenter {_host.Options.Datacenter} and does not accept logs from {node.Datacenter}; {LogSettings.SendToKey} can allow it."
+                )
+            );
         }
 
         return node;

@@ -19,14 +19,22 @@ internal sealed class LogSearch(LogStore store)
         var match = new LineMatcher(request, mayRead);
         var newest = new NewestLines(request.Most);
         var (first, last) = (HourOf(request.SinceMs), HourOf(request.UntilMs));
-        var hours = FoldersFor(request).SelectMany(folder => folder.Files())
-            .Where(file => string.CompareOrdinal(StoreFolder.HourOf(file), first) >= 0 && string.CompareOrdinal(StoreFolder.HourOf(file), last) <= 0)
-            .GroupBy(StoreFolder.HourOf).OrderByDescending(hour => hour.Key, StringComparer.Ordinal).ToList();
-        var read = hours.TakeWhile(_ => !newest.IsFull).Sum(hour =>
-        {
-            hour.ToList().ForEach(file => Scan(file, match, newest, cancel));
-            return 1;
-        });
+        var hours = FoldersFor(request)
+            .SelectMany(folder => folder.Files())
+            .Where(file =>
+                string.CompareOrdinal(StoreFolder.HourOf(file), first) >= 0
+                && string.CompareOrdinal(StoreFolder.HourOf(file), last) <= 0
+            )
+            .GroupBy(StoreFolder.HourOf)
+            .OrderByDescending(hour => hour.Key, StringComparer.Ordinal)
+            .ToList();
+        var read = hours
+            .TakeWhile(_ => !newest.IsFull)
+            .Sum(hour =>
+            {
+                hour.ToList().ForEach(file => Scan(file, match, newest, cancel));
+                return 1;
+            });
         return new FoundLogs { Lines = { newest.InOrder() }, IsCut = newest.IsTruncated || read < hours.Count };
     }
 
@@ -46,7 +54,13 @@ internal sealed class LogSearch(LogStore store)
     {
         try
         {
-            using var content = new FileStream(file.FullName, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            using var content = new FileStream(
+                file.FullName,
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite | FileShare.Delete,
+                bufferSize: 0
+            );
             var buffer = new byte[BufferBytes];
             var lines = new LineSplitter(MaxLineBytes);
             while (content.Read(buffer) is var length and > 0)

@@ -18,16 +18,23 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<NodeId, DateTimeOffset> _avoidUntil = [];
-    private readonly Backlogs _backlogs = new(
-        Path.GetFullPath(host.Options.DataDir),
-        () => session.Store.Read().State.Running.Assignments.On(new NodeId(session.NodeId)).Any(assignment => assignment.Spec.Driver == Driver.Systemd));
+    private readonly Backlogs _backlogs = new(Path.GetFullPath(host.Options.DataDir), () =>
+        session
+            .Store.Read()
+            .State.Running.Assignments.On(new NodeId(session.NodeId))
+            .Any(assignment => assignment.Spec.Driver == Driver.Systemd)
+    );
     private string _lastMessage = "";
 
     public async Task RunAsync()
     {
         using var end = new CancellationTokenSource();
         var ended = session.Ended.ContinueWith(_ => end.Cancel(), TaskScheduler.Default);
-        await session.Faults.RunWithRestartAsync(new PeriodicTask("log shipping", PollInterval, SendOnceAsync), session.Ended, end.Token);
+        await session.Faults.RunWithRestartAsync(
+            new PeriodicTask("log shipping", PollInterval, SendOnceAsync),
+            session.Ended,
+            end.Token
+        );
         await ended;
     }
 
@@ -41,14 +48,19 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
         }
     }
 
-    private Node? Choose() => Collectors.InPreferredOrder(session.Store.Read().State, host.Options.Datacenter, new NodeId(session.NodeId))
-        .OrderBy(node => _avoidUntil.TryGetValue(node.Id, out var until) && until > host.Clock.GetUtcNow()).FirstOrDefault();
+    private Node? Choose() =>
+        Collectors
+            .InPreferredOrder(session.Store.Read().State, host.Options.Datacenter, new NodeId(session.NodeId))
+            .OrderBy(node => _avoidUntil.TryGetValue(node.Id, out var until) && until > host.Clock.GetUtcNow())
+            .FirstOrDefault();
 
     private async Task TrySendAsync(Node collector, CancellationToken cancel)
     {
         try
         {
-            using var call = session.Channels.Client(collector.Id.Value, collector.Address).CollectLogs(cancellationToken: cancel);
+            using var call = session
+                .Channels.Client(collector.Id.Value, collector.Address)
+                .CollectLogs(cancellationToken: cancel);
             await call.ResponseHeadersAsync.WaitAsync(CollectorConnection.ResponseTimeout, cancel);
             LogOnce($"Logs of this node are collected on {collector.Name}");
             await new CollectorConnection(host, _backlogs, call).RunAsync(() => Choose()?.Id == collector.Id, cancel);
@@ -59,7 +71,9 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
             if (!cancel.IsCancellationRequested)
             {
                 _avoidUntil[collector.Id] = host.Clock.GetUtcNow() + FailureBackoff;
-                LogOnce($"Logs of this node are queued locally, because sending to {collector.Name} failed: {(failure is RpcException { Status.Detail: { Length: > 0 } detail } ? detail : failure.Message)}");
+                LogOnce(
+                    $"Logs of this node are queued locally, because sending to {collector.Name} failed: {(failure is RpcException { Status.Detail: { Length: > 0 } detail } ? detail : failure.Message)}"
+                );
             }
         }
     }

@@ -35,7 +35,8 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
     public StoreFolder Others { get; } = OthersIn(data);
 
     /// <summary>Whether the data folder has lines that this node collected from others.</summary>
-    public static bool HasLines(string dataFolder) => ImportantIn(dataFolder).Files().Count > 0 || OthersIn(dataFolder).Files().Count > 0;
+    public static bool HasLines(string dataFolder) =>
+        ImportantIn(dataFolder).Files().Count > 0 || OthersIn(dataFolder).Files().Count > 0;
 
     private static StoreFolder ImportantIn(string dataFolder) => new(Path.Combine(dataFolder, "collected", LogCategory.Audit));
 
@@ -66,7 +67,14 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
         lock (_gate)
         {
             // Clamp the time to now, so that lines from a node whose clock is ahead still expire.
-            foreach (var group in lines.GroupBy(line => (IsImportant: DaemonLogSink.IsImportant(line.Category), Hour: Math.Min(line.TimeMs, now.ToUnixTimeMilliseconds()) / MsPerHour)))
+            foreach (
+                var group in lines.GroupBy(line =>
+                    (
+                        IsImportant: DaemonLogSink.IsImportant(line.Category),
+                        Hour: Math.Min(line.TimeMs, now.ToUnixTimeMilliseconds()) / MsPerHour
+                    )
+                )
+            )
             {
                 var text = new ArrayBufferWriter<byte>();
                 foreach (var line in group)
@@ -74,7 +82,10 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
                     StoredLine.Write(text, node, line);
                 }
 
-                (group.Key.IsImportant ? Important : Others).Append(StoreFolder.HourOf(DateTimeOffset.FromUnixTimeMilliseconds(group.Key.Hour * MsPerHour)), text.WrittenSpan);
+                (group.Key.IsImportant ? Important : Others).Append(
+                    StoreFolder.HourOf(DateTimeOffset.FromUnixTimeMilliseconds(group.Key.Hour * MsPerHour)),
+                    text.WrittenSpan
+                );
                 _written += text.WrittenCount;
             }
 

@@ -15,7 +15,9 @@ internal sealed class StoreFolder(string path)
 
     /// <summary>Returns all files, oldest first.</summary>
     public IReadOnlyList<FileInfo> Files() =>
-        Directory.Exists(path) ? [.. new DirectoryInfo(path).EnumerateFiles("*" + Extension).OrderBy(file => file.Name, StringComparer.Ordinal)] : [];
+        Directory.Exists(path)
+            ? [.. new DirectoryInfo(path).EnumerateFiles("*" + Extension).OrderBy(file => file.Name, StringComparer.Ordinal)]
+            : [];
 
     public static string HourOf(FileInfo file) => file.Name[..HourFormat.Length];
 
@@ -27,10 +29,25 @@ internal sealed class StoreFolder(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!, OwnerOnly | UnixFileMode.UserExecute);
         Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute);
-        var last = new DirectoryInfo(path).EnumerateFiles($"{hour}-*{Extension}").MaxBy(file => file.Name, StringComparer.Ordinal);
-        var number = last is null ? 1 : int.Parse(last.Name.AsSpan(hour.Length + 1, 4), CultureInfo.InvariantCulture) + (last.Length >= MaxFileBytes ? 1 : 0);
+        var last = new DirectoryInfo(path)
+            .EnumerateFiles($"{hour}-*{Extension}")
+            .MaxBy(file => file.Name, StringComparer.Ordinal);
+        var number = last is null
+            ? 1
+            : int.Parse(last.Name.AsSpan(hour.Length + 1, 4), CultureInfo.InvariantCulture)
+                + (last.Length >= MaxFileBytes ? 1 : 0);
         var name = string.Create(CultureInfo.InvariantCulture, $"{hour}-{number:D4}{Extension}");
-        using var file = new FileStream(Path.Combine(path, name), new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.ReadWrite | FileShare.Delete, BufferSize = 0, UnixCreateMode = OwnerOnly });
+        using var file = new FileStream(
+            Path.Combine(path, name),
+            new FileStreamOptions
+            {
+                Mode = FileMode.OpenOrCreate,
+                Access = FileAccess.ReadWrite,
+                Share = FileShare.ReadWrite | FileShare.Delete,
+                BufferSize = 0,
+                UnixCreateMode = OwnerOnly,
+            }
+        );
         EndBrokenLine(file);
         file.Write(lines);
     }

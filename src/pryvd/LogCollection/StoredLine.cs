@@ -23,7 +23,10 @@ internal static class StoredLine
         using (var json = new Utf8JsonWriter(output, Options))
         {
             json.WriteStartObject();
-            json.WriteString("time", DateTimeOffset.FromUnixTimeMilliseconds(line.TimeMs).ToString(TimeFormat, CultureInfo.InvariantCulture));
+            json.WriteString(
+                "time",
+                DateTimeOffset.FromUnixTimeMilliseconds(line.TimeMs).ToString(TimeFormat, CultureInfo.InvariantCulture)
+            );
             json.WriteString("node", node);
             WriteIfAny(json, "instance", line.Instance);
             WriteIfAny(json, "stream", line.Stream);
@@ -65,11 +68,13 @@ internal static class StoredLine
     /// Returns the bytes of a JSON member with this value. They cannot occur inside a log text, because quotes are escaped there.
     /// </summary>
     /// <param name="isExact">True to match the whole value, false to match a prefix.</param>
-    public static byte[] Member(string name, string value, bool isExact = true) => Encoding.UTF8.GetBytes($"\"{name}\":\"{Escaped(value)}{(isExact ? "\"" : "")}");
+    public static byte[] Member(string name, string value, bool isExact = true) =>
+        Encoding.UTF8.GetBytes($"\"{name}\":\"{Escaped(value)}{(isExact ? "\"" : "")}");
 
     public static string Escaped(string text) => JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text);
 
-    private static string Text(JsonElement fields, string name) => fields.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
+    private static string Text(JsonElement fields, string name) =>
+        fields.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
 
     private static void WriteIfAny(Utf8JsonWriter json, string name, string value)
     {

@@ -13,7 +13,9 @@ internal sealed class UnitBacklog(UnitNames names) : IBacklog
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(3);
 
-    private static readonly ByteString OmittedLineText = ByteString.CopyFromUtf8("(line too long for the collector; 'pryvd logs' and journalctl show it on its node)");
+    private static readonly ByteString OmittedLineText = ByteString.CopyFromUtf8(
+        "(line too long for the collector; 'pryvd logs' and journalctl show it on its node)"
+    );
 
     private long _lastPoll;
 
@@ -41,7 +43,16 @@ internal sealed class UnitBacklog(UnitNames names) : IBacklog
         {
             var (line, cursor, _, unit) = JournalReader.LineOf(buffer.AsSpan(start, end));
             (start, after) = (start + end + 1, cursor);
-            lines.Add(new CollectedLine { TimeMs = line.TimeMs, Instance = names.InstanceOf(unit), Stream = line.Stream, Place = JournalReader.NumberOf(cursor), Text = isTooLong ? OmittedLineText : line.Text });
+            lines.Add(
+                new CollectedLine
+                {
+                    TimeMs = line.TimeMs,
+                    Instance = names.InstanceOf(unit),
+                    Stream = line.Stream,
+                    Place = JournalReader.NumberOf(cursor),
+                    Text = isTooLong ? OmittedLineText : line.Text,
+                }
+            );
         }
 
         // A full buffer means that more lines may be waiting, so poll again at once.
@@ -49,14 +60,22 @@ internal sealed class UnitBacklog(UnitNames names) : IBacklog
         return lines.Count > 0 ? new IBacklog.Batch(lines, start, after) : null;
     }
 
-    public CollectedLine CreateNotice(string text, long nowMs) => new() { TimeMs = nowMs, Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) };
+    public CollectedLine CreateNotice(string text, long nowMs) =>
+        new()
+        {
+            TimeMs = nowMs,
+            Stream = InstanceLog.OwnStream,
+            Text = ByteString.CopyFromUtf8(text),
+        };
 
     /// <returns>The number of bytes read, or 0 if the journal cannot be read.</returns>
     private int Read(byte[] buffer, bool withFullText = true)
     {
         try
         {
-            using var journalctl = JournalReader.Start(JournalReader.Arguments($"_SYSTEMD_SLICE={names.Slice}", tail: 0, follow: false, Position, withFullText));
+            using var journalctl = JournalReader.Start(
+                JournalReader.Arguments($"_SYSTEMD_SLICE={names.Slice}", tail: 0, follow: false, Position, withFullText)
+            );
             try
             {
                 return journalctl.StandardOutput.BaseStream.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);

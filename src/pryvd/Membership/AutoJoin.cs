@@ -24,7 +24,11 @@ internal static class AutoJoin
             return;
         }
 
-        for (var backoff = MinBackoff; host.Phase == NodePhase.New; backoff = TimeSpan.FromTicks(Math.Min(2 * backoff.Ticks, MaxBackoff.Ticks)))
+        for (
+            var backoff = MinBackoff;
+            host.Phase == NodePhase.New;
+            backoff = TimeSpan.FromTicks(Math.Min(2 * backoff.Ticks, MaxBackoff.Ticks))
+        )
         {
             try
             {
@@ -34,7 +38,11 @@ internal static class AutoJoin
             {
                 var reason = failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message;
                 host.SetError($"Automatic join has not succeeded yet: {reason}");
-                host.Logger.LogWarning("Automatic join has not succeeded yet: {Reason} Retrying in {Seconds} s", reason, backoff.TotalSeconds);
+                host.Logger.LogWarning(
+                    "Automatic join has not succeeded yet: {Reason} Retrying in {Seconds} s",
+                    reason,
+                    backoff.TotalSeconds
+                );
                 await Task.Delay(backoff, host.Clock, stop);
             }
         }

@@ -17,7 +17,8 @@ namespace Pryvd.Membership;
 /// </summary>
 internal static class CandidateFlow
 {
-    private const string CheckpointBlockedMessage = "This observer cannot become a candidate now: a reader is blocking the checkpoint of its state database";
+    private const string CheckpointBlockedMessage =
+        "This observer cannot become a candidate now: a reader is blocking the checkpoint of its state database";
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
@@ -27,7 +28,11 @@ internal static class CandidateFlow
         {
             await host.ChangeAsync(async () =>
             {
-                if (host.Session == session && CanCheckpoint(host, session.Store) && await RequestAdmissionAsync(host, session) is { } admitted)
+                if (
+                    host.Session == session
+                    && CanCheckpoint(host, session.Store)
+                    && await RequestAdmissionAsync(host, session) is { } admitted
+                )
                 {
                     await RestartAsCandidateAsync(host, admitted);
                 }
@@ -68,9 +73,17 @@ internal static class CandidateFlow
         try
         {
             var leader = session.Leader ?? throw new RpcException(new Status(StatusCode.Unavailable, "no leader is known"));
-            var request = new RejoinRequest { NodeId = session.NodeId, NewMember = MemberIds.New().ToString(), Address = host.Address, Candidate = true };
-            var reply = await session.Channels.Client(leader.Node, leader.Address)
-                .RejoinAsync(request, deadline: DateTime.UtcNow + RequestTimeout).ResponseAsync;
+            var request = new RejoinRequest
+            {
+                NodeId = session.NodeId,
+                NewMember = MemberIds.New().ToString(),
+                Address = host.Address,
+                Candidate = true,
+            };
+            var reply = await session
+                .Channels.Client(leader.Node, leader.Address)
+                .RejoinAsync(request, deadline: DateTime.UtcNow + RequestTimeout)
+                .ResponseAsync;
             return reply.Member.Length > 0 && reply.Epoch == session.Epoch.Value ? reply : null;
         }
         catch (RpcException failure)
@@ -112,7 +125,15 @@ internal static class CandidateFlow
         _ = MemberId.TryParse(admitted.Member, out var member);
         var identity = InitialNodeData.IdentityOf(admitted.ClusterId, member, new Epoch(admitted.Epoch));
         var hardState = new HardState(store.Position.Term, MemberId.None, store.Applied);
-        DurableLog.Create(new LibcDisk(folder.LogPath), identity, new LogBase(store.Position, store.Configuration), hardState, LogOptions.Default).Dispose();
+        DurableLog
+            .Create(
+                new LibcDisk(folder.LogPath),
+                identity,
+                new LogBase(store.Position, store.Configuration),
+                hardState,
+                LogOptions.Default
+            )
+            .Dispose();
         return true;
     }
 }

@@ -35,15 +35,27 @@ internal sealed class CertificateRenewer(NodeHost host, ClusterSession session, 
                 SealingKey = ByteString.CopyFrom(session.Identity.SealingPublicKey),
             };
             var reply = await leader.CallAsync<RenewReply>(
-                "/pryv.internal.v1.Peer/Renew", request, new Model.Actor(session.NodeName, -1, 0), DateTime.UtcNow + RequestTimeout, CancellationToken.None);
+                "/pryv.internal.v1.Peer/Renew",
+                request,
+                new Model.Actor(session.NodeName, -1, 0),
+                DateTime.UtcNow + RequestTimeout,
+                CancellationToken.None
+            );
             host.IdentityFolder.InstallRenewed(reply.Certificate.ToByteArray());
             session.Context.UpdateIdentity(host.IdentityFolder.Load());
             session.Channels.Renew();
-            host.Logger.LogInformation("The certificate was renewed; it is valid until {NotAfter:u}", session.Identity.Certificate.NotAfter.ToUniversalTime());
+            host.Logger.LogInformation(
+                "The certificate was renewed; it is valid until {NotAfter:u}",
+                session.Identity.Certificate.NotAfter.ToUniversalTime()
+            );
         }
         catch (Exception failure) when (failure is RpcException or IdentityException)
         {
-            host.Logger.LogWarning("The certificate, valid until {NotAfter:u}, could not be renewed yet: {Reason}", session.Identity.Certificate.NotAfter.ToUniversalTime(), failure.Message);
+            host.Logger.LogWarning(
+                "The certificate, valid until {NotAfter:u}, could not be renewed yet: {Reason}",
+                session.Identity.Certificate.NotAfter.ToUniversalTime(),
+                failure.Message
+            );
         }
     }
 }

@@ -12,7 +12,8 @@ public sealed class CloneDetector(TimeProvider clock)
     public string RunId { get; } = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
 
     /// <summary>The clone's address, or null if no clone has asked recently.</summary>
-    public string? Address => _last is { } last && clock.GetElapsedTime(last.At) < 4 * StartCheck.ReminderInterval ? last.Address : null;
+    public string? Address =>
+        _last is { } last && clock.GetElapsedTime(last.At) < 4 * StartCheck.ReminderInterval ? last.Address : null;
 
     /// <summary>Records a query from a clone.</summary>
     /// <returns>True if the clone is newly detected or has a new address.</returns>

@@ -40,13 +40,22 @@ internal static class DataReports
     }
 
     /// <exception cref="RpcException">No leader recorded it.</exception>
-    public static Task RecordOldDiskAsync(LeaderCalls leader, ClusterSession session, RecordOldDisk command, CancellationToken cancel) =>
-        CallAsync(leader, session, OldDiskMethod, command, cancel);
+    public static Task RecordOldDiskAsync(
+        LeaderCalls leader,
+        ClusterSession session,
+        RecordOldDisk command,
+        CancellationToken cancel
+    ) => CallAsync(leader, session, OldDiskMethod, command, cancel);
 
     /// <summary>Starts a new lineage. Called before the data is replaced, so that no failover can undo the replacement.</summary>
     /// <exception cref="RpcException">No leader recorded it, and a standby could bring the replaced data back.</exception>
     public static async Task RecordReplacementAsync(
-        LeaderCalls leader, ClusterSession session, Assignment held, string reason, CancellationToken cancel)
+        LeaderCalls leader,
+        ClusterSession session,
+        Assignment held,
+        string reason,
+        CancellationToken cancel
+    )
     {
         var state = session.Store.Read().State;
         var hasLeader = session.Leads || (session.Leader is not null && session.LeaderSilence < StartCheck.ReminderInterval);
@@ -58,18 +67,30 @@ internal static class DataReports
 
     /// <summary>Returns when the command is applied on this node.</summary>
     private static async Task CallAsync(
-        LeaderCalls leader, ClusterSession session, string method, IMessage request, CancellationToken cancel)
+        LeaderCalls leader,
+        ClusterSession session,
+        string method,
+        IMessage request,
+        CancellationToken cancel
+    )
     {
         var actor = new Actor(session.NodeName, -1, 0);
         var reply = await leader.CallAsync<WriteReply>(method, request, actor, DateTime.UtcNow + Timeout, cancel);
         await session.Store.WaitAppliedAsync(new Pryv.Consensus.LogIndex(reply.Index), cancel);
     }
 
-    private static async Task<WriteReply> ProposeAsync(ClusterSession session, CommandEnvelope envelope, NodeId owner, Actor actor)
+    private static async Task<WriteReply> ProposeAsync(
+        ClusterSession session,
+        CommandEnvelope envelope,
+        NodeId owner,
+        Actor actor
+    )
     {
         if (session.Store.Read().State.Nodes.Find(owner)?.Name != actor.Node)
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} may report only on its own data."));
+            throw new RpcException(
+                new Status(StatusCode.PermissionDenied, $"Node {actor.Node} may report only on its own data.")
+            );
         }
 
         var reply = await LeaderCalls.ProposeAsync(session, envelope);

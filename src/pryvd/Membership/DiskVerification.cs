@@ -67,7 +67,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         {
             await attempt;
         }
-        catch (Exception failure) when (failure is OperationCanceledException or TimeoutException or RpcException or SessionException)
+        catch (Exception failure)
+            when (failure is OperationCanceledException or TimeoutException or RpcException or SessionException)
         {
             // A SessionException means that this machine is a clone. GivingWay stops those.
             host.Logger.LogDebug("The disk could not be verified yet: {Reason}", failure.Message);
@@ -113,7 +114,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     {
         var state = State;
         var homesMs = HomesLastUsedFile.Read(host.Folder);
-        var isOld = homesMs is { } usedMs && standbys.Any(copy => CopyPolicy.ProvesOldDisk(state, _self, copy.Key, usedMs, copy.Value));
+        var isOld =
+            homesMs is { } usedMs && standbys.Any(copy => CopyPolicy.ProvesOldDisk(state, _self, copy.Key, usedMs, copy.Value));
         if (!isLed)
         {
             if (homesMs is not null && !isOld)
@@ -199,14 +201,17 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     /// <summary>Addresses by node id: the nodes with standbys of this node's homes, and on request all members.</summary>
     private Dictionary<string, string> PeersToAsk(ClusterState state, bool withMembers)
     {
-        var keepers = state.Running.Assignments.On(_self).SelectMany(held => new[] { held.Standby, held.History.FormerStandby })
+        var keepers = state
+            .Running.Assignments.On(_self)
+            .SelectMany(held => new[] { held.Standby, held.History.FormerStandby })
             .Concat(state.Running.OrphanedHomes.Values.Where(left => left.Node == _self).Select(left => left.Standby))
             .OfType<NodeId>()
             .Select(keeper => state.Nodes.Find(keeper))
             .Where(node => node is { IsRemoved: false } && (withMembers || !node.IsUnresponsive))
             .Select(node => (Node: node!.Id.Value, node.Address));
         var members = session.Configuration.All.Where(_ => withMembers).Select(member => (member.Node, member.Address));
-        return keepers.Concat(members)
+        return keepers
+            .Concat(members)
             .Where(peer => peer.Node != session.NodeId && peer.Address.Length > 0)
             .DistinctBy(peer => peer.Node)
             .ToDictionary(peer => peer.Node, peer => peer.Address);
@@ -228,7 +233,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
 
     private async Task<StartAnswer?> AskAsync(string node, string address, CancellationToken cancel)
     {
-        var own = (session as MemberSession)?.LogIdentity ?? InitialNodeData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);
+        var own = (session as MemberSession)?.LogIdentity
+            ?? InitialNodeData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);
         var question = PeerProtocol.StartOf(own, session.Context.RunId, host.Address);
         question.Start.WithStandbys = true;
         var answer = await StartCheck.QueryPeerAsync(session.Channels, question, node, address, cancel, AnswerTimeout);

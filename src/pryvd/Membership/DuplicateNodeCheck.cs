@@ -20,7 +20,9 @@ internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
     public async Task<bool> IsOnlyCopyAsync()
     {
         var self = session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId));
-        var isRecentlyConfirmed = session.LeaderSilence < StartCheck.ReminderInterval || host.Clock.GetElapsedTime(_checkedAt) < StartCheck.ReminderInterval;
+        var isRecentlyConfirmed =
+            session.LeaderSilence < StartCheck.ReminderInterval
+            || host.Clock.GetElapsedTime(_checkedAt) < StartCheck.ReminderInterval;
         if (isRecentlyConfirmed && (self is null || self.Address == host.Address))
         {
             return true;
@@ -29,8 +31,13 @@ internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
         _checkedAt = host.Clock.GetTimestamp();
         try
         {
-            var known = self is null ? session.Configuration.All : session.Configuration.All.Where(member => member.Node != session.NodeId).Append(new Member(MemberId.None, session.NodeId, self.Address, MemberRole.Learner));
-            var own = (session as MemberSession)?.LogIdentity ?? InitialNodeData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);
+            var known = self is null
+                ? session.Configuration.All
+                : session
+                    .Configuration.All.Where(member => member.Node != session.NodeId)
+                    .Append(new Member(MemberId.None, session.NodeId, self.Address, MemberRole.Learner));
+            var own = (session as MemberSession)?.LogIdentity
+                ?? InitialNodeData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);
             await StartCheck.RunAsync(own, known, session.Context, CancellationToken.None);
             return true;
         }

@@ -19,7 +19,14 @@ public interface IOfflineSnapshots
 /// <param name="RecoveryKey">Text of the recovery key that init wrote. It decrypts the keys of the certificate authority.</param>
 /// <param name="Node">Name of the restored node, or null for this machine's name.</param>
 /// <param name="Address">HOST:PORT at which peers reach the node, or null to detect it.</param>
-public sealed record RestoreRequest(string File, string DataDir, string? IdentityDir, string RecoveryKey, string? Node, string? Address)
+public sealed record RestoreRequest(
+    string File,
+    string DataDir,
+    string? IdentityDir,
+    string RecoveryKey,
+    string? Node,
+    string? Address
+)
 {
     /// <summary>Omits the recovery key, so that it is never logged.</summary>
     public override string ToString() => $"{File} to {DataDir}";
@@ -45,7 +52,18 @@ public sealed record RestoredState(string Cluster, string Node, long Epoch, long
 /// <param name="Nodes">Number of nodes.</param>
 /// <param name="Vars">Number of variables.</param>
 public sealed record SnapshotSummary(
-    int Format, string Cluster, string ClusterId, long Epoch, long Term, long Index, uint ClusterVersion, string Digest, long Bytes, int Nodes, int Vars);
+    int Format,
+    string Cluster,
+    string ClusterId,
+    long Epoch,
+    long Term,
+    long Index,
+    uint ClusterVersion,
+    string Digest,
+    long Bytes,
+    int Nodes,
+    int Vars
+);
 
 /// <summary>Thrown when a snapshot cannot be read or restored. The message says what happened, why, and what to do.</summary>
 public sealed class OfflineSnapshotException(string message, Exception? cause = null) : Exception(message, cause);

@@ -21,7 +21,12 @@ public interface IWorkloads
     Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel);
 
     /// <summary>Runs a command in an instance for <c>pryvd exec</c>, until it exits or the caller disconnects.</summary>
-    Task ExecAsync(ProgramOrder order, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken over);
+    Task ExecAsync(
+        ProgramOrder order,
+        IAsyncStreamReader<ProgramInput> from,
+        IServerStreamWriter<ProgramOutput> to,
+        CancellationToken over
+    );
 
     /// <summary>Stops all instances because the node leaves its cluster. The session must have ended.</summary>
     Task StopAllRunsAsync();

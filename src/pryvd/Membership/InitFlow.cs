@@ -53,9 +53,16 @@ internal static class InitFlow
         DurableFile.Write(recoveryPath, System.Text.Encoding.ASCII.GetBytes(recovery.Write(clusterName, clusterId)), ownerOnly);
         DurableFile.Write(BootstrapPath(host.Folder), bootstrap.ToByteArray(), ownerOnly);
         host.IdentityFolder.KeyStore.Store(clusterKeys, authority.Certificate.RawData);
-        CreateLog(host, new LogIdentity(cluster, member, Epoch.First), new Member(member, name.NodeId, host.Address, MemberRole.Voter));
+        CreateLog(
+            host,
+            new LogIdentity(cluster, member, Epoch.First),
+            new Member(member, name.NodeId, host.Address, MemberRole.Voter)
+        );
         host.IdentityFolder.Install(
-            new ClusterFile(clusterId, clusterName, name.NodeId, host.Options.Name), issued.Der, authority.Certificate.RawData);
+            new ClusterFile(clusterId, clusterName, name.NodeId, host.Options.Name),
+            issued.Der,
+            authority.Certificate.RawData
+        );
         await host.StartSessionAsync();
         return recoveryPath;
     }

@@ -28,8 +28,11 @@ internal static class InitialNodeData
         var id = MemberId.TryParse(member, out var parsed)
             ? parsed
             : throw new IdentityException($"The cluster assigned the invalid member id '{member}'.");
-        DurableLog.Create(new LibcDisk(folder.LogPath), IdentityOf(clusterId, id, epoch), LogBase.Empty, default, LogOptions.Default).Dispose();
+        DurableLog
+            .Create(new LibcDisk(folder.LogPath), IdentityOf(clusterId, id, epoch), LogBase.Empty, default, LogOptions.Default)
+            .Dispose();
     }
 
-    public static LogIdentity IdentityOf(string clusterId, MemberId member, Epoch epoch) => new(Guid.ParseExact(clusterId, "N"), member, epoch);
+    public static LogIdentity IdentityOf(string clusterId, MemberId member, Epoch epoch) =>
+        new(Guid.ParseExact(clusterId, "N"), member, epoch);
 }

@@ -24,7 +24,14 @@ internal static class JoinFlow
     /// <summary>Returns when the session has started. The caller must wait for the state to be replicated.</summary>
     /// <param name="until">Deadline for retries, or null to try each peer once.</param>
     public static async Task RunAsync(
-        NodeHost host, IReadOnlyList<HostAndPort> peers, string tokenText, string group, IEnumerable<VarWrite> vars, DateTime? until, CancellationToken cancel)
+        NodeHost host,
+        IReadOnlyList<HostAndPort> peers,
+        string tokenText,
+        string group,
+        IEnumerable<VarWrite> vars,
+        DateTime? until,
+        CancellationToken cancel
+    )
     {
         var token = JoinToken.Parse(tokenText);
         var request = CreateRequest(host, tokenText, group, vars);
@@ -36,7 +43,9 @@ internal static class JoinFlow
             return;
         }
 
-        throw new IdentityException("The admitting node returned a different certificate authority than the token names. Do not trust that node.");
+        throw new IdentityException(
+            "The admitting node returned a different certificate authority than the token names. Do not trust that node."
+        );
     }
 
     private static AdmitRequest CreateRequest(NodeHost host, string token, string group, IEnumerable<VarWrite> vars)
@@ -54,7 +63,13 @@ internal static class JoinFlow
     }
 
     private static async Task<AdmitReply> RequestWithRetryAsync(
-        NodeHost host, IReadOnlyList<HostAndPort> peers, JoinToken token, AdmitRequest request, DateTime? until, CancellationToken cancel)
+        NodeHost host,
+        IReadOnlyList<HostAndPort> peers,
+        JoinToken token,
+        AdmitRequest request,
+        DateTime? until,
+        CancellationToken cancel
+    )
     {
         while (true)
         {
@@ -62,7 +77,8 @@ internal static class JoinFlow
             {
                 return await TryPeersAsync(host, peers, token, request, cancel);
             }
-            catch (RpcException failure) when (failure.StatusCode == StatusCode.Unavailable && DateTime.UtcNow + RetryDelay < until)
+            catch (RpcException failure)
+                when (failure.StatusCode == StatusCode.Unavailable && DateTime.UtcNow + RetryDelay < until)
             {
                 host.Logger.LogInformation("{Reason} Retrying", failure.Status.Detail);
                 await Task.Delay(RetryDelay, cancel);
@@ -71,7 +87,12 @@ internal static class JoinFlow
     }
 
     private static async Task<AdmitReply> TryPeersAsync(
-        NodeHost host, IReadOnlyList<HostAndPort> peers, JoinToken token, AdmitRequest request, CancellationToken cancel)
+        NodeHost host,
+        IReadOnlyList<HostAndPort> peers,
+        JoinToken token,
+        AdmitRequest request,
+        CancellationToken cancel
+    )
     {
         var failures = new List<string>();
         foreach (var peer in peers)
@@ -83,32 +104,50 @@ internal static class JoinFlow
                 request.Node.Address = host.Address;
                 return await RequestAdmissionAsync(host, peer, token, request, cancel);
             }
-            catch (RpcException failure) when (failure.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal)
+            catch (RpcException failure)
+                when (failure.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal)
             {
                 failures.Add($"{peer}: {ConnectionFailure.Reason(failure)}");
             }
         }
 
-        throw new RpcException(new Status(
-            StatusCode.Unavailable,
-            $"No peer admitted this node. {string.Join("; ", failures)}. Check the address, that pryvd runs there and that its peer port is open; the token may be used again."));
+        throw new RpcException(
+            new Status(
+                StatusCode.Unavailable,
+                $"No peer admitted this node. {string.Join("; ", failures)}. Check the address, that pryvd runs there and that its peer port is open; the token may be used again."
+            )
+        );
     }
 
     private static async Task<AdmitReply> RequestAdmissionAsync(
-        NodeHost host, HostAndPort peer, JoinToken token, AdmitRequest request, CancellationToken cancel)
+        NodeHost host,
+        HostAndPort peer,
+        JoinToken token,
+        AdmitRequest request,
+        CancellationToken cancel
+    )
     {
         string? rejection = null;
         var handler = GrpcTransport.Tcp();
         handler.SslOptions = PeerTls.Joiner(token.Authority, host.Clock, check => rejection = check.Reason);
-        using var channel = GrpcChannel.ForAddress($"https://{peer}", new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true });
+        using var channel = GrpcChannel.ForAddress(
+            $"https://{peer}",
+            new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true }
+        );
         try
         {
             return await new Admission.AdmissionClient(channel)
-                .AdmitAsync(request, deadline: DateTime.UtcNow + RequestTimeout, cancellationToken: cancel).ResponseAsync;
+                .AdmitAsync(request, deadline: DateTime.UtcNow + RequestTimeout, cancellationToken: cancel)
+                .ResponseAsync;
         }
         catch (RpcException) when (rejection is not null)
         {
-            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"{peer} does not belong to the cluster that issued the token. {rejection}"));
+            throw new RpcException(
+                new Status(
+                    StatusCode.FailedPrecondition,
+                    $"{peer} does not belong to the cluster that issued the token. {rejection}"
+                )
+            );
         }
     }
 
@@ -122,6 +161,7 @@ internal static class JoinFlow
         host.IdentityFolder.Install(
             new ClusterFile(reply.ClusterId, reply.ClusterName, reply.NodeId, host.Options.Name),
             reply.Certificate.ToByteArray(),
-            reply.AuthorityCertificate.ToByteArray());
+            reply.AuthorityCertificate.ToByteArray()
+        );
     }
 }

@@ -25,7 +25,11 @@ public sealed class LeaderCalls(NodeHost host)
 
     private readonly Dictionary<string, Handler> _handlers = new(StringComparer.Ordinal);
 
-    private sealed record Handler(MessageParser Parser, Func<IMessage, Actor, CancellationToken, Task<IMessage>> Run, bool RunsInline);
+    private sealed record Handler(
+        MessageParser Parser,
+        Func<IMessage, Actor, CancellationToken, Task<IMessage>> Run,
+        bool RunsInline
+    );
 
     /// <summary>
     /// Registers a leader handler that runs after a linearizable read barrier. A new leader may still have to apply what its
@@ -38,10 +42,12 @@ public sealed class LeaderCalls(NodeHost host)
         where TReply : IMessage<TReply> =>
         Register<TRequest>(
             method,
-            async (request, actor, cancel) => await host.RequireSession().ReadIndexAsync().WaitAsync(cancel) is null
-                ? throw new NotLeaderException()
-                : await handle(request, actor, cancel),
-            runsInline: false);
+            async (request, actor, cancel) =>
+                await host.RequireSession().ReadIndexAsync().WaitAsync(cancel) is null
+                    ? throw new NotLeaderException()
+                    : await handle(request, actor, cancel),
+            runsInline: false
+        );
 
     /// <summary>
     /// Registers a leader handler without a read barrier, for a method that needs no state or ensures freshness itself.
@@ -50,10 +56,17 @@ public sealed class LeaderCalls(NodeHost host)
     /// <param name="handle">Throws RpcException for errors that the caller should see.</param>
     /// <param name="runsInline">True if the handler is fast enough to run on the thread that reads forwarded calls, where it delays
     /// other calls.</param>
-    public void Register<TRequest>(string method, Func<TRequest, Actor, CancellationToken, Task<IMessage>> handle, bool runsInline)
+    public void Register<TRequest>(
+        string method,
+        Func<TRequest, Actor, CancellationToken, Task<IMessage>> handle,
+        bool runsInline
+    )
         where TRequest : IMessage<TRequest>, new() =>
         _handlers[method] = new Handler(
-            new MessageParser<TRequest>(() => new TRequest()), (request, actor, cancel) => handle((TRequest)request, actor, cancel), runsInline);
+            new MessageParser<TRequest>(() => new TRequest()),
+            (request, actor, cancel) => handle((TRequest)request, actor, cancel),
+            runsInline
+        );
 
     /// <summary>Runs a call from the local socket or from a joining node on the leader.</summary>
     public Task<TReply> CallAsync<TReply>(IMessage request, ServerCallContext context, Actor actor)
@@ -61,7 +74,12 @@ public sealed class LeaderCalls(NodeHost host)
         CallAsync<TReply>(context.Method, request, actor, context.Deadline, context.CancellationToken);
 
     public async Task<TReply> CallAsync<TReply>(
-        string method, IMessage request, Actor actor, DateTime deadline, CancellationToken cancel)
+        string method,
+        IMessage request,
+        Actor actor,
+        DateTime deadline,
+        CancellationToken cancel
+    )
         where TReply : IMessage<TReply>, new()
     {
         var session = host.RequireSession();
@@ -114,9 +132,12 @@ public sealed class LeaderCalls(NodeHost host)
     {
         switch (result.Status)
         {
-            case ProposalStatus.Applied: break;
-            case ProposalStatus.Invalid: throw Errors.Invalid(result.Reason ?? "The command was refused.");
-            default: throw new NotLeaderException();
+            case ProposalStatus.Applied:
+                break;
+            case ProposalStatus.Invalid:
+                throw Errors.Invalid(result.Reason ?? "The command was refused.");
+            default:
+                throw new NotLeaderException();
         }
 
         var reply = (CommandReply)result.Result!;
@@ -130,15 +151,24 @@ public sealed class LeaderCalls(NodeHost host)
         };
     }
 
-    private Handler Find(string method) => _handlers.TryGetValue(method, out var handler)
-        ? handler
-        : throw new RpcException(new Status(StatusCode.Unimplemented, $"The leader does not support {method}; it may run an older version."));
+    private Handler Find(string method) =>
+        _handlers.TryGetValue(method, out var handler)
+            ? handler
+            : throw new RpcException(
+                new Status(StatusCode.Unimplemented, $"The leader does not support {method}; it may run an older version.")
+            );
 
     private Task<IMessage> HandleAsync(string method, IMessage request, Actor actor, CancellationToken cancel) =>
         host.RequireSession().Leads ? Find(method).Run(request, actor, cancel) : throw new NotLeaderException();
 
     private static async Task<TReply> ForwardAsync<TReply>(
-        ClusterSession session, string method, IMessage request, Actor actor, Deadline deadline, CancellationToken cancel)
+        ClusterSession session,
+        string method,
+        IMessage request,
+        Actor actor,
+        Deadline deadline,
+        CancellationToken cancel
+    )
         where TReply : IMessage<TReply>, new()
     {
         var moved = session.LeaderMoved;
@@ -149,16 +179,25 @@ public sealed class LeaderCalls(NodeHost host)
 
         try
         {
-            var forward = new ForwardRequest { Method = method, Request = request.ToByteString(), Actor = ActorMessage.ToProto(actor), Remote = actor.Remote };
+            var forward = new ForwardRequest
+            {
+                Method = method,
+                Request = request.ToByteString(),
+                Actor = ActorMessage.ToProto(actor),
+                Remote = actor.Remote,
+            };
             var reply = await session.Forwarding.CallAsync(leader, forward, CallDeadline.For(deadline.Remaining, moved, cancel));
             return (StatusCode)reply.Status switch
             {
                 StatusCode.OK => Replies<TReply>.Parser.ParseFrom(reply.Reply.Span),
                 StatusCode.Unavailable => throw new NotLeaderException(),
-                var refused => throw new RpcException(new Status(refused, AddUpgradeHint(reply.Message, session, leader, refused))),
+                var refused => throw new RpcException(
+                    new Status(refused, AddUpgradeHint(reply.Message, session, leader, refused))
+                ),
             };
         }
-        catch (RpcException failure) when (failure.StatusCode is StatusCode.Unavailable or StatusCode.Internal or StatusCode.Cancelled)
+        catch (RpcException failure)
+            when (failure.StatusCode is StatusCode.Unavailable or StatusCode.Internal or StatusCode.Cancelled)
         {
             throw new NotLeaderException();
         }
@@ -173,7 +212,9 @@ public sealed class LeaderCalls(NodeHost host)
     /// version.
     /// </summary>
     private static string AddUpgradeHint(string message, ClusterSession session, PeerEndpoint leader, StatusCode refused) =>
-        refused is StatusCode.InvalidArgument or StatusCode.Unimplemented && session.Store.Read().State.Nodes.Find(new Model.NodeId(leader.Node)) is { CommandVersion: < CommandVersions.Known } older
+        refused is StatusCode.InvalidArgument or StatusCode.Unimplemented
+        && session.Store.Read().State.Nodes.Find(new Model.NodeId(leader.Node))
+            is { CommandVersion: < CommandVersions.Known } older
             ? $"{Model.Sentence.WithPeriod(message)} The leader, node {older.Name}, runs pryvd {CommandVersions.ReleaseOf(older)}: if this is a newer feature, upgrade that node first."
             : message;
 

@@ -10,7 +10,9 @@ internal static class LocalNodeInfo
 {
     /// <summary>The version of this build.</summary>
     public static string Version { get; } =
-        typeof(LocalNodeInfo).Assembly.GetName().Version is { } version ? $"{version.Major}.{version.Minor}.{version.Build}" : "0.0.0";
+        typeof(LocalNodeInfo).Assembly.GetName().Version is { } version
+            ? $"{version.Major}.{version.Minor}.{version.Build}"
+            : "0.0.0";
 
     /// <summary>Builds the record of this node. The id and certificate may still be missing.</summary>
     public static NodeRecord CreateRecord(NodeHost host, string nodeId, string member, string group, IssuedCertificate? issued)
@@ -37,11 +39,12 @@ internal static class LocalNodeInfo
         return record;
     }
 
-    public static CertificateRecord CertificateOf(IssuedCertificate issued) => new()
-    {
-        Serial = issued.Serial,
-        KeyHash = ByteString.CopyFrom(issued.KeyHash),
-        Der = ByteString.CopyFrom(issued.Der),
-        NotAfterMs = issued.NotAfter.ToUnixTimeMilliseconds(),
-    };
+    public static CertificateRecord CertificateOf(IssuedCertificate issued) =>
+        new()
+        {
+            Serial = issued.Serial,
+            KeyHash = ByteString.CopyFrom(issued.KeyHash),
+            Der = ByteString.CopyFrom(issued.Der),
+            NotAfterMs = issued.NotAfter.ToUnixTimeMilliseconds(),
+        };
 }

@@ -32,7 +32,13 @@ public sealed class NodeHost : IAsyncDisposable
     public NodeHost(DaemonOptions options, TimeProvider clock, ILogger logger, Func<IWorkloads> workloads)
     {
         _workloads = workloads;
-        (Options, OwnAddress, Clock, Logger, CloneDetector) = (options, new OwnAddress(options, clock), clock, logger, new CloneDetector(clock));
+        (Options, OwnAddress, Clock, Logger, CloneDetector) = (
+            options,
+            new OwnAddress(options, clock),
+            clock,
+            logger,
+            new CloneDetector(clock)
+        );
         Folder = DataFolder.Create(options.DataDir, options.IdentityDir);
         IdentityFolder = new IdentityFolder(Folder.IdentityPath);
         if (IdentityFolder.Exists)
@@ -103,14 +109,15 @@ public sealed class NodeHost : IAsyncDisposable
 
     /// <summary>Returns the running session.</summary>
     /// <exception cref="Grpc.Core.RpcException">The node is not running in a cluster.</exception>
-    public ClusterSession RequireSession() => Phase switch
-    {
-        NodePhase.Running when _session is { } session => session,
-        NodePhase.Running => throw Errors.NoLeader("This node's cluster membership is changing"),
-        NodePhase.Stopped => throw Errors.Stopped(Error),
-        NodePhase.Joining => throw Errors.NoLeader("This node is still joining its cluster"),
-        _ => throw Errors.NotInCluster(),
-    };
+    public ClusterSession RequireSession() =>
+        Phase switch
+        {
+            NodePhase.Running when _session is { } session => session,
+            NodePhase.Running => throw Errors.NoLeader("This node's cluster membership is changing"),
+            NodePhase.Stopped => throw Errors.Stopped(Error),
+            NodePhase.Joining => throw Errors.NoLeader("This node is still joining its cluster"),
+            _ => throw Errors.NotInCluster(),
+        };
 
     /// <summary>Returns the running member session.</summary>
     /// <exception cref="NotLeaderException">The node is not a member.</exception>
@@ -131,7 +138,9 @@ public sealed class NodeHost : IAsyncDisposable
 
         if (!IdentityFolder.Exists)
         {
-            Logger.LogInformation("This node is not in a cluster yet; create one with 'pryvd init' or join one with 'pryvd join'");
+            Logger.LogInformation(
+                "This node is not in a cluster yet; create one with 'pryvd init' or join one with 'pryvd join'"
+            );
             return;
         }
 
@@ -166,14 +175,29 @@ public sealed class NodeHost : IAsyncDisposable
     private async Task StartSessionAsync(NodeIdentity identity)
     {
         var context = new SessionContext(
-            Folder, identity, new PeerAddressFile(Folder.PeersPath, identity.Cluster.NodeId), OwnAddress, Options.Datacenter, Clock, Logger) { Preloader = _preloadedState, RunId = CloneDetector.RunId };
+            Folder,
+            identity,
+            new PeerAddressFile(Folder.PeersPath, identity.Cluster.NodeId),
+            OwnAddress,
+            Options.Datacenter,
+            Clock,
+            Logger
+        )
+        {
+            Preloader = _preloadedState,
+            RunId = CloneDetector.RunId,
+        };
         try
         {
             _session = await SessionFactory.OpenAsync(this, context, _stop.Token);
         }
         catch (SessionException error)
         {
-            Logger.Log(error.Message == Error ? LogLevel.Debug : LogLevel.Error, "This node cannot start: {Problem}", error.Message);
+            Logger.Log(
+                error.Message == Error ? LogLevel.Debug : LogLevel.Error,
+                "This node cannot start: {Problem}",
+                error.Message
+            );
             (_identity, Phase, Error) = (identity, NodePhase.Stopped, error.Message);
             DuplicateNodeCheck.HandleStartFailure(error, this, context);
             return;
@@ -277,7 +301,11 @@ public sealed class NodeHost : IAsyncDisposable
                 return;
             }
 
-            Logger.LogWarning("The cluster is in epoch {Epoch}; moving the state of epoch {Old} aside and downloading it again", epoch.Value, session.Epoch.Value);
+            Logger.LogWarning(
+                "The cluster is in epoch {Epoch}; moving the state of epoch {Old} aside and downloading it again",
+                epoch.Value,
+                session.Epoch.Value
+            );
             Phase = NodePhase.Joining;
             await StopSessionAsync();
             PreviousMembershipData.MoveAside(Folder, "before-epoch", Clock.GetUtcNow());
@@ -346,7 +374,8 @@ public sealed class NodeHost : IAsyncDisposable
     /// cancelled a rejoin.
     /// </summary>
     private bool IsIncomplete(bool hadSession, bool hadIdentity) =>
-        _session is null && (hadSession || hadIdentity != IdentityFolder.Exists || (Phase == NodePhase.Joining && !_rejoin.IsRunning));
+        _session is null
+        && (hadSession || hadIdentity != IdentityFolder.Exists || (Phase == NodePhase.Joining && !_rejoin.IsRunning));
 
     /// <summary>
     /// Resumes after a step failed with the session stopped, so that the node does not falsely appear to be running. If resuming

@@ -18,7 +18,13 @@ namespace Pryvd.Membership;
 /// Reports this node's address, version, datacenter and tags until the cluster state matches them. The address may change at any
 /// time while the node runs.
 /// </summary>
-internal sealed class NodeInfoReporter(NodeHost host, ClusterSession session, LeaderCalls leader, Func<IEnumerable<NodeWarning>> machineWarnings, Func<bool> hasCollectedLogs)
+internal sealed class NodeInfoReporter(
+    NodeHost host,
+    ClusterSession session,
+    LeaderCalls leader,
+    Func<IEnumerable<NodeWarning>> machineWarnings,
+    Func<bool> hasCollectedLogs
+)
 {
     private const string Method = "/pryv.internal.v1.Peer/Report";
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
@@ -35,19 +41,25 @@ internal sealed class NodeInfoReporter(NodeHost host, ClusterSession session, Le
     /// <summary>
     /// Registers the leader's handler. A node may report only about itself, and its name is taken from its certificate.
     /// </summary>
-    public static void Register(LeaderCalls calls, NodeHost host) => calls.Register<ReportNode, WriteReply>(Method, async (report, actor, _) =>
-    {
-        var session = host.RequireSession();
-        if (session.Store.Read().State.Nodes.Find(new NodeId(report.NodeId))?.Name != actor.Node)
+    public static void Register(LeaderCalls calls, NodeHost host) =>
+        calls.Register<ReportNode, WriteReply>(Method, async (report, actor, _) =>
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} sent a report for node {report.NodeId}; a node may only report about itself."));
-        }
+            var session = host.RequireSession();
+            if (session.Store.Read().State.Nodes.Find(new NodeId(report.NodeId))?.Name != actor.Node)
+            {
+                throw new RpcException(
+                    new Status(
+                        StatusCode.PermissionDenied,
+                        $"Node {actor.Node} sent a report for node {report.NodeId}; a node may only report about itself."
+                    )
+                );
+            }
 
-        var envelope = RequestIds.Envelope("", actor, "report");
-        envelope.ReportNode = report;
-        var reply = await LeaderCalls.ProposeAsync(session, envelope);
-        return new WriteReply { Index = reply.Index };
-    });
+            var envelope = RequestIds.Envelope("", actor, "report");
+            envelope.ReportNode = report;
+            var reply = await LeaderCalls.ProposeAsync(session, envelope);
+            return new WriteReply { Index = reply.Index };
+        });
 
     public PeriodicTask Periodic => new("this node's report to the cluster", PollInterval, _ => RunOnceAsync());
 
@@ -105,7 +117,12 @@ internal sealed class NodeInfoReporter(NodeHost host, ClusterSession session, Le
         try
         {
             await leader.CallAsync<WriteReply>(
-                Method, CreateReport(tags, warnings, condition), new Actor(session.NodeName, -1, 0), DateTime.UtcNow + RequestTimeout, CancellationToken.None);
+                Method,
+                CreateReport(tags, warnings, condition),
+                new Actor(session.NodeName, -1, 0),
+                DateTime.UtcNow + RequestTimeout,
+                CancellationToken.None
+            );
         }
         catch (RpcException failure)
         {
@@ -121,11 +138,22 @@ internal sealed class NodeInfoReporter(NodeHost host, ClusterSession session, Le
     {
         var tags = host.Options.ReportedTags;
         tags = !node.Has(Duty.Logs) && hasCollectedLogs() ? With(tags, Duties.RetainedLogsTag) : tags;
-        return With(tags, DiskCopies.StartCountTag((session as MemberSession)?.LogIdentity.Member ?? MemberId.None, session.Context.Counters.Starts, session.Context.Counters.Hours));
+        return With(
+            tags,
+            DiskCopies.StartCountTag(
+                (session as MemberSession)?.LogIdentity.Member ?? MemberId.None,
+                session.Context.Counters.Starts,
+                session.Context.Counters.Hours
+            )
+        );
     }
 
     private NodeWarnings CurrentWarnings() =>
-        NodeWarnings.From(host.CloneDetector.Address is { } clone ? machineWarnings().Append(new NodeWarning(NodeWarningKind.Cloned, clone)) : machineWarnings());
+        NodeWarnings.From(
+            host.CloneDetector.Address is { } clone
+                ? machineWarnings().Append(new NodeWarning(NodeWarningKind.Cloned, clone))
+                : machineWarnings()
+        );
 
     private static TagSet With(TagSet tags, TagSet more) => tags.With(more) is var all && all.Validate() is null ? all : tags;
 
@@ -142,7 +170,9 @@ internal sealed class NodeInfoReporter(NodeHost host, ClusterSession session, Le
     /// </summary>
     private NodeCondition? ConditionOf(Node node)
     {
-        var now = CommandVersions.FindNodeBehind(session.Store.Read().State, CommandVersions.Fourth) is null ? host.Condition : null;
+        var now = CommandVersions.FindNodeBehind(session.Store.Read().State, CommandVersions.Fourth) is null
+            ? host.Condition
+            : null;
         if (now?.Kind == node.Condition?.Kind && Stopwatch.GetElapsedTime(_conditionReportedAt) < ConditionRefreshInterval)
         {
             return node.Condition;
@@ -165,12 +195,14 @@ internal sealed class NodeInfoReporter(NodeHost host, ClusterSession session, Le
             TroubleText = condition?.Text ?? "",
         };
         report.Tags.Add(tags.Items.ToDictionary());
-        report.Warnings.Add(warnings.Select(warning => new NodeWarningRecord
-        {
-            Kind = Model.Components.ComponentEnumNames.WordOf(warning.Kind),
-            Subject = warning.Subject,
-            ExpiresMs = warning.ExpiresMs,
-        }));
+        report.Warnings.Add(
+            warnings.Select(warning => new NodeWarningRecord
+            {
+                Kind = Model.Components.ComponentEnumNames.WordOf(warning.Kind),
+                Subject = warning.Subject,
+                ExpiresMs = warning.ExpiresMs,
+            })
+        );
         return report;
     }
 }

@@ -21,38 +21,54 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
     /// <summary>A new ext4 file system contains this folder.</summary>
     private const string LostAndFound = "lost+found";
 
-    public Task<SnapshotSummary> Inspect(string file, CancellationToken stop) => Task.FromResult(WrapErrors(() =>
-    {
-        var info = StateStore.VerifySnapshot(file);
-        using var scratch = new ScratchFolder(Path.GetTempPath());
-        var state = Open(scratch.Path, file, out var store).State;
-        store.Dispose();
-        return new SnapshotSummary(
-            (int)info.SchemaVersion, info.ClusterName, info.ClusterId, info.Epoch.Value, info.Position.Term.Value, info.Position.Index.Value,
-            info.ClusterVersion, info.Digest, info.Bytes, state.Nodes.Count, state.Vars.Count);
-    }));
+    public Task<SnapshotSummary> Inspect(string file, CancellationToken stop) =>
+        Task.FromResult(
+            WrapErrors(() =>
+            {
+                var info = StateStore.VerifySnapshot(file);
+                using var scratch = new ScratchFolder(Path.GetTempPath());
+                var state = Open(scratch.Path, file, out var store).State;
+                store.Dispose();
+                return new SnapshotSummary(
+                    (int)info.SchemaVersion,
+                    info.ClusterName,
+                    info.ClusterId,
+                    info.Epoch.Value,
+                    info.Position.Term.Value,
+                    info.Position.Index.Value,
+                    info.ClusterVersion,
+                    info.Digest,
+                    info.Bytes,
+                    state.Nodes.Count,
+                    state.Vars.Count
+                );
+            })
+        );
 
-    public Task<RestoredState> Restore(RestoreRequest request, CancellationToken stop) => Task.FromResult(WrapErrors(() =>
-    {
-        var folder = DataFolder.Create(request.DataDir, request.IdentityDir);
-        RequireEmpty(folder);
+    public Task<RestoredState> Restore(RestoreRequest request, CancellationToken stop) =>
+        Task.FromResult(
+            WrapErrors(() =>
+            {
+                var folder = DataFolder.Create(request.DataDir, request.IdentityDir);
+                RequireEmpty(folder);
 
-        // Reject a file that is not a snapshot before copying gigabytes of it.
-        StateStore.InspectSnapshot(request.File);
-        DurableFile.CreateFolder(request.DataDir);
-        using var scratch = new ScratchFolder(request.DataDir);
-        var (restored, identity) = Build(request, scratch.Path);
-        using (identity)
-        {
-            scratch.MoveUp();
+                // Reject a file that is not a snapshot before copying gigabytes of it.
+                StateStore.InspectSnapshot(request.File);
+                DurableFile.CreateFolder(request.DataDir);
+                using var scratch = new ScratchFolder(request.DataDir);
+                var (restored, identity) = Build(request, scratch.Path);
+                using (identity)
+                {
+                    scratch.MoveUp();
 
-            // The identity is written last. Without it the node is in no cluster, whatever else a crash leaves behind.
-            identity.Write(folder);
-            scratch.Keep();
-        }
+                    // The identity is written last. Without it the node is in no cluster, whatever else a crash leaves behind.
+                    identity.Write(folder);
+                    scratch.Keep();
+                }
 
-        return restored;
-    }));
+                return restored;
+            })
+        );
 
     private (RestoredState State, RestoredIdentity Identity) Build(RestoreRequest request, string target)
     {
@@ -60,14 +76,22 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
         var view = Open(target, request.File, out var store);
         using (store)
         {
-            var cluster = view.State.Cluster ?? throw new OfflineSnapshotException($"{request.File} contains no cluster; there is nothing to restore.");
+            var cluster = view.State.Cluster
+                ?? throw new OfflineSnapshotException($"{request.File} contains no cluster; there is nothing to restore.");
             var node = FindNode(view.State, request.Node ?? Environment.MachineName);
             var address = request.Address is { } requested
-                ? (HostAndPort.Parse(requested, DaemonOptions.DefaultPeerPort) ?? throw new OfflineSnapshotException($"'{requested}' is not a valid address; expected HOST:PORT.")).ToString()
+                ? (
+                    HostAndPort.Parse(requested, DaemonOptions.DefaultPeerPort)
+                    ?? throw new OfflineSnapshotException($"'{requested}' is not a valid address; expected HOST:PORT.")
+                ).ToString()
                 : node.Address;
             var identity = RestoredIdentity.Open(request.RecoveryKey, cluster, node, clock);
             var epoch = CreateLog(folder, store, cluster, node, address);
-            var lost = view.State.Nodes.Active.Where(n => n.Id != node.Id).Select(n => n.Name).Order(StringComparer.Ordinal).ToList();
+            var lost = view
+                .State.Nodes.Active.Where(n => n.Id != node.Id)
+                .Select(n => n.Name)
+                .Order(StringComparer.Ordinal)
+                .ToList();
             return (new RestoredState(cluster.Name, node.Name, epoch.Value, store.Applied.Value, lost), identity);
         }
     }
@@ -81,15 +105,27 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
         var previous = new LogIdentity(Guid.ParseExact(cluster.Id, "N"), MemberIds.New(), cluster.Epoch);
         var start = new LogBase(position, store.Configuration);
         using var log = DurableLog.Create(
-            new LibcDisk(folder.LogPath), previous, start, new HardState(position.Term, MemberId.None, position.Index), LogOptions.Default);
+            new LibcDisk(folder.LogPath),
+            previous,
+            start,
+            new HardState(position.Term, MemberId.None, position.Index),
+            LogOptions.Default
+        );
         var next = previous with { Member = MemberIds.New(), Epoch = cluster.Epoch.Next() };
         var self = new Member(next.Member, node.Id.Value, address, MemberRole.Voter);
-        log.Rebase(next, new HardState(position.Term.Next(), MemberId.None, position.Index), ConfigurationCodec.Encode(new Configuration([self], [])));
+        log.Rebase(
+            next,
+            new HardState(position.Term.Next(), MemberId.None, position.Index),
+            ConfigurationCodec.Encode(new Configuration([self], []))
+        );
         return next.Epoch;
     }
 
-    private static Node FindNode(ClusterState state, string name) => state.Nodes.FindActive(name) ?? throw new OfflineSnapshotException(
-        $"The snapshot has no node {name}. Use --name to choose the node that this machine becomes: {string.Join(", ", state.Nodes.Active.Select(n => n.Name))}.");
+    private static Node FindNode(ClusterState state, string name) =>
+        state.Nodes.FindActive(name)
+        ?? throw new OfflineSnapshotException(
+            $"The snapshot has no node {name}. Use --name to choose the node that this machine becomes: {string.Join(", ", state.Nodes.Active.Select(n => n.Name))}."
+        );
 
     private static ReadView Open(string folder, string file, out StateStore store)
     {
@@ -102,14 +138,21 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
 
     private static void RequireEmpty(DataFolder folder)
     {
-        if (Directory.Exists(folder.Path) && Directory.EnumerateFileSystemEntries(folder.Path).Any(e => Path.GetFileName(e) != LostAndFound))
+        if (
+            Directory.Exists(folder.Path)
+            && Directory.EnumerateFileSystemEntries(folder.Path).Any(e => Path.GetFileName(e) != LostAndFound)
+        )
         {
-            throw new OfflineSnapshotException($"{folder.Path} is not empty. A snapshot can only be restored into an empty folder; move the contents elsewhere.");
+            throw new OfflineSnapshotException(
+                $"{folder.Path} is not empty. A snapshot can only be restored into an empty folder; move the contents elsewhere."
+            );
         }
 
         if (new IdentityFolder(folder.IdentityPath).Exists)
         {
-            throw new OfflineSnapshotException($"{folder.IdentityPath} already contains a node identity. Move it elsewhere before restoring a snapshot.");
+            throw new OfflineSnapshotException(
+                $"{folder.IdentityPath} already contains a node identity. Move it elsewhere before restoring a snapshot."
+            );
         }
     }
 
@@ -119,7 +162,16 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
         {
             return action();
         }
-        catch (Exception failure) when (failure is SnapshotException or StoreException or IdentityException or SealException or DiskException or IOException or UnauthorizedAccessException)
+        catch (Exception failure)
+            when (failure
+                    is SnapshotException
+                        or StoreException
+                        or IdentityException
+                        or SealException
+                        or DiskException
+                        or IOException
+                        or UnauthorizedAccessException
+            )
         {
             throw new OfflineSnapshotException(failure.Message, failure);
         }

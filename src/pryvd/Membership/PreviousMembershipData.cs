@@ -1,6 +1,6 @@
+using System.Globalization;
 using Pryvd.Hosting;
 using Pryvd.Sessions;
-using System.Globalization;
 
 namespace Pryvd.Membership;
 
@@ -21,7 +21,10 @@ internal static class PreviousMembershipData
             return null;
         }
 
-        var target = Path.Combine(folder.Path, string.Create(CultureInfo.InvariantCulture, $"{reason}-{now.UtcDateTime:yyyyMMdd-HHmmss-fff}"));
+        var target = Path.Combine(
+            folder.Path,
+            string.Create(CultureInfo.InvariantCulture, $"{reason}-{now.UtcDateTime:yyyyMMdd-HHmmss-fff}")
+        );
         DurableFile.CreateFolder(target);
         foreach (var item in found)
         {
@@ -45,7 +48,14 @@ internal static class PreviousMembershipData
 
     private static IEnumerable<string> Find(DataFolder folder)
     {
-        var files = Directory.GetFiles(folder.Path, "state-*").Append(Path.Combine(folder.Path, "CURRENT")).Concat(Directory.GetFiles(folder.Path, $"{Path.GetFileName(folder.LocalPath)}*")).Append(folder.ObserverPath).Append(folder.RemovedPath).Append($"{folder.RemovedPath}-hours").Where(File.Exists);
+        var files = Directory
+            .GetFiles(folder.Path, "state-*")
+            .Append(Path.Combine(folder.Path, "CURRENT"))
+            .Concat(Directory.GetFiles(folder.Path, $"{Path.GetFileName(folder.LocalPath)}*"))
+            .Append(folder.ObserverPath)
+            .Append(folder.RemovedPath)
+            .Append($"{folder.RemovedPath}-hours")
+            .Where(File.Exists);
         return Directory.Exists(folder.LogPath) ? files.Append(folder.LogPath) : files;
     }
 }

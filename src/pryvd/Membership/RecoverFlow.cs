@@ -56,12 +56,16 @@ internal static class RecoverFlow
         {
             if (answer.Epoch > session.LogIdentity.Epoch.Value)
             {
-                throw Errors.Conflict($"Node {answer.Node} is already in epoch {answer.Epoch}: the cluster was recovered there. Let this node rejoin: {session.Context.HowToRejoin}");
+                throw Errors.Conflict(
+                    $"Node {answer.Node} is already in epoch {answer.Epoch}: the cluster was recovered there. Let this node rejoin: {session.Context.HowToRejoin}"
+                );
             }
 
             if (answer.LeaderAddress.Length > 0)
             {
-                throw Errors.Conflict($"Node {answer.Node} knows a leader at {answer.LeaderAddress}, so the cluster has a quorum. Fix the network between the leader and this node instead.");
+                throw Errors.Conflict(
+                    $"Node {answer.Node} knows a leader at {answer.LeaderAddress}, so the cluster has a quorum. Fix the network between the leader and this node instead."
+                );
             }
         }
     }
@@ -72,13 +76,20 @@ internal static class RecoverFlow
     {
         try
         {
-            return await session.Channels.Client(member.Node, member.Address)
-                .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + HelloTimeout, cancellationToken: cancel)
+            return await session
+                .Channels.Client(member.Node, member.Address)
+                .HelloAsync(
+                    new HelloRequest { ProtocolVersion = PeerProtocol.Version },
+                    deadline: DateTime.UtcNow + HelloTimeout,
+                    cancellationToken: cancel
+                )
                 .ResponseAsync;
         }
         catch (RpcException rejection) when (rejection.StatusCode == StatusCode.PermissionDenied)
         {
-            throw Errors.Conflict($"The cluster is running without this node, and a recovery here would create a second cluster. The node at {member.Address} says: {rejection.Status.Detail}");
+            throw Errors.Conflict(
+                $"The cluster is running without this node, and a recovery here would create a second cluster. The node at {member.Address} says: {rejection.Status.Detail}"
+            );
         }
         catch (RpcException)
         {
@@ -99,11 +110,14 @@ internal static class RecoverFlow
         }
 
         var cluster = session.Store.Read().State.Cluster
-            ?? throw Errors.Conflict($"This node has no state to recover from. Recover on another surviving node, or use 'pryvd snapshot restore'.");
+            ?? throw Errors.Conflict(
+                $"This node has no state to recover from. Recover on another surviving node, or use 'pryvd snapshot restore'."
+            );
         if (recoveryText.Length == 0)
         {
             throw Errors.Conflict(
-                "This node is not a voter and does not have the cluster's keys, so it could not admit other nodes. Recover on a surviving voter, or pass the recovery key that init wrote with --recovery-key FILE.");
+                "This node is not a voter and does not have the cluster's keys, so it could not admit other nodes. Recover on a surviving voter, or pass the recovery key that init wrote with --recovery-key FILE."
+            );
         }
 
         try
@@ -132,7 +146,8 @@ internal static class RecoverFlow
             LastIndex = status.Last.Index.Value,
             LastTerm = status.Last.Term.Value,
             CommitIndex = status.Commit.Value,
-            Message = $"This node would continue alone with its log, whose last entry has term {status.Last.Term} and index {status.Last.Index}. "
+            Message =
+                $"This node would continue alone with its log, whose last entry has term {status.Last.Term} and index {status.Last.Index}. "
                 + $"It knows of commits up to {status.Commit}; {status.Last.Index - status.Commit} later entries would become committed, and any that only the other members hold would be lost. "
                 + "Recover only if a majority of the voters is permanently lost. Use the surviving node whose last entry has the highest term, and among those the highest index.",
         };

@@ -38,11 +38,15 @@ internal static class RejoinFlow
         if (peers.Count == 0)
         {
             throw new SessionException(
-                $"the log in {host.Folder.LogPath} is missing, and no peers are known to fetch it from. Restore a snapshot with 'pryvd snapshot restore', or join with a new token.");
+                $"the log in {host.Folder.LogPath} is missing, and no peers are known to fetch it from. Restore a snapshot with 'pryvd snapshot restore', or join with a new token."
+            );
         }
 
         using var channels = new PeerChannels(
-            () => identity.Certificate, new PeerCertificates(identity.Authority, _ => false), check => host.Logger.LogWarning("A peer was refused: {Reason}", check.Reason));
+            () => identity.Certificate,
+            new PeerCertificates(identity.Authority, _ => false),
+            check => host.Logger.LogWarning("A peer was refused: {Reason}", check.Reason)
+        );
         var request = new RejoinRequest
         {
             NodeId = identity.Cluster.NodeId,
@@ -60,7 +64,10 @@ internal static class RejoinFlow
 
         peerStore.Remember(reply.Peers);
         await CreateAsync(host, reply, stop);
-        host.Logger.LogInformation("The cluster has readmitted this node as {Member}", reply.Member.Length > 0 ? $"member {reply.Member}" : "an observer");
+        host.Logger.LogInformation(
+            "The cluster has readmitted this node as {Member}",
+            reply.Member.Length > 0 ? $"member {reply.Member}" : "an observer"
+        );
     }
 
     /// <summary>Waits and retries if the disk is full, because the cluster has already readmitted the node.</summary>
@@ -83,7 +90,12 @@ internal static class RejoinFlow
     }
 
     private static async Task<RejoinReply> RequestWithRetryAsync(
-        NodeHost host, PeerChannels channels, IReadOnlyList<Member> peers, RejoinRequest request, CancellationToken stop)
+        NodeHost host,
+        PeerChannels channels,
+        IReadOnlyList<Member> peers,
+        RejoinRequest request,
+        CancellationToken stop
+    )
     {
         var (since, hasWarned) = (host.Clock.GetTimestamp(), false);
         while (true)
@@ -91,7 +103,9 @@ internal static class RejoinFlow
             if (!hasWarned && host.Clock.GetElapsedTime(since) >= WarnAfter)
             {
                 hasWarned = true;
-                host.SetError($"{host.Error} No leader has answered for a minute, and only a leader can readmit this node. Start any other nodes that are down. If none are down, or most voters are permanently lost, run 'pryvd raft recover' on the most up-to-date other node. The cluster continues with that node's data, and this node rejoins automatically.");
+                host.SetError(
+                    $"{host.Error} No leader has answered for a minute, and only a leader can readmit this node. Start any other nodes that are down. If none are down, or most voters are permanently lost, run 'pryvd raft recover' on the most up-to-date other node. The cluster continues with that node's data, and this node rejoins automatically."
+                );
                 host.Logger.LogWarning("{Problem}", host.Error);
             }
 
@@ -101,8 +115,10 @@ internal static class RejoinFlow
                 {
                     await host.OwnAddress.RefreshAsync([peer.Address]);
                     request.Address = host.Address;
-                    return await channels.Client(peer.Node, peer.Address)
-                        .RejoinAsync(request, deadline: DateTime.UtcNow + RequestTimeout, cancellationToken: stop).ResponseAsync;
+                    return await channels
+                        .Client(peer.Node, peer.Address)
+                        .RejoinAsync(request, deadline: DateTime.UtcNow + RequestTimeout, cancellationToken: stop)
+                        .ResponseAsync;
                 }
                 catch (RpcException rejection) when (rejection.StatusCode is StatusCode.PermissionDenied or StatusCode.NotFound)
                 {
@@ -110,7 +126,11 @@ internal static class RejoinFlow
                 }
                 catch (RpcException failure)
                 {
-                    host.Logger.LogWarning("{Peer} has not readmitted this node yet: {Reason}", peer.Address, ConnectionFailure.Reason(failure));
+                    host.Logger.LogWarning(
+                        "{Peer} has not readmitted this node yet: {Reason}",
+                        peer.Address,
+                        ConnectionFailure.Reason(failure)
+                    );
                 }
             }
 

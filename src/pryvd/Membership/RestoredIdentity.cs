@@ -34,7 +34,11 @@ internal sealed class RestoredIdentity : IDisposable
         var identity = new IdentityFolder(folder.IdentityPath);
         using var key = identity.NextKey();
         var issued = authority.Issue(
-            NodeCertificateRequest.Create(key), new CertifiedName(_cluster.Id, _node.Id.Value), ClusterAuthority.DefaultValidity, _clock.GetUtcNow());
+            NodeCertificateRequest.Create(key),
+            new CertifiedName(_cluster.Id, _node.Id.Value),
+            ClusterAuthority.DefaultValidity,
+            _clock.GetUtcNow()
+        );
         identity.KeyStore.Store(_clusterKeys, authorityDer);
         identity.Install(new ClusterFile(_cluster.Id, _cluster.Name, _node.Id.Value, _node.Name), issued.Der, authorityDer);
     }

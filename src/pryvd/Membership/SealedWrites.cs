@@ -17,13 +17,18 @@ internal static class SealedWrites
         using var clusterKeys = ClusterKeyLoader.Require(host);
         using var sealing = new ClusterSealer(clusterKeys.SealingKey);
         var write = plain.Clone();
-        (write.Json, write.Sealed) = (ByteString.Empty, ByteString.CopyFrom(sealing.Seal(plain.Json.Span, SealContext.Variable(plain.Scope, plain.Key))));
+        (write.Json, write.Sealed) = (
+            ByteString.Empty,
+            ByteString.CopyFrom(sealing.Seal(plain.Json.Span, SealContext.Variable(plain.Scope, plain.Key)))
+        );
         return write;
     }
 
     /// <summary>Seals the write if the variable is already a secret, regardless of what the request says.</summary>
     public static VarWrite SealIfSecret(NodeHost host, ReadView view, VarWrite write) =>
-        write.Sealed.IsEmpty && VarScope.TryParse(write.Scope, out var scope) && view.IsSecret(new VarName(scope, write.Key)) ? Seal(host, write) : write;
+        write.Sealed.IsEmpty && VarScope.TryParse(write.Scope, out var scope) && view.IsSecret(new VarName(scope, write.Key))
+            ? Seal(host, write)
+            : write;
 
     /// <summary>Seals every write in the list whose variable is already a secret.</summary>
     public static void SealIfSecret(NodeHost host, IList<VarWrite> writes)

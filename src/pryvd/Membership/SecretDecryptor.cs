@@ -22,8 +22,15 @@ internal sealed class SecretDecryptor(NodeHost host, LeaderCalls leader)
 
     /// <summary>Returns the decrypted values as JSON, in the order of the request.</summary>
     /// <exception cref="Grpc.Core.RpcException">A value cannot be decrypted, or no leader answered.</exception>
-    public async Task<IReadOnlyList<string>> OpenAsync(IReadOnlyList<ExtraVar> items, Actor caller, DateTime deadline, CancellationToken cancel) =>
-        host.IdentityFolder.KeyStore.Exists ? OpenLocally(items) : await OpenByLeaderAsync(host.RequireSession(), items, caller, deadline, cancel);
+    public async Task<IReadOnlyList<string>> OpenAsync(
+        IReadOnlyList<ExtraVar> items,
+        Actor caller,
+        DateTime deadline,
+        CancellationToken cancel
+    ) =>
+        host.IdentityFolder.KeyStore.Exists
+            ? OpenLocally(items)
+            : await OpenByLeaderAsync(host.RequireSession(), items, caller, deadline, cancel);
 
     /// <summary>Returns the encryption context for a secret that is sent to a node.</summary>
     public static SealContext ForNode(CertifiedName node, VarName name) => SealContext.ForNode(node, "variable " + name);
@@ -46,10 +53,23 @@ internal sealed class SecretDecryptor(NodeHost host, LeaderCalls leader)
     {
         using var clusterKeys = ClusterKeyLoader.Require(host);
         using var sealing = new ClusterSealer(clusterKeys.SealingKey);
-        return [.. items.Select(item => WrapErrors(item.Name, () => DecodeAndZero(sealing.Open(item.Sealed.Span, SealContext.Variable(item.Name.Scope.ToString(), item.Name.Key)))))];
+        return
+        [
+            .. items.Select(item =>
+                WrapErrors(item.Name, () =>
+                    DecodeAndZero(sealing.Open(item.Sealed.Span, SealContext.Variable(item.Name.Scope.ToString(), item.Name.Key)))
+                )
+            ),
+        ];
     }
 
-    private async Task<List<string>> OpenByLeaderAsync(ClusterSession session, IReadOnlyList<ExtraVar> items, Actor caller, DateTime deadline, CancellationToken cancel)
+    private async Task<List<string>> OpenByLeaderAsync(
+        ClusterSession session,
+        IReadOnlyList<ExtraVar> items,
+        Actor caller,
+        DateTime deadline,
+        CancellationToken cancel
+    )
     {
         using var key = host.IdentityFolder.SealingKey();
         var values = new List<string>(items.Count);
@@ -57,8 +77,13 @@ internal sealed class SecretDecryptor(NodeHost host, LeaderCalls leader)
         {
             var request = new OpenSecretsRequest { Vars = { batch.Select(ToProto) } };
             var reply = await leader.CallAsync<OpenSecretsReply>(Method, request, caller, deadline, cancel);
-            values.AddRange(batch.Zip(reply.Sealed, (item, value) => WrapErrors(
-                item.Name, () => DecodeAndZero(PublicKeySealer.Open(key, value.Span, ForNode(session.Identity.Name, item.Name))))));
+            values.AddRange(
+                batch.Zip(reply.Sealed, (item, value) =>
+                    WrapErrors(item.Name, () =>
+                        DecodeAndZero(PublicKeySealer.Open(key, value.Span, ForNode(session.Identity.Name, item.Name)))
+                    )
+                )
+            );
         }
 
         return values;
@@ -83,7 +108,13 @@ internal sealed class SecretDecryptor(NodeHost host, LeaderCalls leader)
         yield return batch;
     }
 
-    private static SealedVar ToProto(ExtraVar item) => new() { Scope = item.Name.Scope.ToString(), Key = item.Name.Key, Sealed = item.Sealed };
+    private static SealedVar ToProto(ExtraVar item) =>
+        new()
+        {
+            Scope = item.Name.Scope.ToString(),
+            Key = item.Name.Key,
+            Sealed = item.Sealed,
+        };
 
     private static string DecodeAndZero(byte[] plain)
     {

@@ -16,17 +16,25 @@ internal sealed class SeedPeerProber(NodeHost host, ClusterSession session)
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
-    public PeriodicTask Periodic => new("the search for peers", ProbeInterval, _ => AskPeersWithoutLeaderAsync()) { DelaysFirstRun = true };
+    public PeriodicTask Periodic =>
+        new("the search for peers", ProbeInterval, _ => AskPeersWithoutLeaderAsync()) { DelaysFirstRun = true };
 
     private Task AskPeersWithoutLeaderAsync() =>
-        session.LeaderSilence < ProbeInterval ? Task.CompletedTask : Task.WhenAll(host.Options.Peers.Select(peer => ProbeAsync($"{peer}")));
+        session.LeaderSilence < ProbeInterval
+            ? Task.CompletedTask
+            : Task.WhenAll(host.Options.Peers.Select(peer => ProbeAsync($"{peer}")));
 
     private async Task ProbeAsync(string address)
     {
         try
         {
-            var answer = await session.Channels.Client("", address)
-                .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + RequestTimeout).ResponseAsync;
+            var answer = await session
+                .Channels.Client("", address)
+                .HelloAsync(
+                    new HelloRequest { ProtocolVersion = PeerProtocol.Version },
+                    deadline: DateTime.UtcNow + RequestTimeout
+                )
+                .ResponseAsync;
             session.RecordPeerAddress(answer.NodeId, address);
         }
         catch (RpcException failure)

@@ -19,11 +19,13 @@ internal static class SessionFactory
             DurableFile.Delete(context.Folder.ObserverPath);
             var member = await MemberSession.StartAsync(context, stop);
             member.CeasedToVote += () => host.IdentityFolder.KeyStore.Drop();
-            member.Transport.NewerEpoch += epoch => _ = host.RetireAsync(member, StartCheck.OldEpochMessage(member.Epoch, epoch, context));
+            member.Transport.NewerEpoch += epoch =>
+                _ = host.RetireAsync(member, StartCheck.OldEpochMessage(member.Epoch, epoch, context));
             return member;
         }
 
-        var marker = ObserverMarker.Read(context.Folder) ?? throw new SessionException($"{context.Folder.ObserverPath} does not exist.");
+        var marker = ObserverMarker.Read(context.Folder)
+            ?? throw new SessionException($"{context.Folder.ObserverPath} does not exist.");
         var observer = await ObserverSession.StartAsync(context, marker, stop);
         observer.Outdated += epoch => _ = Task.Run(() => host.ResetForNewEpochAsync(observer, epoch));
         return observer;

@@ -14,7 +14,13 @@ internal enum MetricKind
 /// <param name="Name">Follows Prometheus conventions and includes the unit.</param>
 /// <param name="Help">A one-line description.</param>
 /// <param name="Labels">Names of the labels for which the samples have values.</param>
-internal sealed record MetricFamily(string Name, MetricKind Kind, string Help, IReadOnlyList<string> Labels, IReadOnlyList<MetricSample> Samples);
+internal sealed record MetricFamily(
+    string Name,
+    MetricKind Kind,
+    string Help,
+    IReadOnlyList<string> Labels,
+    IReadOnlyList<MetricSample> Samples
+);
 
 /// <summary>One value of a metric.</summary>
 /// <param name="Labels">Label values, in the order of the metric's label names.</param>

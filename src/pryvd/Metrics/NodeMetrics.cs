@@ -28,8 +28,11 @@ internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSe
     }
 
     private static IReadOnlyList<MetricFamily> Read(MetricSource source) =>
-    [
-        .. MetricDefinitions.NodeLevel.Concat(source.Session is null ? [] : MetricDefinitions.ClusterLevel).Select(definition => definition.Collect(source)).Where(metric => metric.Samples.Count > 0),
-        .. source.Statsd.Read(),
-    ];
+        [
+            .. MetricDefinitions
+                .NodeLevel.Concat(source.Session is null ? [] : MetricDefinitions.ClusterLevel)
+                .Select(definition => definition.Collect(source))
+                .Where(metric => metric.Samples.Count > 0),
+            .. source.Statsd.Read(),
+        ];
 }

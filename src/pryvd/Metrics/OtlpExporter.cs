@@ -14,7 +14,10 @@ internal sealed class OtlpExporter : IAsyncDisposable
     private readonly Serilog.ILogger _log;
     private readonly TimeProvider _clock;
     private readonly DateTimeOffset _since;
-    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false }) { Timeout = RequestTimeout };
+    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false })
+    {
+        Timeout = RequestTimeout,
+    };
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
     private string? _lastError;
@@ -49,8 +52,7 @@ internal sealed class OtlpExporter : IAsyncDisposable
             do
             {
                 LogOutcome(await SendAsync());
-            }
-            while (await timer.WaitForNextTickAsync(_stop.Token));
+            } while (await timer.WaitForNextTickAsync(_stop.Token));
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
@@ -82,7 +84,12 @@ internal sealed class OtlpExporter : IAsyncDisposable
     {
         if (error is not null && _lastError is null)
         {
-            _log.Warning("Cannot push metrics to {Address}: {Problem}. Retrying every {Seconds} s", _address, error, Interval.TotalSeconds);
+            _log.Warning(
+                "Cannot push metrics to {Address}: {Problem}. Retrying every {Seconds} s",
+                _address,
+                error,
+                Interval.TotalSeconds
+            );
         }
         else if (error is null && _lastError is not null)
         {

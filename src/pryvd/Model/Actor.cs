@@ -10,7 +10,6 @@ public sealed record Actor(string Node, int Uid, int Pid)
     /// </summary>
     public string Remote { get; init; } = "";
 
-    public override string ToString() => Uid < 0
-        ? $"pryvd@{Node}"
-        : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Uid}@{Node}");
+    public override string ToString() =>
+        Uid < 0 ? $"pryvd@{Node}" : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Uid}@{Node}");
 }

@@ -45,7 +45,18 @@ public sealed partial record BackupSettings
     public const string DefaultSchedule = "0 3 * * *";
 
     /// <summary>Repository schemes of restic. Any other text before the colon is a node name.</summary>
-    public static readonly IReadOnlyList<string> Schemes = ["local", "sftp", "s3", "rest", "b2", "azure", "gs", "swift", "rclone"];
+    public static readonly IReadOnlyList<string> Schemes =
+    [
+        "local",
+        "sftp",
+        "s3",
+        "rest",
+        "b2",
+        "azure",
+        "gs",
+        "swift",
+        "rclone",
+    ];
 
     private const int MaxCharacters = 2_000;
 
@@ -73,19 +84,21 @@ public sealed partial record BackupSettings
     /// <summary>Bandwidth limit for uploads and downloads in bytes per second, or 0 for no limit.</summary>
     public required long Rate { get; init; }
 
-    public static BackupSettings From(VarTable vars) => new()
-    {
-        To = Text(vars, ToKey),
-        RepositorySetMs = Find(vars, ToKey)?.TimeMs ?? 0,
-        Schedule = Text(vars, ScheduleKey),
-        ScheduleSetMs = Find(vars, ScheduleKey)?.TimeMs ?? 0,
-        Keep = Text(vars, KeepKey),
-        Rate = Quantities.TryBytes(Text(vars, RateKey), out var rate) ? rate : 0,
-    };
+    public static BackupSettings From(VarTable vars) =>
+        new()
+        {
+            To = Text(vars, ToKey),
+            RepositorySetMs = Find(vars, ToKey)?.TimeMs ?? 0,
+            Schedule = Text(vars, ScheduleKey),
+            ScheduleSetMs = Find(vars, ScheduleKey)?.TimeMs ?? 0,
+            Keep = Text(vars, KeepKey),
+            Rate = Quantities.TryBytes(Text(vars, RateKey), out var rate) ? rate : 0,
+        };
 
     /// <summary>Returns the node that hosts the repository folder, or null if all nodes access the repository directly.</summary>
     /// <param name="to">A value of <see cref="To"/>.</param>
-    public static string? NodeOf(string to) => to.Split(':', 2) is [var node, ['/', ..]] && Names.IsName(node) && !Schemes.Contains(node) ? node : null;
+    public static string? NodeOf(string to) =>
+        to.Split(':', 2) is [var node, ['/', ..]] && Names.IsName(node) && !Schemes.Contains(node) ? node : null;
 
     /// <summary>Masks the passwords of all URLs in the text.</summary>
     public static string MaskPasswords(string text) => Password().Replace(text, "***");
@@ -97,14 +110,17 @@ public sealed partial record BackupSettings
     public static bool HasPassword(string key, string json) => key == ToKey && MaskPasswords(json) != json;
 
     /// <summary>Returns true if the key is a backup setting.</summary>
-    public static bool IsKey(string key) => Keys.Contains(key) || (key.StartsWith(EnvironmentPrefix, StringComparison.Ordinal) && IsVariable(key[EnvironmentPrefix.Length..]));
+    public static bool IsKey(string key) =>
+        Keys.Contains(key)
+        || (key.StartsWith(EnvironmentPrefix, StringComparison.Ordinal) && IsVariable(key[EnvironmentPrefix.Length..]));
 
     /// <summary>
     /// Returns the environment variables that restic needs to access the repository. Secret values are still encrypted.
     /// </summary>
-    public static IEnumerable<(string Name, ExtraVar Value)> Environment(VarTable vars) => vars.InScope(VarScope.Cluster)
-        .Where(item => item.Name.Key == PasswordKey || item.Name.Key.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
-        .Select(item => (item.Name.Key == PasswordKey ? "RESTIC_PASSWORD" : item.Name.Key[EnvironmentPrefix.Length..], item));
+    public static IEnumerable<(string Name, ExtraVar Value)> Environment(VarTable vars) =>
+        vars.InScope(VarScope.Cluster)
+            .Where(item => item.Name.Key == PasswordKey || item.Name.Key.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
+            .Select(item => (item.Name.Key == PasswordKey ? "RESTIC_PASSWORD" : item.Name.Key[EnvironmentPrefix.Length..], item));
 
     /// <summary>Returns an error message, or null if the value is valid.</summary>
     public static string? Validate(string key, string json)
@@ -117,29 +133,42 @@ public sealed partial record BackupSettings
         var text = ExtraVar.Unquote(json);
         return key switch
         {
-            ScheduleKey when !IsSchedule(text) => $"{key} must be five fields of cron, in UTC, such as \"0 3 * * *\" for three at night",
-            KeepKey when !IsRetention(text) => $"{key} says how many backups are kept, such as \"daily=7 weekly=4\"; it knows {string.Join(", ", RetentionPeriods)}",
-            RateKey when !Quantities.TryBytes(text, out var rate) || rate < 1_024 => $"{key} must be the most bytes a second, such as \"20MiB\"",
+            ScheduleKey when !IsSchedule(text) =>
+                $"{key} must be five fields of cron, in UTC, such as \"0 3 * * *\" for three at night",
+            KeepKey when !IsRetention(text) =>
+                $"{key} says how many backups are kept, such as \"daily=7 weekly=4\"; it knows {string.Join(", ", RetentionPeriods)}",
+            RateKey when !Quantities.TryBytes(text, out var rate) || rate < 1_024 =>
+                $"{key} must be the most bytes a second, such as \"20MiB\"",
             _ => text.Any(char.IsControl) || text.Length == 0 ? $"{key} must be a text without control characters" : null,
         };
     }
 
     /// <summary>Parses a retention policy into pairs, such as <c>daily</c> and 7.</summary>
     public static IEnumerable<(string Age, int Count)> ParseRetention(string keep) =>
-        keep.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(rule => rule.Split('=')).Select(pair => (pair[0], int.Parse(pair[1], CultureInfo.InvariantCulture)));
+        keep.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(rule => rule.Split('='))
+            .Select(pair => (pair[0], int.Parse(pair[1], CultureInfo.InvariantCulture)));
 
-    private static bool IsRetention(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries) is { Length: > 0 } rules
-        && rules.All(rule => rule.Split('=') is [var age, var count] && RetentionPeriods.Contains(age) && int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and < 10_000);
+    private static bool IsRetention(string text) =>
+        text.Split(' ', StringSplitOptions.RemoveEmptyEntries) is { Length: > 0 } rules
+        && rules.All(rule =>
+            rule.Split('=') is [var age, var count]
+            && RetentionPeriods.Contains(age)
+            && int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            && number is > 0 and < 10_000
+        );
 
     /// <summary>Checks only the syntax, which all versions agree on. The leader interprets the schedule.</summary>
     private static bool IsSchedule(string text) =>
-        text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length == 5 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is ' ' or '*' or '/' or ',' or '-' or '?' or '#');
+        text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length == 5
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is ' ' or '*' or '/' or ',' or '-' or '?' or '#');
 
     private static bool IsVariable(string name) => name.Length > 0 && name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
 
     private static ExtraVar? Find(VarTable vars, string key) => vars.Find(new VarName(VarScope.Cluster, key));
 
-    private static string Text(VarTable vars, string key) => Find(vars, key) is { IsSecret: false } item ? ExtraVar.Unquote(item.Json) : "";
+    private static string Text(VarTable vars, string key) =>
+        Find(vars, key) is { IsSecret: false } item ? ExtraVar.Unquote(item.Json) : "";
 
     [GeneratedRegex(@"(?<=://[^/\s:@""]*:)[^/\s""]+(?=@)")]
     private static partial Regex Password();

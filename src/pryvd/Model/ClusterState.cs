@@ -39,7 +39,8 @@ public sealed record ClusterState
         ImmutableSortedDictionary.Create<string, MachineSource>(StringComparer.Ordinal);
 
     /// <summary>What each notification receiver has been sent, by receiver name.</summary>
-    public ImmutableSortedDictionary<string, NotificationState> Notifications { get; init; } = ImmutableSortedDictionary.Create<string, NotificationState>(StringComparer.Ordinal);
+    public ImmutableSortedDictionary<string, NotificationState> Notifications { get; init; } =
+        ImmutableSortedDictionary.Create<string, NotificationState>(StringComparer.Ordinal);
 
     public ComponentTables Running { get; init; } = ComponentTables.Empty;
 
@@ -47,13 +48,15 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<long, Job> Jobs { get; init; } = ImmutableSortedDictionary<long, Job>.Empty;
 
     /// <summary>Number of users in each instance that has any.</summary>
-    public ImmutableSortedDictionary<InstanceId, long> UserCounts { get; init; } = ImmutableSortedDictionary<InstanceId, long>.Empty;
+    public ImmutableSortedDictionary<InstanceId, long> UserCounts { get; init; } =
+        ImmutableSortedDictionary<InstanceId, long>.Empty;
 
     /// <summary>
     /// Cluster time of the last backup of each instance and of the cluster state, and of the last run of the schedule
     /// (<see cref="BackupSettings.Scheduled"/>).
     /// </summary>
-    public ImmutableSortedDictionary<string, long> Backups { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
+    public ImmutableSortedDictionary<string, long> Backups { get; init; } =
+        ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
     /// <summary>Read replicas of users' data.</summary>
     public UserReplicaTable UserReplicas { get; init; } = UserReplicaTable.Empty;
@@ -70,17 +73,25 @@ public sealed record ClusterState
     /// All machines that any source lists or has listed, without duplicates. A current listing takes precedence over a missing
     /// one.
     /// </summary>
-    public IEnumerable<(MachineSource Source, Machine Machine)> Machines => Sources.Values
-        .SelectMany(source => source.Machines.Values.Select(machine => (Source: source, Machine: machine)))
-        .OrderBy(found => found.Machine.Name, StringComparer.Ordinal).ThenBy(found => found.Machine.IsMissing).DistinctBy(found => found.Machine.Name);
+    public IEnumerable<(MachineSource Source, Machine Machine)> Machines =>
+        Sources
+            .Values.SelectMany(source => source.Machines.Values.Select(machine => (Source: source, Machine: machine)))
+            .OrderBy(found => found.Machine.Name, StringComparer.Ordinal)
+            .ThenBy(found => found.Machine.IsMissing)
+            .DistinctBy(found => found.Machine.Name);
 
     /// <summary>
     /// Corrects a recorded timestamp. One recorded before the cluster time was set back may lie in the future, and is then
     /// treated as the time of the setback (invariant 12).
     /// </summary>
-    public long PastMs(long recordedMs) => recordedMs > TimeMs && Cluster is { TimeSetBackMs: > 0 and var setBack } ? setBack : recordedMs;
+    public long PastMs(long recordedMs) =>
+        recordedMs > TimeMs && Cluster is { TimeSetBackMs: > 0 and var setBack } ? setBack : recordedMs;
 
-    public (MachineSource Source, Machine Machine)? FindMachine(string name) => Sources.Values
-        .Where(source => source.Machines.ContainsKey(name)).Select(source => (source, source.Machines[name]))
-        .OrderBy(found => found.Item2.IsMissing).Cast<(MachineSource, Machine)?>().FirstOrDefault();
+    public (MachineSource Source, Machine Machine)? FindMachine(string name) =>
+        Sources
+            .Values.Where(source => source.Machines.ContainsKey(name))
+            .Select(source => (source, source.Machines[name]))
+            .OrderBy(found => found.Item2.IsMissing)
+            .Cast<(MachineSource, Machine)?>()
+            .FirstOrDefault();
 }

@@ -9,7 +9,8 @@ namespace Pryvd.Model;
 /// <param name="Tags">Tags to assign in addition to those of the source.</param>
 public sealed record CommissionRule(string Name, string Tag, string Group, TagSet Tags)
 {
-    public bool Matches(Machine machine) => (Name.Length == 0 || MatchesGlob(machine.Name, Name)) && (Tag.Length == 0 || HasTag(machine.Tags));
+    public bool Matches(Machine machine) =>
+        (Name.Length == 0 || MatchesGlob(machine.Name, Name)) && (Tag.Length == 0 || HasTag(machine.Tags));
 
     private bool HasTag(TagSet tags)
     {
@@ -30,7 +31,11 @@ public sealed record CommissionRule(string Name, string Tag, string Group, TagSe
 
         var at = segments[0].Length;
         var end = name.Length - segments[^1].Length;
-        if (at > end || !name.StartsWith(segments[0], StringComparison.Ordinal) || !name.EndsWith(segments[^1], StringComparison.Ordinal))
+        if (
+            at > end
+            || !name.StartsWith(segments[0], StringComparison.Ordinal)
+            || !name.EndsWith(segments[^1], StringComparison.Ordinal)
+        )
         {
             return false;
         }

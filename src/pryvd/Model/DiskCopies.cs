@@ -25,24 +25,30 @@ public static class DiskCopies
     public static long HoursOf(Node node, MemberId member) => Number(node, member, 2);
 
     private static long Number(Node node, MemberId member, int index) =>
-        node.ReportedTags.Items.GetValueOrDefault(StartsKey)?.Split(':') is { Length: 3 } fields && fields[0] == member.ToString()
-        && long.TryParse(fields[index], NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
+        node.ReportedTags.Items.GetValueOrDefault(StartsKey)?.Split(':') is { Length: 3 } fields
+        && fields[0] == member.ToString()
+        && long.TryParse(fields[index], NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+            ? count
+            : 0;
 
     /// <summary>
     /// Returns true if only the counters changed. They are reported every hour, which is of no interest to operators.
     /// </summary>
-    public static bool DiffersOnlyInCounts(TagSet before, TagSet now) => before.Has(StartsKey) && now.Has(StartsKey) && before.Without([StartsKey]).Equals(now.Without([StartsKey]));
+    public static bool DiffersOnlyInCounts(TagSet before, TagSet now) =>
+        before.Has(StartsKey) && now.Has(StartsKey) && before.Without([StartsKey]).Equals(now.Without([StartsKey]));
 
     /// <summary>Returns the address at which a clone of the node's machine is running, or null.</summary>
-    public static string? CloneAddressOf(Node node) => node.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.Cloned)?.Subject;
+    public static string? CloneAddressOf(Node node) =>
+        node.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.Cloned)?.Subject;
 
     /// <summary>
     /// Returns advice for the case that the original machine never returns, or null if the node has no clone. The clone has the
     /// same certificate, so the node must not be removed.
     /// </summary>
-    public static string? Advice(Node node) => CloneAddressOf(node) is { } address
-        ? $"If that machine is permanently down, run 'systemctl restart pryvd' on its copy at {address} to let the copy take over. The data of instances will be as old as the copy."
-        : null;
+    public static string? Advice(Node node) =>
+        CloneAddressOf(node) is { } address
+            ? $"If that machine is permanently down, run 'systemctl restart pryvd' on its copy at {address} to let the copy take over. The data of instances will be as old as the copy."
+            : null;
 
     /// <summary>Removes the internal tags, leaving those shown to operators.</summary>
     public static TagSet StripInternalTags(TagSet tags) => tags.Without([StartsKey]);

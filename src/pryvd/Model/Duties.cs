@@ -31,7 +31,8 @@ public static class Duties
     /// <param name="reported">Tags that the node reports.</param>
     /// <param name="assigned">Tags that the cluster assigned to the node's name. These take precedence.</param>
     /// <param name="duty">The duty to check.</param>
-    public static bool Has(TagSet reported, TagSet assigned, Duty duty) => ReadTag(assigned, duty) ?? ReadTag(reported, duty) ?? Defaults.Contains(duty);
+    public static bool Has(TagSet reported, TagSet assigned, Duty duty) =>
+        ReadTag(assigned, duty) ?? ReadTag(reported, duty) ?? Defaults.Contains(duty);
 
     public static IEnumerable<Duty> ForNode(Node node) => Enum.GetValues<Duty>().Where(duty => node.Has(duty));
 
@@ -39,16 +40,18 @@ public static class Duties
     /// Returns the effective value of a duty tag, <c>yes</c> or <c>no</c>, even if the tag is not set. Returns null if the key is
     /// not a duty.
     /// </summary>
-    public static string? TagOf(Node node, string key) => Array.IndexOf(Keys, key) switch
-    {
-        < 0 => null,
-        var duty => node.Has((Duty)duty) ? Yes : No,
-    };
+    public static string? TagOf(Node node, string key) =>
+        Array.IndexOf(Keys, key) switch
+        {
+            < 0 => null,
+            var duty => node.Has((Duty)duty) ? Yes : No,
+        };
 
     /// <summary>Returns the tags that give a node these duties. Default values are omitted.</summary>
-    public static IEnumerable<KeyValuePair<string, string>> TagsOf(IReadOnlyCollection<Duty> duties) => Enum.GetValues<Duty>()
-        .Where(duty => duties.Contains(duty) != Defaults.Contains(duty))
-        .Select(duty => KeyValuePair.Create(Keys[(int)duty], duties.Contains(duty) ? Yes : No));
+    public static IEnumerable<KeyValuePair<string, string>> TagsOf(IReadOnlyCollection<Duty> duties) =>
+        Enum.GetValues<Duty>()
+            .Where(duty => duties.Contains(duty) != Defaults.Contains(duty))
+            .Select(duty => KeyValuePair.Create(Keys[(int)duty], duties.Contains(duty) ? Yes : No));
 
     /// <summary>Returns an error message if a duty tag is invalid, otherwise null.</summary>
     public static string? Validate(IEnumerable<KeyValuePair<string, string>> tags)
@@ -69,12 +72,13 @@ public static class Duties
         return null;
     }
 
-    private static bool? ReadTag(TagSet tags, Duty duty) => tags.Items.GetValueOrDefault(Keys[(int)duty]) switch
-    {
-        Yes => true,
-        No => false,
-        _ => null,
-    };
+    private static bool? ReadTag(TagSet tags, Duty duty) =>
+        tags.Items.GetValueOrDefault(Keys[(int)duty]) switch
+        {
+            Yes => true,
+            No => false,
+            _ => null,
+        };
 }
 
 /// <summary>A purpose of a node. A node may have any combination; see <see cref="Duties"/>.</summary>

@@ -7,7 +7,15 @@ namespace Pryvd.Model;
 /// <param name="OldValue">JSON text, or empty if there was no value. Secrets are masked, and long values are replaced by their
 /// size and hash.</param>
 public sealed record Event(
-    EventPosition Position, long TimeMs, Actor Actor, string Kind, EventSubject About, Utf8Text OldValue, Utf8Text NewValue, string Cause)
+    EventPosition Position,
+    long TimeMs,
+    Actor Actor,
+    string Kind,
+    EventSubject About,
+    Utf8Text OldValue,
+    Utf8Text NewValue,
+    string Cause
+)
 {
     public string Subject => About.ToString();
 

@@ -19,8 +19,13 @@ public readonly record struct EventPosition(Epoch Epoch, LogIndex Index, int Num
     {
         position = Zero;
         Span<Range> fields = stackalloc Range[4];
-        if (text.Split(fields, ':') != 3 || !TryNumber(text[fields[0]], out var epoch) || !TryNumber(text[fields[1]], out var index)
-            || !TryNumber(text[fields[2]], out var number) || number > int.MaxValue)
+        if (
+            text.Split(fields, ':') != 3
+            || !TryNumber(text[fields[0]], out var epoch)
+            || !TryNumber(text[fields[1]], out var index)
+            || !TryNumber(text[fields[2]], out var number)
+            || number > int.MaxValue
+        )
         {
             return false;
         }
@@ -32,7 +37,8 @@ public readonly record struct EventPosition(Epoch Epoch, LogIndex Index, int Num
     /// <summary>Returns the position with zero-padded numbers, so that it sorts correctly as text.</summary>
     public string SortKey() => SortKey(stackalloc char[RowKey.BufferLength]).ToString();
 
-    public ReadOnlySpan<char> SortKey(Span<char> buffer) => RowKey.Write(buffer, $"{Epoch.Value:D10}:{Index.Value:D19}:{Number:D10}");
+    public ReadOnlySpan<char> SortKey(Span<char> buffer) =>
+        RowKey.Write(buffer, $"{Epoch.Value:D10}:{Index.Value:D19}:{Number:D10}");
 
     public int CompareTo(EventPosition other)
     {

@@ -27,8 +27,12 @@ public readonly struct EventSubject : IEquatable<EventSubject>
         }
 
         var remaining = prefix.AsSpan();
-        return ConsumeSegment(VariablePrefix, ref remaining) && ConsumeSegment(_variable.Scope.Prefix, ref remaining) && ConsumeSegment(_variable.Scope.Name, ref remaining)
-            && ConsumeSegment("/", ref remaining) && ConsumeSegment(_variable.Key, ref remaining) && remaining.IsEmpty;
+        return ConsumeSegment(VariablePrefix, ref remaining)
+            && ConsumeSegment(_variable.Scope.Prefix, ref remaining)
+            && ConsumeSegment(_variable.Scope.Name, ref remaining)
+            && ConsumeSegment("/", ref remaining)
+            && ConsumeSegment(_variable.Key, ref remaining)
+            && remaining.IsEmpty;
     }
 
     public bool Equals(EventSubject other) => ToString() == other.ToString();

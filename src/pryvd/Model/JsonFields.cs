@@ -24,8 +24,15 @@ internal static class JsonFields
     }
 
     public static bool IsCommand(JsonElement command) =>
-        command.ValueKind == JsonValueKind.Array && command.GetArrayLength() is > 0 and <= MaxArguments
-        && command.EnumerateArray().All(argument => argument.ValueKind == JsonValueKind.String && argument.GetString()!.Length <= MaxText && !argument.GetString()!.Contains('\0', StringComparison.Ordinal))
+        command.ValueKind == JsonValueKind.Array
+        && command.GetArrayLength() is > 0 and <= MaxArguments
+        && command
+            .EnumerateArray()
+            .All(argument =>
+                argument.ValueKind == JsonValueKind.String
+                && argument.GetString()!.Length <= MaxText
+                && !argument.GetString()!.Contains('\0', StringComparison.Ordinal)
+            )
         && command[0].GetString()!.StartsWith('/');
 
     public static bool IsUrl(string text) =>
@@ -33,7 +40,10 @@ internal static class JsonFields
 
     /// <summary>Returns true if the field is a non-empty string within the length limit and without control characters.</summary>
     public static bool IsText(JsonElement item, string name) =>
-        item.GetProperty(name) is { ValueKind: JsonValueKind.String } field && field.GetString()! is { Length: > 0 and <= MaxText } text && !text.Any(char.IsControl);
+        item.GetProperty(name) is { ValueKind: JsonValueKind.String } field
+        && field.GetString()! is { Length: > 0 and <= MaxText } text
+        && !text.Any(char.IsControl);
 
-    public static string Text(JsonElement item, string name) => item.TryGetProperty(name, out var field) ? field.GetString()! : "";
+    public static string Text(JsonElement item, string name) =>
+        item.TryGetProperty(name, out var field) ? field.GetString()! : "";
 }

@@ -58,20 +58,27 @@ public static class LegacyWarningTags
     /// <summary>Removes the tags that users never saw.</summary>
     public static TagSet Hide(TagSet tags) => tags.Without([NeedsKey, CloneKey]);
 
-    private static (string Key, string Item) Encode(NodeWarning warning) => warning.Kind switch
-    {
-        NodeWarningKind.GuardOutdated => (GuardKey, warning.Subject),
-        NodeWarningKind.Cloned => (CloneKey, warning.Subject),
-        NodeWarningKind.DockerProjectRestarted => (ProjectsKey, warning.Subject),
-        NodeWarningKind.PodmanProjectRestarted => (ProjectsKey, PodmanPrefix + warning.Subject),
-        NodeWarningKind.RebootRequired => (NeedsKey, "reboot"),
-        NodeWarningKind.DashboardCertificateExpiring => (NeedsKey, $"certificate:{FormatDate(warning)}"),
-        NodeWarningKind.HttpsCertificateExpiring => (NeedsKey, $"https:{warning.Subject} {warning.Expires.ToUnixTimeSeconds()}"),
-        NodeWarningKind.StandbyOutdated or NodeWarningKind.StandbyMissing => (NeedsKey, $"standby:{warning.Subject}"),
-        NodeWarningKind.DataLeftBehind when warning.ExpiresMs > 0 => (NeedsKey, $"data:{warning.Subject} {FormatDate(warning)}"),
-        NodeWarningKind.DataLeftBehind => (NeedsKey, $"data:{warning.Subject}"),
-        _ => ("", ""),
-    };
+    private static (string Key, string Item) Encode(NodeWarning warning) =>
+        warning.Kind switch
+        {
+            NodeWarningKind.GuardOutdated => (GuardKey, warning.Subject),
+            NodeWarningKind.Cloned => (CloneKey, warning.Subject),
+            NodeWarningKind.DockerProjectRestarted => (ProjectsKey, warning.Subject),
+            NodeWarningKind.PodmanProjectRestarted => (ProjectsKey, PodmanPrefix + warning.Subject),
+            NodeWarningKind.RebootRequired => (NeedsKey, "reboot"),
+            NodeWarningKind.DashboardCertificateExpiring => (NeedsKey, $"certificate:{FormatDate(warning)}"),
+            NodeWarningKind.HttpsCertificateExpiring => (
+                NeedsKey,
+                $"https:{warning.Subject} {warning.Expires.ToUnixTimeSeconds()}"
+            ),
+            NodeWarningKind.StandbyOutdated or NodeWarningKind.StandbyMissing => (NeedsKey, $"standby:{warning.Subject}"),
+            NodeWarningKind.DataLeftBehind when warning.ExpiresMs > 0 => (
+                NeedsKey,
+                $"data:{warning.Subject} {FormatDate(warning)}"
+            ),
+            NodeWarningKind.DataLeftBehind => (NeedsKey, $"data:{warning.Subject}"),
+            _ => ("", ""),
+        };
 
     private static NodeWarning? DecodeNeed(string item)
     {
@@ -88,12 +95,16 @@ public static class LegacyWarningTags
         };
     }
 
-    private static string[] Items(TagSet tags, string key) => tags.Items.GetValueOrDefault(key)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
+    private static string[] Items(TagSet tags, string key) =>
+        tags.Items.GetValueOrDefault(key)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     private static string FormatDate(NodeWarning warning) => warning.Expires.ToString(DateFormat, CultureInfo.InvariantCulture);
 
     private static long ParseDate(string text) =>
-        DateTimeOffset.TryParseExact(text, DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var date) ? date.ToUnixTimeMilliseconds() : 0;
+        DateTimeOffset.TryParseExact(text, DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var date)
+            ? date.ToUnixTimeMilliseconds()
+            : 0;
 
-    private static long ParseSeconds(string text) => uint.TryParse(text, CultureInfo.InvariantCulture, out var seconds) ? seconds * 1_000L : 0;
+    private static long ParseSeconds(string text) =>
+        uint.TryParse(text, CultureInfo.InvariantCulture, out var seconds) ? seconds * 1_000L : 0;
 }

@@ -17,10 +17,12 @@ public static class LogSettings
     public const uint Since = 2;
 
     /// <summary>Returns the value of <see cref="SendToKey"/>, or null if it is not set.</summary>
-    public static string? SendTo(VarTable vars) => vars.Find(new VarName(VarScope.Cluster, SendToKey)) is { IsSecret: false } item ? ExtraVar.Unquote(item.Json) : null;
+    public static string? SendTo(VarTable vars) =>
+        vars.Find(new VarName(VarScope.Cluster, SendToKey)) is { IsSecret: false } item ? ExtraVar.Unquote(item.Json) : null;
 
     /// <summary>Returns an error message, or null if the value is valid for <see cref="SendToKey"/>.</summary>
-    public static string? Validate(string json) => json.StartsWith('"') && Names.IsName(ExtraVar.Unquote(json))
-        ? null
-        : $"{SendToKey} must be the name of a datacenter: letters, digits and ._-";
+    public static string? Validate(string json) =>
+        json.StartsWith('"') && Names.IsName(ExtraVar.Unquote(json))
+            ? null
+            : $"{SendToKey} must be the name of a datacenter: letters, digits and ._-";
 }

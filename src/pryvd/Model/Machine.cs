@@ -19,6 +19,8 @@ public sealed record Machine(string Name, string Address, TagSet Tags, long Miss
             return $"'{Clip.To(Name, Names.MaxName)}' is no name for a machine; it has letters, digits and ._- (at most {Names.MaxName})";
         }
 
-        return Address.Length > MaxAddress || Address.Any(char.IsControl) ? $"the address of machine {Name} is no address" : Tags.Validate();
+        return Address.Length > MaxAddress || Address.Any(char.IsControl)
+            ? $"the address of machine {Name} is no address"
+            : Tags.Validate();
     }
 }

@@ -12,7 +12,9 @@ public sealed record MachineSource(string Name, string Error, ImmutableSortedDic
 
     public const int MaxErrorLength = 500;
 
-    public static MachineSource Empty(string name) => new(name, "", ImmutableSortedDictionary.Create<string, Machine>(StringComparer.Ordinal));
+    public static MachineSource Empty(string name) =>
+        new(name, "", ImmutableSortedDictionary.Create<string, Machine>(StringComparer.Ordinal));
 
-    public bool HasSameContent(MachineSource other) => Error == other.Error && Machines.Values.SequenceEqual(other.Machines.Values);
+    public bool HasSameContent(MachineSource other) =>
+        Error == other.Error && Machines.Values.SequenceEqual(other.Machines.Values);
 }

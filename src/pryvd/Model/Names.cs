@@ -27,6 +27,8 @@ public static class Names
 
         public static readonly System.Buffers.SearchValues<char> Key = System.Buffers.SearchValues.Create(Alphanumerics + "._-/");
 
-        public static readonly System.Buffers.SearchValues<char> Hex = System.Buffers.SearchValues.Create("0123456789abcdefABCDEF");
+        public static readonly System.Buffers.SearchValues<char> Hex = System.Buffers.SearchValues.Create(
+            "0123456789abcdefABCDEF"
+        );
     }
 }

@@ -50,7 +50,8 @@ public sealed record Node
     /// <summary>Empty before command set 5, when nodes reported their warnings as tags.</summary>
     public NodeWarnings ReportedWarnings { get; init; } = NodeWarnings.Empty;
 
-    public IEnumerable<NodeWarning> Warnings => ReportedWarnings.Count > 0 ? ReportedWarnings : LegacyWarningTags.Decode(ReportedTags);
+    public IEnumerable<NodeWarning> Warnings =>
+        ReportedWarnings.Count > 0 ? ReportedWarnings : LegacyWarningTags.Decode(ReportedTags);
 
     public required string Version { get; init; }
 
@@ -92,13 +93,20 @@ public sealed record Node
             previous = IsUnresponsive ? PreviousState : State;
         }
 
-        return this with { State = state, PreviousState = previous };
+        return this with
+        {
+            State = state,
+            PreviousState = previous,
+        };
     }
 
     /// <summary>
     /// The state that an unresponsive node gets when it reports again. Draining, decommissioning and maintenance continue.
     /// </summary>
-    public NodeState StateOnReturn => PreviousState is { } before and (NodeState.Draining or NodeState.Decommissioning or NodeState.Maintenance) ? before : NodeState.Ready;
+    public NodeState StateOnReturn =>
+        PreviousState is { } before and (NodeState.Draining or NodeState.Decommissioning or NodeState.Maintenance)
+            ? before
+            : NodeState.Ready;
 
     public bool IsRemoved => State == NodeState.Decommissioned;
 

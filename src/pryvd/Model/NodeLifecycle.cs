@@ -31,4 +31,12 @@ public static class NodeLifecycle
 /// <param name="Number">Sequence number among the node's transitions, starting at 1.</param>
 /// <param name="From">Null for the first transition.</param>
 public sealed record NodeTransition(
-    NodeId Node, long Number, NodeState? From, NodeState To, string Cause, Actor Actor, long TimeMs, LogIndex Index);
+    NodeId Node,
+    long Number,
+    NodeState? From,
+    NodeState To,
+    string Cause,
+    Actor Actor,
+    long TimeMs,
+    LogIndex Index
+);

@@ -23,7 +23,10 @@ public sealed record NodeTable
 
     /// <summary>The decommissioned nodes that are still recorded, newest first.</summary>
     public IEnumerable<Node> Removed =>
-        ById.Values.Where(node => node.IsRemoved).OrderByDescending(node => node.Changed).ThenBy(node => node.Id.Value, StringComparer.Ordinal);
+        ById
+            .Values.Where(node => node.IsRemoved)
+            .OrderByDescending(node => node.Changed)
+            .ThenBy(node => node.Id.Value, StringComparer.Ordinal);
 
     public Node? Find(NodeId id) => ById.GetValueOrDefault(id);
 
@@ -36,11 +39,12 @@ public sealed record NodeTable
 
     public Node? FindMember(MemberId member) => member.IsNone ? null : Active.FirstOrDefault(node => node.Member == member);
 
-    public NodeTable Put(Node node) => this with
-    {
-        ById = ById.SetItem(node.Id, node),
-        ByName = node.IsRemoved ? RemoveName(node) : ByName.SetItem(node.Name, node.Id),
-    };
+    public NodeTable Put(Node node) =>
+        this with
+        {
+            ById = ById.SetItem(node.Id, node),
+            ByName = node.IsRemoved ? RemoveName(node) : ByName.SetItem(node.Name, node.Id),
+        };
 
     public NodeTable Remove(Node node) => this with { ById = ById.Remove(node.Id), ByName = RemoveName(node) };
 

@@ -10,7 +10,8 @@ public sealed record NodeWarning(NodeWarningKind Kind, string Subject = "", long
 {
     public const int MaxSubjectLength = 256;
 
-    public DateTimeOffset Expires => DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ExpiresMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
+    public DateTimeOffset Expires =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ExpiresMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 }
 
 /// <summary>The names of these values are stored and sent to other nodes, in lower case with underscores.</summary>
@@ -71,7 +72,10 @@ public sealed class NodeWarnings : IReadOnlyCollection<NodeWarning>, IEquatable<
     /// <summary>Sorts by kind. If there are too many, the last entry says how many were left out.</summary>
     public static NodeWarnings From(IEnumerable<NodeWarning> warnings)
     {
-        var all = warnings.Select(warning => warning with { Subject = Clip.To(warning.Subject, NodeWarning.MaxSubjectLength) }).OrderBy(warning => warning.Kind).ToList();
+        var all = warnings
+            .Select(warning => warning with { Subject = Clip.To(warning.Subject, NodeWarning.MaxSubjectLength) })
+            .OrderBy(warning => warning.Kind)
+            .ToList();
         if (all.Count <= MaxCount)
         {
             return new NodeWarnings([.. all]);

@@ -12,19 +12,23 @@ public static class OperatePermission
     private const string No = "no";
 
     /// <summary>Only tags assigned by the cluster count, not those that the node reports.</summary>
-    public static bool MayOperate(this Node node) => node.Role != NodeRole.Observer || node.Tags.Items.GetValueOrDefault(Key) != No;
+    public static bool MayOperate(this Node node) =>
+        node.Role != NodeRole.Observer || node.Tags.Items.GetValueOrDefault(Key) != No;
 
     /// <summary>The error message for clients on a read-only node.</summary>
-    public static string ReadOnlyMessage(this Node node) => $"Node {node.Name} has the tag operate=no, so it is read-only: clients there cannot change the cluster or read its secrets. Use another node.";
+    public static string ReadOnlyMessage(this Node node) =>
+        $"Node {node.Name} has the tag operate=no, so it is read-only: clients there cannot change the cluster or read its secrets. Use another node.";
 
     /// <summary>Returns an error message if the operate tag is invalid for the node, otherwise null.</summary>
     /// <param name="tags">The tags to assign.</param>
     /// <param name="node">Null if the node has not joined yet.</param>
-    public static string? Validate(IEnumerable<KeyValuePair<string, string>> tags, Node? node) => tags.FirstOrDefault(tag => tag.Key == Key).Value switch
-    {
-        null or Yes => null,
-        No when node is null or { Role: NodeRole.Observer } => null,
-        No => $"Node {node.Name} may come to vote, and a node that votes holds the cluster's keys. Let it leave and join again with a token from 'pryvd token create --role observer'.",
-        var other => $"{Key} is {Yes} or {No}, not '{Clip.To(other, Names.MaxName)}'.",
-    };
+    public static string? Validate(IEnumerable<KeyValuePair<string, string>> tags, Node? node) =>
+        tags.FirstOrDefault(tag => tag.Key == Key).Value switch
+        {
+            null or Yes => null,
+            No when node is null or { Role: NodeRole.Observer } => null,
+            No =>
+                $"Node {node.Name} may come to vote, and a node that votes holds the cluster's keys. Let it leave and join again with a token from 'pryvd token create --role observer'.",
+            var other => $"{Key} is {Yes} or {No}, not '{Clip.To(other, Names.MaxName)}'.",
+        };
 }

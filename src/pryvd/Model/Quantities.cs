@@ -12,9 +12,23 @@ internal static class Quantities
 
     public const string CpuPattern = "^[0-9]{1,9}m$|^[0-9]{1,6}(\\.[0-9]{1,3})?$";
 
-    private static readonly (string Unit, long Factor)[] Times = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];
+    private static readonly (string Unit, long Factor)[] Times =
+    [
+        ("ms", 1),
+        ("s", 1_000),
+        ("m", 60_000),
+        ("h", 3_600_000),
+        ("d", 86_400_000),
+    ];
 
-    private static readonly (string Unit, long Factor)[] Sizes = [("TiB", 1L << 40), ("GiB", 1L << 30), ("MiB", 1L << 20), ("KiB", 1L << 10), ("B", 1)];
+    private static readonly (string Unit, long Factor)[] Sizes =
+    [
+        ("TiB", 1L << 40),
+        ("GiB", 1L << 30),
+        ("MiB", 1L << 20),
+        ("KiB", 1L << 10),
+        ("B", 1),
+    ];
 
     /// <summary>
     /// Parses a duration such as 500ms, 10s, 5m, 24h or 7d. A value too large for an int becomes int.MaxValue, which every range
@@ -54,9 +68,12 @@ internal static class Quantities
 
         var point = text.IndexOf('.');
         var (integer, fraction) = point < 0 ? (text, "0") : (text[..point], text[(point + 1)..]);
-        if (integer.Length is 0 or > 6 || fraction.Length is 0 or > 3
+        if (
+            integer.Length is 0 or > 6
+            || fraction.Length is 0 or > 3
             || !int.TryParse(integer, NumberStyles.None, CultureInfo.InvariantCulture, out var cores)
-            || !int.TryParse(fraction.PadRight(3, '0'), NumberStyles.None, CultureInfo.InvariantCulture, out var thousandths))
+            || !int.TryParse(fraction.PadRight(3, '0'), NumberStyles.None, CultureInfo.InvariantCulture, out var thousandths)
+        )
         {
             return false;
         }

@@ -18,7 +18,15 @@ public readonly record struct RequestId(string Digits, LogIndex CreatedAt) : ICo
     {
         id = new RequestId("", LogIndex.Zero);
         var dash = text.IndexOf('-');
-        if (dash < 0 || !long.TryParse(text.AsSpan(dash + 1), System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var index))
+        if (
+            dash < 0
+            || !long.TryParse(
+                text.AsSpan(dash + 1),
+                System.Globalization.NumberStyles.None,
+                System.Globalization.CultureInfo.InvariantCulture,
+                out var index
+            )
+        )
         {
             return false;
         }

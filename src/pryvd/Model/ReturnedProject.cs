@@ -6,11 +6,15 @@ public sealed record ReturnedProject(string Name, bool IsPodman)
     /// <summary>A command that stops the project's containers, whichever compose implementation created them.</summary>
     public string Command => $"{Engine} stop $({Engine} ps -q --filter label=com.docker.compose.project={Name})";
 
-    public NodeWarning Warning => new(IsPodman ? NodeWarningKind.PodmanProjectRestarted : NodeWarningKind.DockerProjectRestarted, Name);
+    public NodeWarning Warning =>
+        new(IsPodman ? NodeWarningKind.PodmanProjectRestarted : NodeWarningKind.DockerProjectRestarted, Name);
 
     private string Engine => IsPodman ? "podman" : "docker";
 
-    public static IEnumerable<ReturnedProject> On(Node node) => node.Warnings
-        .Where(warning => warning.Kind is NodeWarningKind.DockerProjectRestarted or NodeWarningKind.PodmanProjectRestarted)
-        .Select(warning => new ReturnedProject(warning.Subject, warning.Kind == NodeWarningKind.PodmanProjectRestarted));
+    public static IEnumerable<ReturnedProject> On(Node node) =>
+        node
+            .Warnings.Where(warning =>
+                warning.Kind is NodeWarningKind.DockerProjectRestarted or NodeWarningKind.PodmanProjectRestarted
+            )
+            .Select(warning => new ReturnedProject(warning.Subject, warning.Kind == NodeWarningKind.PodmanProjectRestarted));
 }

@@ -11,12 +11,19 @@ public static partial class SecretNames
     /// Returns the command to suggest for setting a missing variable. For a likely password, the command keeps the value
     /// unreadable and out of the shell history.
     /// </summary>
-    public static string CommandFor(string key) => LooksSecret(key) ? $"pryvd var set --secret {key}=@FILE" : $"pryvd var set {key}=VALUE";
+    public static string CommandFor(string key) =>
+        LooksSecret(key) ? $"pryvd var set --secret {key}=@FILE" : $"pryvd var set {key}=VALUE";
 
-    [GeneratedRegex("PASSWORD|PASSWD|PASSPHRASE|REQUIREPASS|MASTERAUTH|SECRET|CREDENTIAL|PRIVATE_?KEY|API_?KEY|(^|[_.-])(PASS|TOKEN|PW)$|[_.-](KEY|PWD)$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        "PASSWORD|PASSWD|PASSPHRASE|REQUIREPASS|MASTERAUTH|SECRET|CREDENTIAL|PRIVATE_?KEY|API_?KEY|(^|[_.-])(PASS|TOKEN|PW)$|[_.-](KEY|PWD)$",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
     private static partial Regex Secret();
 
     // Matches names that describe a secret without containing it, such as the path of its file.
-    [GeneratedRegex("PUBLIC|[_.-](FILE|PATH|DIR|ID|NAME|USER|URL|TTL|LENGTH|ENABLED|TIMEOUT|EXPIR[A-Z]*)$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        "PUBLIC|[_.-](FILE|PATH|DIR|ID|NAME|USER|URL|TTL|LENGTH|ENABLED|TIMEOUT|EXPIR[A-Z]*)$",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
     private static partial Regex Harmless();
 }

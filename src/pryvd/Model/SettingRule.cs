@@ -1,6 +1,6 @@
 using System.Globalization;
-using Pryvd.Model.Components;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
 using Pryvd.Model.Receivers;
 
 namespace Pryvd.Model;
@@ -23,7 +23,10 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// If unset, the value is derived from the election timeout (<see cref="Settings.HeartbeatMs"/>). The default given here is
     /// the lower bound of that derived value.
     /// </summary>
-    public static readonly SettingRule HeartbeatMs = new("pryvd.raft.heartbeat_ms", 50, 10, 5_000) { DefaultText = "a third of pryvd.raft.election_ms, from 50 to 100" };
+    public static readonly SettingRule HeartbeatMs = new("pryvd.raft.heartbeat_ms", 50, 10, 5_000)
+    {
+        DefaultText = "a third of pryvd.raft.election_ms, from 50 to 100",
+    };
 
     public static readonly SettingRule ElectionMs = new("pryvd.raft.election_ms", 300, 100, 60_000);
 
@@ -60,9 +63,15 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public static readonly SettingRule InstanceMovesPerHour = new("pryvd.instances.moves_per_hour", 0, 0, 100) { Since = 2 };
 
     /// <summary>Size and age limits for the logs that a node with the duty 'logs' stores.</summary>
-    public static readonly SettingRule LogsMaxSizeMb = new(LogSettings.Prefix + "max_size_mb", 1_024, 1, 100_000_000) { Since = LogSettings.Since };
+    public static readonly SettingRule LogsMaxSizeMb = new(LogSettings.Prefix + "max_size_mb", 1_024, 1, 100_000_000)
+    {
+        Since = LogSettings.Since,
+    };
 
-    public static readonly SettingRule LogsMaxAgeHours = new(LogSettings.Prefix + "max_age_hours", 336, 1, 87_600) { Since = LogSettings.Since };
+    public static readonly SettingRule LogsMaxAgeHours = new(LogSettings.Prefix + "max_age_hours", 336, 1, 87_600)
+    {
+        Since = LogSettings.Since,
+    };
 
     /// <summary>Maximum time for which an instance's processes are paused while a copy of their files is completed.</summary>
     public static readonly SettingRule PauseLimitMs = new("pryvd.hold_ms", 1_000, 10, 60_000) { Since = 4 };
@@ -75,10 +84,37 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>
     /// How long a node must be unresponsive before instances with <c>home: standby</c> fail over, losing their latest writes.
     /// </summary>
-    public static readonly SettingRule StandbyAfter = new("pryvd.standby.after", 120_000, 0, Standbys.MaxIntervalMs) { Since = 4, IsTime = true };
+    public static readonly SettingRule StandbyAfter = new("pryvd.standby.after", 120_000, 0, Standbys.MaxIntervalMs)
+    {
+        Since = 4,
+        IsTime = true,
+    };
 
     public static readonly IReadOnlyList<SettingRule> All =
-        [EventsMaxCount, EventsMaxAgeHours, Voters, Members, HeartbeatMs, ElectionMs, HistoryMaxVersions, DeadTimeoutMs, PortsFirst, PortsLast, FailoverParallel, ComponentVersions, DeletedHours, OrphanedDataHours, RetireAfterMinutes, UserMovesPerHour, InstanceMovesPerHour, LogsMaxSizeMb, LogsMaxAgeHours, Standby, StandbyAfter, PauseLimitMs];
+    [
+        EventsMaxCount,
+        EventsMaxAgeHours,
+        Voters,
+        Members,
+        HeartbeatMs,
+        ElectionMs,
+        HistoryMaxVersions,
+        DeadTimeoutMs,
+        PortsFirst,
+        PortsLast,
+        FailoverParallel,
+        ComponentVersions,
+        DeletedHours,
+        OrphanedDataHours,
+        RetireAfterMinutes,
+        UserMovesPerHour,
+        InstanceMovesPerHour,
+        LogsMaxSizeMb,
+        LogsMaxAgeHours,
+        Standby,
+        StandbyAfter,
+        PauseLimitMs,
+    ];
 
     /// <summary>The cluster version that introduced this setting.</summary>
     public uint Since { get; private init; } = 1;
@@ -100,7 +136,12 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
             return secret ? null : BackupSettings.Validate(name.Key, json);
         }
 
-        if (secret && name.Scope == VarScope.Cluster && clusterVersion >= ReceiverSetting.Since && ReceiverSetting.IsKey(name.Key))
+        if (
+            secret
+            && name.Scope == VarScope.Cluster
+            && clusterVersion >= ReceiverSetting.Since
+            && ReceiverSetting.IsKey(name.Key)
+        )
         {
             // The value was validated before it was encrypted.
             return null;
@@ -196,8 +237,14 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     }
 
     private bool TryParse(string json, out long value) =>
-        (IsTime ? TryMilliseconds(json, out value) : long.TryParse(json.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out value))
-        && value >= Minimum && value <= Maximum && (!OddOnly || value % 2 == 1);
+        (
+            IsTime
+                ? TryMilliseconds(json, out value)
+                : long.TryParse(json.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out value)
+        )
+        && value >= Minimum
+        && value <= Maximum
+        && (!OddOnly || value % 2 == 1);
 
     private static bool TryMilliseconds(string json, out long value)
     {

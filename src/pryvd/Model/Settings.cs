@@ -118,26 +118,32 @@ public sealed record Settings
     /// is never below the rule's default: all versions must accept the same settings, and older ones validate against that fixed
     /// number.
     /// </summary>
-    private static long DefaultHeartbeatMs(int electionMs) => Math.Clamp(electionMs / MinHeartbeatsPerElection, SettingRule.HeartbeatMs.Default, MaxDefaultHeartbeatMs);
+    private static long DefaultHeartbeatMs(int electionMs) =>
+        Math.Clamp(electionMs / MinHeartbeatsPerElection, SettingRule.HeartbeatMs.Default, MaxDefaultHeartbeatMs);
 
     /// <summary>Returns an error message if the settings conflict with each other, otherwise null.</summary>
     public string? Validate() => ValidateTiming() ?? ValidatePorts() ?? ValidateSources() ?? ValidateReceivers();
 
-    private static SourceSetting SourceOf(ExtraVar item) => SourceJson.Read(item.Name.Key[SourceSetting.Prefix.Length..], item.Json, item.Version);
+    private static SourceSetting SourceOf(ExtraVar item) =>
+        SourceJson.Read(item.Name.Key[SourceSetting.Prefix.Length..], item.Json, item.Version);
 
-    private string? ValidateSources() => Sources.Count <= SourceSetting.MaxSources
-        ? null
-        : $"{Sources.Count} sources of machines are more than {SourceSetting.MaxSources}; put several lists into one";
+    private string? ValidateSources() =>
+        Sources.Count <= SourceSetting.MaxSources
+            ? null
+            : $"{Sources.Count} sources of machines are more than {SourceSetting.MaxSources}; put several lists into one";
 
-    private string? ValidateReceivers() => Receivers <= ReceiverSetting.MaxReceivers
-        ? null
-        : $"{Receivers} receivers of messages are more than {ReceiverSetting.MaxReceivers}; let one pass them on to several people";
+    private string? ValidateReceivers() =>
+        Receivers <= ReceiverSetting.MaxReceivers
+            ? null
+            : $"{Receivers} receivers of messages are more than {ReceiverSetting.MaxReceivers}; let one pass them on to several people";
 
-    private string? ValidateTiming() => ElectionMs >= MinHeartbeatsPerElection * HeartbeatMs
-        ? null
-        : $"{SettingRule.ElectionMs.Key} ({ElectionMs}) must be at least three times {SettingRule.HeartbeatMs.Key} ({HeartbeatMs}); set both in one command";
+    private string? ValidateTiming() =>
+        ElectionMs >= MinHeartbeatsPerElection * HeartbeatMs
+            ? null
+            : $"{SettingRule.ElectionMs.Key} ({ElectionMs}) must be at least three times {SettingRule.HeartbeatMs.Key} ({HeartbeatMs}); set both in one command";
 
-    private string? ValidatePorts() => PortsFirst <= PortsLast
-        ? null
-        : $"{SettingRule.PortsFirst.Key} ({PortsFirst}) must not be above {SettingRule.PortsLast.Key} ({PortsLast}); set both in one command";
+    private string? ValidatePorts() =>
+        PortsFirst <= PortsLast
+            ? null
+            : $"{SettingRule.PortsFirst.Key} ({PortsFirst}) must not be above {SettingRule.PortsLast.Key} ({PortsLast}); set both in one command";
 }

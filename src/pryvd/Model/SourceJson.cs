@@ -42,7 +42,10 @@ public static class SourceJson
         {
             Name = name,
             Kind = Enum.Parse<SourceKind>(kind, ignoreCase: true),
-            Location = kind == "command" ? [.. source.GetProperty(kind).EnumerateArray().Select(word => word.GetString()!)] : [Text(source, kind)],
+            Location =
+                kind == "command"
+                    ? [.. source.GetProperty(kind).EnumerateArray().Select(word => word.GetString()!)]
+                    : [Text(source, kind)],
             Server = Text(source, "server"),
             IntervalMs = Quantities.TryMilliseconds(Text(source, "every"), out var every) ? every : DefaultIntervalMs,
             Rules = source.TryGetProperty("commission", out var rules) ? [.. rules.EnumerateArray().Select(ReadRule)] : [],
@@ -50,15 +53,18 @@ public static class SourceJson
         };
     }
 
-    private static string? Validate(JsonElement source) => source.ValueKind != JsonValueKind.Object
-        ? """must be an object, such as {"file": "/etc/pryvd/machines", "every": "1m"}"""
-        : ValidateKeys(source, Keys) ?? ValidateLocation(source) ?? ValidateInterval(source) ?? ValidateRules(source);
+    private static string? Validate(JsonElement source) =>
+        source.ValueKind != JsonValueKind.Object
+            ? """must be an object, such as {"file": "/etc/pryvd/machines", "every": "1m"}"""
+            : ValidateKeys(source, Keys) ?? ValidateLocation(source) ?? ValidateInterval(source) ?? ValidateRules(source);
 
-    private static CommissionRule ReadRule(JsonElement rule) => new(
-        Text(rule, "name"),
-        Text(rule, "tag"),
-        Text(rule, "group"),
-        rule.TryGetProperty("tags", out var tags) ? TagsOf(tags) : TagSet.Empty);
+    private static CommissionRule ReadRule(JsonElement rule) =>
+        new(
+            Text(rule, "name"),
+            Text(rule, "tag"),
+            Text(rule, "group"),
+            rule.TryGetProperty("tags", out var tags) ? TagsOf(tags) : TagSet.Empty
+        );
 
     private static string? ValidateLocation(JsonElement source)
     {
@@ -76,16 +82,23 @@ public static class SourceJson
         return presentKinds[0] switch
         {
             "file" when !IsText(source, "file") || Text(source, "file")[0] != '/' => "needs an absolute path as 'file'",
-            "http" when !IsText(source, "http") || !IsUrl(Text(source, "http")) => "needs an address that begins with http:// or https:// as 'http'",
-            "dns" when !IsText(source, "dns") || !Names.IsName(Text(source, "dns")) => "needs the name of SRV records as 'dns', such as _pryvd._tcp.example.com",
-            "command" when !IsCommand(source.GetProperty("command")) => $"needs a list as 'command': the absolute path of a program, and at most {MaxArguments - 1} arguments",
+            "http" when !IsText(source, "http") || !IsUrl(Text(source, "http")) =>
+                "needs an address that begins with http:// or https:// as 'http'",
+            "dns" when !IsText(source, "dns") || !Names.IsName(Text(source, "dns")) =>
+                "needs the name of SRV records as 'dns', such as _pryvd._tcp.example.com",
+            "command" when !IsCommand(source.GetProperty("command")) =>
+                $"needs a list as 'command': the absolute path of a program, and at most {MaxArguments - 1} arguments",
             _ => null,
         };
     }
 
     private static string? ValidateInterval(JsonElement source) =>
         !source.TryGetProperty("every", out _)
-        || (IsText(source, "every") && Quantities.TryMilliseconds(Text(source, "every"), out var every) && every is >= MinIntervalMs and <= MaxIntervalMs)
+        || (
+            IsText(source, "every")
+            && Quantities.TryMilliseconds(Text(source, "every"), out var every)
+            && every is >= MinIntervalMs and <= MaxIntervalMs
+        )
             ? null
             : "needs a time from 1s to 7d as 'every', such as 30s or 5m";
 
@@ -128,7 +141,10 @@ public static class SourceJson
             return null;
         }
 
-        if (tags.ValueKind != JsonValueKind.Object || tags.EnumerateObject().Any(tag => tag.Value.ValueKind != JsonValueKind.String))
+        if (
+            tags.ValueKind != JsonValueKind.Object
+            || tags.EnumerateObject().Any(tag => tag.Value.ValueKind != JsonValueKind.String)
+        )
         {
             return """needs texts as 'tags' in a rule of 'commission', such as {"disk": "ssd"}""";
         }
@@ -136,5 +152,6 @@ public static class SourceJson
         return TagsOf(tags).Validate() is { } tagError ? "has a rule in 'commission' in which " + tagError : null;
     }
 
-    private static TagSet TagsOf(JsonElement tags) => TagSet.From(tags.EnumerateObject().Select(tag => KeyValuePair.Create(tag.Name, tag.Value.GetString()!)));
+    private static TagSet TagsOf(JsonElement tags) =>
+        TagSet.From(tags.EnumerateObject().Select(tag => KeyValuePair.Create(tag.Name, tag.Value.GetString()!)));
 }

@@ -31,7 +31,8 @@ public sealed record SourceSetting
     public required long Version { get; init; }
 
     /// <summary>Returns true if the key defines a machine source.</summary>
-    public static bool IsKey(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsName(key[Prefix.Length..]);
+    public static bool IsKey(string key) =>
+        key.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsName(key[Prefix.Length..]);
 }
 
 /// <summary>How a source of machines is queried.</summary>

@@ -20,7 +20,11 @@ public readonly struct Utf8Text(byte[] bytes) : IEquatable<Utf8Text>
 
     /// <summary>Wraps the bytes of a protobuf field. They are immutable, so they are not copied where possible.</summary>
     public static Utf8Text Wrap(ByteString text) =>
-        new(MemoryMarshal.TryGetArray(text.Memory, out var bytes) && bytes.Array is { } array && array.Length == text.Length ? array : text.ToByteArray());
+        new(
+            MemoryMarshal.TryGetArray(text.Memory, out var bytes) && bytes.Array is { } array && array.Length == text.Length
+                ? array
+                : text.ToByteArray()
+        );
 
     public static bool operator ==(Utf8Text left, Utf8Text right) => left.Equals(right);
 

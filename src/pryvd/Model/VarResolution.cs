@@ -8,7 +8,12 @@ public static class VarResolution
     /// <summary>Resolves all keys.</summary>
     /// <param name="action">Variables passed with a single action, or empty for a plain lookup.</param>
     public static IReadOnlyList<ResolvedVar> Resolve(
-        VarTable vars, string node, string group, string component, IReadOnlyList<ExtraVar> action)
+        VarTable vars,
+        string node,
+        string group,
+        string component,
+        IReadOnlyList<ExtraVar> action
+    )
     {
         var byKey = new SortedDictionary<string, List<ExtraVar>>(StringComparer.Ordinal);
         foreach (var item in InPrecedenceOrder(vars, node, group, component, action))
@@ -32,7 +37,12 @@ public static class VarResolution
         ?? vars.Find(new VarName(VarScope.Cluster, key));
 
     private static IEnumerable<ExtraVar> InPrecedenceOrder(
-        VarTable vars, string node, string group, string component, IReadOnlyList<ExtraVar> action) =>
+        VarTable vars,
+        string node,
+        string group,
+        string component,
+        IReadOnlyList<ExtraVar> action
+    ) =>
         action
             .Concat(vars.InScope(VarScope.ForComponent(component)))
             .Concat(vars.InScope(VarScope.ForNode(node)))

@@ -38,23 +38,25 @@ public readonly record struct VarScope(VarScopeKind Kind, string Name) : ICompar
     }
 
     /// <summary>The text before the scope's name. For the cluster scope it is the entire text.</summary>
-    public string Prefix => Kind switch
-    {
-        VarScopeKind.Cluster => "cluster",
-        VarScopeKind.Group => "group/",
-        VarScopeKind.Node => "node/",
-        _ => "component/",
-    };
+    public string Prefix =>
+        Kind switch
+        {
+            VarScopeKind.Cluster => "cluster",
+            VarScopeKind.Group => "group/",
+            VarScopeKind.Node => "node/",
+            _ => "component/",
+        };
 
     public override string ToString() => Prefix + Name;
 
-    private static VarScopeKind? KindOf(string word) => word switch
-    {
-        "group" => VarScopeKind.Group,
-        "node" => VarScopeKind.Node,
-        "component" => VarScopeKind.Component,
-        _ => null,
-    };
+    private static VarScopeKind? KindOf(string word) =>
+        word switch
+        {
+            "group" => VarScopeKind.Group,
+            "node" => VarScopeKind.Node,
+            "component" => VarScopeKind.Component,
+            _ => null,
+        };
 }
 
 /// <summary>The kinds of variable scope, from lowest to highest precedence.</summary>

@@ -10,7 +10,10 @@ public sealed record VarTable
 {
     public static readonly VarTable Empty = new();
 
-    private static readonly ImmutableSortedDictionary<string, ExtraVar> NoVars = ImmutableSortedDictionary.Create<string, ExtraVar>(StringComparer.Ordinal);
+    private static readonly ImmutableSortedDictionary<string, ExtraVar> NoVars = ImmutableSortedDictionary.Create<
+        string,
+        ExtraVar
+    >(StringComparer.Ordinal);
 
     private ImmutableSortedDictionary<VarScope, ImmutableSortedDictionary<string, ExtraVar>> Scopes { get; init; } =
         ImmutableSortedDictionary<VarScope, ImmutableSortedDictionary<string, ExtraVar>>.Empty;
@@ -41,14 +44,19 @@ public sealed record VarTable
     public IEnumerable<ExtraVar> All() => Scopes.Values.SelectMany(scope => scope.Values).Where(item => !item.Deleted);
 
     /// <summary>Builds a table from many variables at once. The names must be unique.</summary>
-    public static VarTable From(IReadOnlyList<ExtraVar> items) => new()
-    {
-        Scopes = items.GroupBy(item => item.Name.Scope).ToImmutableSortedDictionary(
-            scope => scope.Key, scope => NoVars.AddRange(scope.Select(item => KeyValuePair.Create(item.Name.Key, item)))),
-        Tombstones = [.. items.Where(item => item.Deleted).Select(Tombstone.From)],
-        Count = items.Count(item => !item.Deleted),
-        Size = items.Sum(item => (long)item.Size),
-    };
+    public static VarTable From(IReadOnlyList<ExtraVar> items) =>
+        new()
+        {
+            Scopes = items
+                .GroupBy(item => item.Name.Scope)
+                .ToImmutableSortedDictionary(
+                    scope => scope.Key,
+                    scope => NoVars.AddRange(scope.Select(item => KeyValuePair.Create(item.Name.Key, item)))
+                ),
+            Tombstones = [.. items.Where(item => item.Deleted).Select(Tombstone.From)],
+            Count = items.Count(item => !item.Deleted),
+            Size = items.Sum(item => (long)item.Size),
+        };
 
     public VarTable Put(ExtraVar item)
     {

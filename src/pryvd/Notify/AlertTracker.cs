@@ -26,9 +26,17 @@ internal sealed class AlertTracker
     public void Update(IEnumerable<Notice> notices, TimeSpan now)
     {
         (_startedAt, _now) = (_startedAt ?? now, now);
-        foreach (var group in notices.Where(notice => !notice.IsTransient && notice.Key.Length <= Notice.MaxKey).GroupBy(notice => notice.Key, StringComparer.Ordinal))
+        foreach (
+            var group in notices
+                .Where(notice => !notice.IsTransient && notice.Key.Length <= Notice.MaxKey)
+                .GroupBy(notice => notice.Key, StringComparer.Ordinal)
+        )
         {
-            _all[group.Key] = new TrackedAlert(Merge([.. group]), _all.TryGetValue(group.Key, out var known) ? known.First : now, now);
+            _all[group.Key] = new TrackedAlert(
+                Merge([.. group]),
+                _all.TryGetValue(group.Key, out var known) ? known.First : now,
+                now
+            );
         }
 
         foreach (var expired in _all.Where(item => now - item.Value.Last >= Debounce).Select(item => item.Key).ToList())
@@ -36,7 +44,15 @@ internal sealed class AlertTracker
             _all.Remove(expired);
         }
 
-        Firing = [.. _all.Values.Where(tracked => tracked.Last == now && now - tracked.First >= Debounce).Select(tracked => tracked.Notice).OrderByDescending(notice => notice.IsOutage).ThenBy(notice => notice.Kind).ThenBy(notice => notice.Subject, StringComparer.Ordinal)];
+        Firing =
+        [
+            .. _all
+                .Values.Where(tracked => tracked.Last == now && now - tracked.First >= Debounce)
+                .Select(tracked => tracked.Notice)
+                .OrderByDescending(notice => notice.IsOutage)
+                .ThenBy(notice => notice.Kind)
+                .ThenBy(notice => notice.Subject, StringComparer.Ordinal),
+        ];
     }
 
     /// <summary>Returns how long the alert has been active.</summary>
@@ -47,12 +63,15 @@ internal sealed class AlertTracker
     /// </summary>
     public bool IsResolved(string key) => !_all.ContainsKey(key) && _now - _startedAt >= Debounce;
 
-    private static Notice Merge(IReadOnlyList<Notice> same) => same.Count == 1 ? same[0] : same[0] with
-    {
-        Text = string.Join(' ', same.Select(notice => notice.Text).Distinct()),
-        IsOutage = same.Any(notice => notice.IsOutage),
-        Components = [.. same.SelectMany(notice => notice.Components).Distinct()],
-    };
+    private static Notice Merge(IReadOnlyList<Notice> same) =>
+        same.Count == 1
+            ? same[0]
+            : same[0] with
+            {
+                Text = string.Join(' ', same.Select(notice => notice.Text).Distinct()),
+                IsOutage = same.Any(notice => notice.IsOutage),
+                Components = [.. same.SelectMany(notice => notice.Components).Distinct()],
+            };
 
     private sealed record TrackedAlert(Notice Notice, TimeSpan First, TimeSpan Last);
 }

@@ -8,7 +8,12 @@ namespace Pryvd.Notify;
 /// <param name="Firing">Alerts that are new since the last message.</param>
 /// <param name="Resolved">Alerts that have resolved since the last message.</param>
 /// <param name="StillFiring">Number of alerts from earlier messages that are still active.</param>
-internal sealed record Notification(string Cluster, IReadOnlyList<Notice> Firing, IReadOnlyList<ResolvedAlert> Resolved, int StillFiring)
+internal sealed record Notification(
+    string Cluster,
+    IReadOnlyList<Notice> Firing,
+    IReadOnlyList<ResolvedAlert> Resolved,
+    int StillFiring
+)
 {
     /// <summary>Alerts beyond this limit are only counted.</summary>
     private const int MaxLinesPerSection = 20;
@@ -17,7 +22,13 @@ internal sealed record Notification(string Cluster, IReadOnlyList<Notice> Firing
 
     /// <summary>Creates the message that a receiver test sends.</summary>
     public static Notification Test(string cluster, string node) =>
-        new(cluster, [], [], 0) { FixedContent = ($"[{cluster}] Test", $"This is a test notification from the cluster {cluster}. It was sent by the current leader, {node}.") };
+        new(cluster, [], [], 0)
+        {
+            FixedContent = (
+                $"[{cluster}] Test",
+                $"This is a test notification from the cluster {cluster}. It was sent by the current leader, {node}."
+            ),
+        };
 
     private (string Title, string Text)? FixedContent { get; init; }
 
@@ -31,12 +42,30 @@ internal sealed record Notification(string Cluster, IReadOnlyList<Notice> Firing
 
     public string Title => FixedContent?.Title ?? $"[{Cluster}] {Shorten(Summary)}";
 
-    public string Text => FixedContent?.Text ?? string.Join('\n', [
-        .. Section("OUTAGES", [.. Firing.Where(notice => notice.IsOutage).Select(notice => (notice.Topic, notice.Text))]),
-        .. Section("WARNINGS", [.. Firing.Where(notice => !notice.IsOutage).Select(notice => (notice.Topic, notice.Text))]),
-        .. Section("RESOLVED", [.. Resolved.Select(resolved => (Notice.TopicOf(resolved.Key), $"{Notice.NameOf(resolved.Key)}, after {Age.Format(resolved.LastedMs)}{(resolved.WasNotified ? "" : "; this alert could not be sent earlier")}"))]),
-        Footer(),
-    ]);
+    public string Text =>
+        FixedContent?.Text
+        ?? string.Join(
+            '\n',
+            [
+                .. Section("OUTAGES", [.. Firing.Where(notice => notice.IsOutage).Select(notice => (notice.Topic, notice.Text))]),
+                .. Section(
+                    "WARNINGS",
+                    [.. Firing.Where(notice => !notice.IsOutage).Select(notice => (notice.Topic, notice.Text))]
+                ),
+                .. Section(
+                    "RESOLVED",
+                    [
+                        .. Resolved.Select(resolved =>
+                            (
+                                Notice.TopicOf(resolved.Key),
+                                $"{Notice.NameOf(resolved.Key)}, after {Age.Format(resolved.LastedMs)}{(resolved.WasNotified ? "" : "; this alert could not be sent earlier")}"
+                            )
+                        ),
+                    ]
+                ),
+                Footer(),
+            ]
+        );
 
     private string Footer()
     {
@@ -53,13 +82,15 @@ internal sealed record Notification(string Cluster, IReadOnlyList<Notice> Firing
         return "'pryvd status' on any node shows all alerts.";
     }
 
-    private string Summary => Firing.Count switch
-    {
-        0 when IsAllClear => Resolved.Count == 1 ? $"Resolved: {Notice.NameOf(Resolved[0].Key)}" : "All alerts resolved",
-        0 => $"Resolved: {Notice.NameOf(Resolved[0].Key)}{(Resolved.Count > 1 ? $" and {Resolved.Count - 1} more" : "")}",
-        1 => Firing[0].Text,
-        _ => $"{Firing.Count} new alerts{(Firing.Count(notice => notice.IsOutage) is > 0 and var outages ? $", including {outages} {(outages == 1 ? "outage" : "outages")}" : "")}",
-    };
+    private string Summary =>
+        Firing.Count switch
+        {
+            0 when IsAllClear => Resolved.Count == 1 ? $"Resolved: {Notice.NameOf(Resolved[0].Key)}" : "All alerts resolved",
+            0 => $"Resolved: {Notice.NameOf(Resolved[0].Key)}{(Resolved.Count > 1 ? $" and {Resolved.Count - 1} more" : "")}",
+            1 => Firing[0].Text,
+            _ =>
+                $"{Firing.Count} new alerts{(Firing.Count(notice => notice.IsOutage) is > 0 and var outages ? $", including {outages} {(outages == 1 ? "outage" : "outages")}" : "")}",
+        };
 
     /// <summary>
     /// Truncates at the end of a sentence, or failing that of a word, so that a title never offers half a command to copy.
@@ -88,10 +119,25 @@ internal sealed record Notification(string Cluster, IReadOnlyList<Notice> Firing
     /// </summary>
     private static IEnumerable<string> Section(string title, IReadOnlyList<(string Topic, string Text)> alerts)
     {
-        var lines = (alerts.Count <= MaxLinesPerSection ? alerts.Select(alert => (Matter: alert, Count: 1)) : alerts.GroupBy(alert => alert.Topic).Select(same => (Matter: same.First(), Count: same.Count()))).Take(MaxLinesPerSection).ToList();
+        var lines = (
+            alerts.Count <= MaxLinesPerSection
+                ? alerts.Select(alert => (Matter: alert, Count: 1))
+                : alerts.GroupBy(alert => alert.Topic).Select(same => (Matter: same.First(), Count: same.Count()))
+        )
+            .Take(MaxLinesPerSection)
+            .ToList();
         var omitted = alerts.Count - lines.Sum(line => line.Count);
-        return alerts.Count == 0 ? []
-            : [title, .. lines.Select(line => $"- {(line.Count > 1 ? $"{line.Matter.Topic}, {line.Count} times: " : "")}{line.Matter.Text}"), .. omitted > 0 ? [$"- and {omitted} more"] : (string[])[], ""];
+        return alerts.Count == 0
+            ? []
+            :
+            [
+                title,
+                .. lines.Select(line =>
+                    $"- {(line.Count > 1 ? $"{line.Matter.Topic}, {line.Count} times: " : "")}{line.Matter.Text}"
+                ),
+                .. omitted > 0 ? [$"- and {omitted} more"] : (string[])[],
+                "",
+            ];
     }
 }
 

@@ -47,12 +47,29 @@ internal sealed class NotificationScheduler(NotificationState recorded)
     /// until the silence ends.</param>
     /// <param name="at">Monotonic time.</param>
     /// <param name="nowMs">Cluster time.</param>
-    public Notification? Next(string cluster, AlertTracker tracker, Func<Notice, bool> wants, Func<string, bool> isSilenced, TimeSpan at, long nowMs)
+    public Notification? Next(
+        string cluster,
+        AlertTracker tracker,
+        Func<Notice, bool> wants,
+        Func<string, bool> isSilenced,
+        TimeSpan at,
+        long nowMs
+    )
     {
         Current = Current with { Open = UpdateOpenAlerts(tracker, wants, isSilenced, nowMs) };
-        var resolved = Current.Open.Where(item => tracker.IsResolved(item.Key) && !isSilenced(item.Key)).Select(item => new ResolvedAlert(item.Key, Math.Max(0, nowMs - item.Value.SinceMs), item.Value.IsNotified)).ToList();
-        var firing = tracker.Firing.Where(notice => Current.Open.TryGetValue(notice.Key, out var alert) && !alert.IsNotified).ToList();
-        var notification = new Notification(cluster, firing, resolved, Current.Open.Count(item => item.Value.IsNotified && !tracker.IsResolved(item.Key)));
+        var resolved = Current
+            .Open.Where(item => tracker.IsResolved(item.Key) && !isSilenced(item.Key))
+            .Select(item => new ResolvedAlert(item.Key, Math.Max(0, nowMs - item.Value.SinceMs), item.Value.IsNotified))
+            .ToList();
+        var firing = tracker
+            .Firing.Where(notice => Current.Open.TryGetValue(notice.Key, out var alert) && !alert.IsNotified)
+            .ToList();
+        var notification = new Notification(
+            cluster,
+            firing,
+            resolved,
+            Current.Open.Count(item => item.Value.IsNotified && !tracker.IsResolved(item.Key))
+        );
         _pendingSince = notification.IsEmpty ? null : _pendingSince ?? at;
         return at - _pendingSince >= BatchWindow && MayTry(at) && !IsThrottled(nowMs) ? notification : null;
     }
@@ -61,9 +78,21 @@ internal sealed class NotificationScheduler(NotificationState recorded)
 
     public void OnSent(Notification notification, long nowMs)
     {
-        var open = Current.Open.RemoveRange(notification.Resolved.Select(alert => alert.Key)).SetItems(
-            notification.Firing.Where(notice => Current.Open.ContainsKey(notice.Key)).Select(notice => KeyValuePair.Create(notice.Key, Current.Open[notice.Key] with { IsNotified = true })));
-        Current = Current with { Open = open, SentMs = nowMs, DelayMs = nowMs - Current.SentMs is >= 0 and < DelayResetMs ? Math.Min(MaxDelayMs, 2 * Math.Max(Current.DelayMs, InitialDelayMs / 2)) : InitialDelayMs };
+        var open = Current
+            .Open.RemoveRange(notification.Resolved.Select(alert => alert.Key))
+            .SetItems(
+                notification
+                    .Firing.Where(notice => Current.Open.ContainsKey(notice.Key))
+                    .Select(notice => KeyValuePair.Create(notice.Key, Current.Open[notice.Key] with { IsNotified = true }))
+            );
+        Current = Current with
+        {
+            Open = open,
+            SentMs = nowMs,
+            DelayMs = nowMs - Current.SentMs is >= 0 and < DelayResetMs
+                ? Math.Min(MaxDelayMs, 2 * Math.Max(Current.DelayMs, InitialDelayMs / 2))
+                : InitialDelayMs,
+        };
         (_pendingSince, _isDue) = (null, true);
         OnReachable();
     }
@@ -98,11 +127,20 @@ internal sealed class NotificationScheduler(NotificationState recorded)
     /// <summary>A send time in the future is ignored, because the cluster time may have been set back.</summary>
     private bool IsThrottled(long nowMs) => nowMs >= Current.SentMs && nowMs - Current.SentMs < Current.DelayMs;
 
-    private System.Collections.Immutable.ImmutableSortedDictionary<string, OpenAlert> UpdateOpenAlerts(AlertTracker tracker, Func<Notice, bool> wants, Func<string, bool> isSilenced, long nowMs)
+    private System.Collections.Immutable.ImmutableSortedDictionary<string, OpenAlert> UpdateOpenAlerts(
+        AlertTracker tracker,
+        Func<Notice, bool> wants,
+        Func<string, bool> isSilenced,
+        long nowMs
+    )
     {
         var open = Current.Open.ToBuilder();
         open.RemoveRange(Current.Open.Where(item => !item.Value.IsNotified && isSilenced(item.Key)).Select(item => item.Key));
-        foreach (var notice in tracker.Firing.Where(notice => !Current.Open.ContainsKey(notice.Key) && !isSilenced(notice.Key) && wants(notice)).Take(NotificationState.MaxOpen - open.Count))
+        foreach (
+            var notice in tracker
+                .Firing.Where(notice => !Current.Open.ContainsKey(notice.Key) && !isSilenced(notice.Key) && wants(notice))
+                .Take(NotificationState.MaxOpen - open.Count)
+        )
         {
             open[notice.Key] = new OpenAlert(nowMs - (long)tracker.AgeOf(notice.Key).TotalMilliseconds, IsNotified: false);
         }

@@ -16,14 +16,19 @@ internal sealed class AdmissionService(NodeHost host, LeaderCalls leader) : Admi
     {
         if (!PeerProtocol.Supports(request.ProtocolVersion))
         {
-            throw new RpcException(new Status(
-                StatusCode.FailedPrecondition,
-                $"The joining node uses protocol version {request.ProtocolVersion}, but the cluster supports {PeerProtocol.Oldest} to {PeerProtocol.Version}; install the cluster's version on it."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.FailedPrecondition,
+                    $"The joining node uses protocol version {request.ProtocolVersion}, but the cluster supports {PeerProtocol.Oldest} to {PeerProtocol.Version}; install the cluster's version on it."
+                )
+            );
         }
 
         if (request.CalculateSize() > MaxRequestBytes)
         {
-            throw Errors.Invalid($"The join request has {request.CalculateSize()} bytes, but the limit is {MaxRequestBytes}; give the node fewer variables and set the others later.");
+            throw Errors.Invalid(
+                $"The join request has {request.CalculateSize()} bytes, but the limit is {MaxRequestBytes}; give the node fewer variables and set the others later."
+            );
         }
 
         return leader.CallAsync<AdmitReply>(request, context, new Model.Actor(host.RequireSession().NodeName, -1, 0));

@@ -109,7 +109,10 @@ internal sealed class ForwardedCallHandler : ILinkHandler
             var request = call.Request ?? new ForwardRequest();
             Authorize(request, caller.Node);
             var actor = ActorMessage.Read(request.Actor) with { Node = caller.Name, Remote = request.Remote };
-            reply = new ForwardReply { Reply = await _leader.AnswerAsync(request.Method, request.Request, actor, caller.Disconnected) };
+            reply = new ForwardReply
+            {
+                Reply = await _leader.AnswerAsync(request.Method, request.Request, actor, caller.Disconnected),
+            };
         }
         catch (Exception failure)
         {
@@ -119,14 +122,15 @@ internal sealed class ForwardedCallHandler : ILinkHandler
         Answer(call.Id, reply);
     }
 
-    private static ForwardReply ReplyOf(Exception failure) => failure switch
-    {
-        NotLeaderException => ReplyOf(StatusCode.Unavailable, "This node is not the leader, or no longer."),
-        RpcException refused => ReplyOf(refused.StatusCode, refused.Status.Detail),
-        StoreException fault => ReplyOf(StatusCode.Unavailable, fault.Message),
-        OperationCanceledException => ReplyOf(StatusCode.Unavailable, "The leader cancelled the call."),
-        _ => ReplyOf(StatusCode.Unknown, $"The leader failed to answer ({failure.GetType().Name}); see its log for details."),
-    };
+    private static ForwardReply ReplyOf(Exception failure) =>
+        failure switch
+        {
+            NotLeaderException => ReplyOf(StatusCode.Unavailable, "This node is not the leader, or no longer."),
+            RpcException refused => ReplyOf(refused.StatusCode, refused.Status.Detail),
+            StoreException fault => ReplyOf(StatusCode.Unavailable, fault.Message),
+            OperationCanceledException => ReplyOf(StatusCode.Unavailable, "The leader cancelled the call."),
+            _ => ReplyOf(StatusCode.Unknown, $"The leader failed to answer ({failure.GetType().Name}); see its log for details."),
+        };
 
     private static ForwardReply ReplyOf(StatusCode status, string message) => new() { Status = (int)status, Message = message };
 

@@ -16,27 +16,37 @@ namespace Pryvd.PeerPort;
 /// <summary>
 /// Serves the peer port's connections that were negotiated as links, each until it closes or is rejected with a reason.
 /// </summary>
-internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplicationProtocol, Func<ConnectionContext, ILinkHandler>> handlers)
+internal sealed class LinkListener(
+    ILogger logger,
+    IReadOnlyDictionary<SslApplicationProtocol, Func<ConnectionContext, ILinkHandler>> handlers
+)
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Routes connections by their negotiated protocol. A connection without one, such as a probe, is closed.</summary>
     /// <param name="http2">Handles gRPC connections.</param>
-    public ConnectionDelegate Dispatch(ConnectionDelegate http2) => connection =>
+    public ConnectionDelegate Dispatch(ConnectionDelegate http2) =>
+        connection =>
         {
-            if (connection.Features.Get<ITlsApplicationProtocolFeature>() is not { ApplicationProtocol.IsEmpty: false } negotiated)
+            if (
+                connection.Features.Get<ITlsApplicationProtocolFeature>() is not { ApplicationProtocol.IsEmpty: false } negotiated
+            )
             {
                 return Task.CompletedTask;
             }
 
-            return handlers.TryGetValue(new SslApplicationProtocol(negotiated.ApplicationProtocol.ToArray()), out var createHandler)
+            return handlers.TryGetValue(
+                new SslApplicationProtocol(negotiated.ApplicationProtocol.ToArray()),
+                out var createHandler
+            )
                 ? ServeAsync(connection, createHandler(connection))
                 : http2(connection);
         };
 
     private async Task ServeAsync(ConnectionContext connection, ILinkHandler handler)
     {
-        var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
+        var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested
+            ?? CancellationToken.None;
         using var closed = CancellationTokenSource.CreateLinkedTokenSource(stopping, connection.ConnectionClosed);
         try
         {
@@ -52,14 +62,25 @@ internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplic
 
             await DrainAsync(connection, closed.Token);
         }
-        catch (Exception failure) when (failure is IOException or SocketException or ObjectDisposedException or OperationCanceledException or ConnectionAbortedException)
+        catch (Exception failure)
+            when (failure
+                    is IOException
+                        or SocketException
+                        or ObjectDisposedException
+                        or OperationCanceledException
+                        or ConnectionAbortedException
+            )
         {
             // The peer opens a new link when it has something to send.
         }
     }
 
     /// <summary>Returns the reason why the link was rejected, or null if it closed normally.</summary>
-    private async Task<RpcException?> ReceiveUntilRejectedAsync(ConnectionContext connection, ILinkHandler handler, CancellationToken closed)
+    private async Task<RpcException?> ReceiveUntilRejectedAsync(
+        ConnectionContext connection,
+        ILinkHandler handler,
+        CancellationToken closed
+    )
     {
         try
         {
@@ -76,7 +97,12 @@ internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplic
         }
         catch (Exception malformed) when (malformed is WireFormatException or InvalidProtocolBufferException)
         {
-            logger.LogWarning("Rejected a malformed message from node {Node} at {Address}: {Reason}", NodeOf(connection), connection.RemoteEndPoint, malformed.Message);
+            logger.LogWarning(
+                "Rejected a malformed message from node {Node} at {Address}: {Reason}",
+                NodeOf(connection),
+                connection.RemoteEndPoint,
+                malformed.Message
+            );
             return new RpcException(new Status(StatusCode.Internal, $"Malformed message: {malformed.Message}"));
         }
     }

@@ -44,8 +44,11 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
             return;
         }
 
-        var session = opened as MemberSession
-            ?? throw new RpcException(new Status(StatusCode.FailedPrecondition, "This node is an observer and takes no part in consensus."));
+        var session =
+            opened as MemberSession
+            ?? throw new RpcException(
+                new Status(StatusCode.FailedPrecondition, "This node is an observer and takes no part in consensus.")
+            );
         Introduce(session, node, opening);
         session.Transport.OnPeerConnected(node, opening.Address);
         var answeredAt = host.Clock.GetTimestamp();
@@ -74,7 +77,14 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     public Task RejectAsync(RpcException rejection) =>
-        AnswerAsync(new LinkAnswer { Status = (int)rejection.StatusCode, Message = rejection.Status.Detail, NewerEpoch = (rejection as EpochOverException)?.Newer.Value ?? 0 });
+        AnswerAsync(
+            new LinkAnswer
+            {
+                Status = (int)rejection.StatusCode,
+                Message = rejection.Status.Detail,
+                NewerEpoch = (rejection as EpochOverException)?.Newer.Value ?? 0,
+            }
+        );
 
     /// <summary>
     /// The leader may have joined while this node was down. It must get replies, or it could never bring this node up to date
@@ -96,13 +106,20 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     /// </summary>
     private StartAnswer AnswerTo(StartQuestion question, Epoch epoch, string node, ClusterSession session)
     {
-        if (node == session.NodeId && epoch <= session.Epoch && question.Run != host.CloneDetector.RunId && host.CloneDetector.RecordProbe(question.Address))
+        if (
+            node == session.NodeId
+            && epoch <= session.Epoch
+            && question.Run != host.CloneDetector.RunId
+            && host.CloneDetector.RecordProbe(question.Address)
+        )
         {
             host.Logger.LogWarning("A copy of this machine was started at {Address} and was rejected", question.Address);
         }
 
         var (known, member) = (session.Store.Read().State.Nodes.Find(new NodeId(node)), new MemberId(question.Member));
-        var progress = session is MemberSession { Leads: true } leader ? leader.Runner.Status.Members.FirstOrDefault(item => item.Id == member) : null;
+        var progress = session is MemberSession { Leads: true } leader
+            ? leader.Runner.Status.Members.FirstOrDefault(item => item.Id == member)
+            : null;
         return new StartAnswer
         {
             Run = host.CloneDetector.RunId,
@@ -110,7 +127,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
             Addresses = { known is null ? [] : session.Channels.Addresses.CandidatesFor(node, known.Address) },
             Acknowledged = progress?.Match.Value ?? 0,
             Starts = known is null ? 0 : DiskCopies.StartsOf(known, member),
-            Hours = known is null || !(session.LeaderSilence < StartCheck.ReminderInterval) ? 0 : DiskCopies.HoursOf(known, member),
+            Hours =
+                known is null || !(session.LeaderSilence < StartCheck.ReminderInterval) ? 0 : DiskCopies.HoursOf(known, member),
             Commit = session.Commit.Value,
             Leads = session.Leads,
             Standbys = { question.WithStandbys ? StandbysOf(new NodeId(node), session) : [] },
@@ -121,12 +139,16 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     private Dictionary<string, long> StandbysOf(NodeId home, ClusterSession session)
     {
         var (running, self) = (session.Store.Read().State.Running, new NodeId(session.NodeId));
-        var assigned = running.Assignments.On(home)
+        var assigned = running
+            .Assignments.On(home)
             .Where(held => held.HomeFrom == 0 && (held.Standby == self || held.History.FormerStandby == self))
             .Select(held => held.Instance);
-        var removed = running.OrphanedHomes.Values.Where(left => left.Node == home && left.Standby == self).Select(left => left.Instance);
+        var removed = running
+            .OrphanedHomes.Values.Where(left => left.Node == home && left.Standby == self)
+            .Select(left => left.Instance);
         var kept = assigned.Concat(removed).ToHashSet();
-        return host.Workloads.ReadStandbys()
+        return host
+            .Workloads.ReadStandbys()
             .Where(copy => kept.Contains(copy.Key))
             .OrderByDescending(copy => copy.Value.SnapshotTimeMs)
             .Take(MaxStandbys)
@@ -137,7 +159,9 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(closed);
         deadline.CancelAfter(OpeningTimeout);
-        return LinkOpening.Parser.ParseFrom(await LinkRecords.ReadFirstAsync(connection.Transport.Input, MaxOpeningBytes, deadline.Token));
+        return LinkOpening.Parser.ParseFrom(
+            await LinkRecords.ReadFirstAsync(connection.Transport.Input, MaxOpeningBytes, deadline.Token)
+        );
     }
 
     private Task AcceptAsync(MemberSession session) => AnswerAsync(new LinkAnswer { Moved = { session.Transport.Moved } });
@@ -161,7 +185,12 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         }
         else if (member.Node != node)
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {node} sent a message as member {message.From}; a node may act only for itself."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.PermissionDenied,
+                    $"Node {node} sent a message as member {message.From}; a node may act only for itself."
+                )
+            );
         }
 
         return message;
@@ -174,7 +203,12 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     {
         if (session.Store.Read().State.Nodes.Find(new NodeId(node)) is { } known && !known.MayOperate())
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {known.Name} joined to observe and has the tag operate=no, so it takes no part in elections."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.PermissionDenied,
+                    $"Node {known.Name} joined to observe and has the tag operate=no, so it takes no part in elections."
+                )
+            );
         }
     }
 }

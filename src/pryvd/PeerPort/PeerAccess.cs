@@ -21,8 +21,7 @@ internal sealed class PeerAccess(NodeHost host)
 
     /// <summary>Returns the id of the calling node, which may act only for itself.</summary>
     /// <exception cref="RpcException">The caller does not belong to the cluster, or no longer does.</exception>
-    public string RequireNode(ServerCallContext context) =>
-        RequireNode(context.GetHttpContext().Features);
+    public string RequireNode(ServerCallContext context) => RequireNode(context.GetHttpContext().Features);
 
     /// <inheritdoc cref="RequireNode(ServerCallContext)"/>
     /// <param name="connection">Features of the connection.</param>
@@ -30,9 +29,7 @@ internal sealed class PeerAccess(NodeHost host)
     {
         var certificate = connection.Get<ITlsConnectionFeature>()?.ClientCertificate;
         var session = host.RequireSession();
-        var check = certificate is null
-            ? session.Certificates.CheckClient(null)
-            : Check(session.Certificates, certificate);
+        var check = certificate is null ? session.Certificates.CheckClient(null) : Check(session.Certificates, certificate);
 
         if (!check.IsMember)
         {
@@ -41,8 +38,16 @@ internal sealed class PeerAccess(NodeHost host)
 
         var view = session.Store.Read();
         var node = view.State.Nodes.Find(new NodeId(check.Name!.NodeId));
-        return view.IsRevoked(check.Serial!) || node is { IsRemoved: true } || (node is null && NodeTransactionExtensions.MayBePrunedRevocation(view.State, certificate!.NotAfter.ToUniversalTime()))
-            ? throw Deny($"Node {node?.Name ?? check.Name.NodeId} was removed from the cluster and its certificate revoked. To rejoin, run 'pryvd leave --force' on that node and join with a new token.")
+        return
+            view.IsRevoked(check.Serial!)
+            || node is { IsRemoved: true }
+            || (
+                node is null
+                && NodeTransactionExtensions.MayBePrunedRevocation(view.State, certificate!.NotAfter.ToUniversalTime())
+            )
+            ? throw Deny(
+                $"Node {node?.Name ?? check.Name.NodeId} was removed from the cluster and its certificate revoked. To rejoin, run 'pryvd leave --force' on that node and join with a new token."
+            )
             : check.Name.NodeId;
     }
 
@@ -83,7 +88,8 @@ internal sealed class PeerAccess(NodeHost host)
     /// <summary>Authorizes a call that a node makes on behalf of an operator.</summary>
     /// <exception cref="RpcException">The node does not belong to the cluster, or its operators may not make this
     /// call.</exception>
-    public void RequireOperator(ServerCallContext context, IMessage request) => RequireOperator(RequireNode(context), context.Method, MethodAccess.RevealsSecrets(request));
+    public void RequireOperator(ServerCallContext context, IMessage request) =>
+        RequireOperator(RequireNode(context), context.Method, MethodAccess.RevealsSecrets(request));
 
     /// <param name="node">The calling node.</param>
     /// <param name="method">The method that the operator called.</param>
@@ -91,7 +97,11 @@ internal sealed class PeerAccess(NodeHost host)
     /// <exception cref="RpcException">Operators on that node may not make this call.</exception>
     public void RequireOperator(string node, string method, bool revealsSecrets)
     {
-        if ((revealsSecrets || MethodAccess.IsWrite(method)) && host.RequireSession().Store.Read().State.Nodes.Find(new NodeId(node)) is { } callerNode && !callerNode.MayOperate())
+        if (
+            (revealsSecrets || MethodAccess.IsWrite(method))
+            && host.RequireSession().Store.Read().State.Nodes.Find(new NodeId(node)) is { } callerNode
+            && !callerNode.MayOperate()
+        )
         {
             throw Deny(callerNode.ReadOnlyMessage());
         }

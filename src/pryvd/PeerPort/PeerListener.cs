@@ -26,25 +26,44 @@ internal static class PeerListener
 {
     /// <exception cref="StartupException">The port cannot be bound.</exception>
     public static async Task<WebApplication> StartAsync(
-        IPEndPoint listen, NodeHost host, LeaderCalls leader, ArtifactStore artifacts, StreamServer streams, NodeHealth health, Serilog.ILogger log)
+        IPEndPoint listen,
+        NodeHost host,
+        LeaderCalls leader,
+        ArtifactStore artifacts,
+        StreamServer streams,
+        NodeHealth health,
+        Serilog.ILogger log
+    )
     {
         var access = new PeerAccess(host);
-        var links = new LinkListener(host.Logger, new Dictionary<SslApplicationProtocol, Func<ConnectionContext, ILinkHandler>>
-        {
-            [PeerProtocol.Messages] = connection => new MessageLink(host, access, connection),
-            [PeerProtocol.Calls] = connection => new ForwardedCallHandler(host, leader, access, connection),
-            [PeerProtocol.Streams] = connection => new StreamLink(streams, access, connection),
-        });
+        var links = new LinkListener(
+            host.Logger,
+            new Dictionary<SslApplicationProtocol, Func<ConnectionContext, ILinkHandler>>
+            {
+                [PeerProtocol.Messages] = connection => new MessageLink(host, access, connection),
+                [PeerProtocol.Calls] = connection => new ForwardedCallHandler(host, leader, access, connection),
+                [PeerProtocol.Streams] = connection => new StreamLink(streams, access, connection),
+            }
+        );
         var builder = GrpcApp.CreateBuilder(log, StoreFaults.ToRpcException, PeerProtocol.MaxMessageBytes);
-        builder.Services.AddSingleton(new PeerService(host, leader, artifacts, access)).AddSingleton(new AdmissionService(host, leader)).AddSingleton(health.Service);
+        builder
+            .Services.AddSingleton(new PeerService(host, leader, artifacts, access))
+            .AddSingleton(new AdmissionService(host, leader))
+            .AddSingleton(health.Service);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Limits.MaxConcurrentConnections = 10_000;
-            kestrel.Listen(listen, endpoint => endpoint.UseHttps(new TlsHandshakeCallbackOptions
-            {
-                OnConnection = _ => ValueTask.FromResult(ServerOptions(host)),
-                HandshakeTimeout = TimeSpan.FromSeconds(10),
-            }).Use(links.Dispatch));
+            kestrel.Listen(listen, endpoint =>
+                endpoint
+                    .UseHttps(
+                        new TlsHandshakeCallbackOptions
+                        {
+                            OnConnection = _ => ValueTask.FromResult(ServerOptions(host)),
+                            HandshakeTimeout = TimeSpan.FromSeconds(10),
+                        }
+                    )
+                    .Use(links.Dispatch)
+            );
         });
         var app = builder.BuildGrpcApp();
         app.MapGrpcService<PeerService>();
@@ -59,7 +78,9 @@ internal static class PeerListener
         {
             await app.DisposeAsync();
             throw new StartupException(
-                $"The peer port {listen} cannot be bound: {failure.Message} Stop what uses it, or choose another with --listen.", failure);
+                $"The peer port {listen} cannot be bound: {failure.Message} Stop what uses it, or choose another with --listen.",
+                failure
+            );
         }
     }
 
@@ -68,12 +89,23 @@ internal static class PeerListener
     /// </summary>
     private static SslServerAuthenticationOptions ServerOptions(NodeHost host)
     {
-        var identity = host.Identity ?? throw new AuthenticationException("This node has no certificate yet; it belongs to no cluster.");
+        var identity = host.Identity
+            ?? throw new AuthenticationException("This node has no certificate yet; it belongs to no cluster.");
         return new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = SslStreamCertificateContext.Create(identity.Certificate, additionalCertificates: null, offline: true),
+            ServerCertificateContext = SslStreamCertificateContext.Create(
+                identity.Certificate,
+                additionalCertificates: null,
+                offline: true
+            ),
             ClientCertificateRequired = true,
-            ApplicationProtocols = [SslApplicationProtocol.Http2, PeerProtocol.Messages, PeerProtocol.Calls, PeerProtocol.Streams],
+            ApplicationProtocols =
+            [
+                SslApplicationProtocol.Http2,
+                PeerProtocol.Messages,
+                PeerProtocol.Calls,
+                PeerProtocol.Streams,
+            ],
             EnabledSslProtocols = SslProtocols.Tls13,
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
             AllowRenegotiation = false,

@@ -3,9 +3,9 @@ using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Api;
-using Pryvd.LogCollection;
 using Pryvd.Commands;
 using Pryvd.Identity;
+using Pryvd.LogCollection;
 using Pryvd.Membership;
 using Pryvd.Peers;
 using Pryvd.Sessions;
@@ -24,19 +24,21 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
     {
         access.RequireNode(context);
         var session = host.RequireSession();
-        return Task.FromResult(new HelloReply
-        {
-            ClusterId = session.ClusterId,
-            NodeId = session.NodeId,
-            Node = session.NodeName,
-            Member = (session as MemberSession)?.LogIdentity.Member.ToString() ?? "",
-            Epoch = session.Epoch.Value,
-            ProtocolVersion = PeerProtocol.Version,
-            CommandVersion = CommandVersions.Known,
-            Version = LocalNodeInfo.Version,
-            LeaderAddress = session.Leads ? host.Address : session.Leader?.Address ?? "",
-            HasCustody = host.IdentityFolder.KeyStore.Exists,
-        });
+        return Task.FromResult(
+            new HelloReply
+            {
+                ClusterId = session.ClusterId,
+                NodeId = session.NodeId,
+                Node = session.NodeName,
+                Member = (session as MemberSession)?.LogIdentity.Member.ToString() ?? "",
+                Epoch = session.Epoch.Value,
+                ProtocolVersion = PeerProtocol.Version,
+                CommandVersion = CommandVersions.Known,
+                Version = LocalNodeInfo.Version,
+                LeaderAddress = session.Leads ? host.Address : session.Leader?.Address ?? "",
+                HasCustody = host.IdentityFolder.KeyStore.Exists,
+            }
+        );
     }
 
     public override Task<TakeCustodyReply> TakeCustody(TakeCustodyRequest request, ServerCallContext context)
@@ -45,7 +47,12 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         var identity = host.RequireSession().Identity;
         if (!host.RequireSession().Configuration.IsEmpty && !host.RequireSession().IsVoter(sender))
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {sender} is not a voter; only voters hold and distribute the keys."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.PermissionDenied,
+                    $"Node {sender} is not a voter; only voters hold and distribute the keys."
+                )
+            );
         }
 
         using var keys = ClusterKeys.FromMessage(request);
@@ -67,7 +74,11 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         return leader.CallAsync<RenewReply>(request, context, new Model.Actor(request.NodeId, -1, 0));
     }
 
-    public override Task FetchArtifact(FetchArtifactRequest request, IServerStreamWriter<ArtifactPiece> responseStream, ServerCallContext context)
+    public override Task FetchArtifact(
+        FetchArtifactRequest request,
+        IServerStreamWriter<ArtifactPiece> responseStream,
+        ServerCallContext context
+    )
     {
         access.RequireNode(context);
         return _artifacts.SendAsync(request, responseStream, context);
@@ -88,35 +99,62 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         var session = host.RequireSession();
 
         // A node from an older epoch is told to start over instead of being rejected.
-        SessionCheck.Require(host, session, node, request.ProtocolVersion, request.ClusterId, new Epoch(Math.Max(request.Epoch, session.Epoch.Value)));
-        return PullServer.ServeAsync(session, node, request, responseStream, () => access.RequireNode(context), context.CancellationToken);
+        SessionCheck.Require(
+            host,
+            session,
+            node,
+            request.ProtocolVersion,
+            request.ClusterId,
+            new Epoch(Math.Max(request.Epoch, session.Epoch.Value))
+        );
+        return PullServer.ServeAsync(
+            session,
+            node,
+            request,
+            responseStream,
+            () => access.RequireNode(context),
+            context.CancellationToken
+        );
     }
 
     public override Task<BecomeCandidateReply> BecomeCandidate(BecomeCandidateRequest request, ServerCallContext context)
     {
         var node = access.RequireNode(context);
-        var session = host.RequireSession() as ObserverSession
+        var session =
+            host.RequireSession() as ObserverSession
             ?? throw new RpcException(new Status(StatusCode.FailedPrecondition, "This node is already a member."));
         if (session.Leader?.Node != node)
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, $"Node {node} is not the leader, as far as this node knows."));
+            throw new RpcException(
+                new Status(StatusCode.Unavailable, $"Node {node} is not the leader, as far as this node knows.")
+            );
         }
 
         _ = Task.Run(() => CandidateFlow.RunAsync(host, session));
         return Task.FromResult(new BecomeCandidateReply());
     }
 
-    public override Task ReadLogs(Pryv.V1.ReadLogsRequest request, IServerStreamWriter<Pryv.V1.LogLines> responseStream, ServerCallContext context)
+    public override Task ReadLogs(
+        Pryv.V1.ReadLogsRequest request,
+        IServerStreamWriter<Pryv.V1.LogLines> responseStream,
+        ServerCallContext context
+    )
     {
         access.RequireNode(context);
         return _logs.ReadLocal(request, responseStream, context);
     }
 
-    public override Task CollectLogs(IAsyncStreamReader<LogBatch> requestStream, IServerStreamWriter<LogBatchStored> responseStream, ServerCallContext context) =>
-        _collected.ReceiveAsync(new Model.NodeId(access.RequireNode(context)), requestStream, responseStream, context);
+    public override Task CollectLogs(
+        IAsyncStreamReader<LogBatch> requestStream,
+        IServerStreamWriter<LogBatchStored> responseStream,
+        ServerCallContext context
+    ) => _collected.ReceiveAsync(new Model.NodeId(access.RequireNode(context)), requestStream, responseStream, context);
 
-    public override Task FindLogs(Pryv.V1.FindLogsRequest request, IServerStreamWriter<Pryv.V1.FoundLogs> responseStream, ServerCallContext context) =>
-        _collected.FindAsync(new Model.NodeId(access.RequireNode(context)), request, responseStream, context);
+    public override Task FindLogs(
+        Pryv.V1.FindLogsRequest request,
+        IServerStreamWriter<Pryv.V1.FoundLogs> responseStream,
+        ServerCallContext context
+    ) => _collected.FindAsync(new Model.NodeId(access.RequireNode(context)), request, responseStream, context);
 
     public override Task<Pryv.V1.DecideDataReply> DecideData(Pryv.V1.DecideDataRequest request, ServerCallContext context)
     {
@@ -144,11 +182,26 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         var session = host.RequireSession();
         await Reads.ConfirmAsync(session, context);
         var (isRemoved, state) = (access.IsRemoved(context), session.Store.Read().State);
-        var elsewhere = isRemoved ? state.Running.Assignments.All.Where(assignment => assignment.Spec.KeepsData && state.Nodes.Find(assignment.Node) is { } node && Model.Components.RouteTable.IsServing(state, assignment, node) && !Operations.RestoreJob.WasRecentlyReplaced(state, assignment.Instance)) : [];
-        return new RemovalAnswer { Removed = isRemoved, Epoch = session.Epoch.Value, Elsewhere = { elsewhere.Select(assignment => assignment.Instance.ToString()) } };
+        var elsewhere = isRemoved
+            ? state.Running.Assignments.All.Where(assignment =>
+                assignment.Spec.KeepsData
+                && state.Nodes.Find(assignment.Node) is { } node
+                && Model.Components.RouteTable.IsServing(state, assignment, node)
+                && !Operations.RestoreJob.WasRecentlyReplaced(state, assignment.Instance)
+            )
+            : [];
+        return new RemovalAnswer
+        {
+            Removed = isRemoved,
+            Epoch = session.Epoch.Value,
+            Elsewhere = { elsewhere.Select(assignment => assignment.Instance.ToString()) },
+        };
     }
 
-    public override Task<Pryv.V1.RenderInstanceReply> RenderInstance(Pryv.V1.RenderInstanceRequest request, ServerCallContext context)
+    public override Task<Pryv.V1.RenderInstanceReply> RenderInstance(
+        Pryv.V1.RenderInstanceRequest request,
+        ServerCallContext context
+    )
     {
         access.RequireOperator(context, request);
         return host.Workloads.RenderAsync(request, context.CancellationToken);

@@ -20,20 +20,31 @@ internal static class SessionCheck
     {
         if (cluster != session.ClusterId)
         {
-            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"The message is for cluster {cluster}, but this node belongs to another cluster."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.FailedPrecondition,
+                    $"The message is for cluster {cluster}, but this node belongs to another cluster."
+                )
+            );
         }
 
         // Checked before the version, because a peer from an old epoch must learn that whatever version it runs.
         if (epoch < session.Epoch)
         {
-            throw new EpochOverException(new Status(StatusCode.FailedPrecondition, StartCheck.OldEpochMessage(epoch, session.Epoch, session.Context)), session.Epoch);
+            throw new EpochOverException(
+                new Status(StatusCode.FailedPrecondition, StartCheck.OldEpochMessage(epoch, session.Epoch, session.Context)),
+                session.Epoch
+            );
         }
 
         if (!PeerProtocol.Supports(version))
         {
-            throw new RpcException(new Status(
-                StatusCode.FailedPrecondition,
-                $"The peer uses protocol version {version}, but this node supports {PeerProtocol.Oldest} to {PeerProtocol.Version}; upgrade the older one."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.FailedPrecondition,
+                    $"The peer uses protocol version {version}, but this node supports {PeerProtocol.Oldest} to {PeerProtocol.Version}; upgrade the older one."
+                )
+            );
         }
 
         if (epoch > session.Epoch)
@@ -44,7 +55,9 @@ internal static class SessionCheck
                 _ = host.RetireAsync(session, StartCheck.OldEpochMessage(session.Epoch, epoch, session.Context));
             }
 
-            throw new RpcException(new Status(StatusCode.Unavailable, $"This node is still in epoch {session.Epoch} and cannot continue."));
+            throw new RpcException(
+                new Status(StatusCode.Unavailable, $"This node is still in epoch {session.Epoch} and cannot continue.")
+            );
         }
     }
 }

@@ -34,7 +34,12 @@ internal sealed class ForwardLink : IDisposable
     /// <param name="dial">Opens the connection. Calls are queued until it is open.</param>
     public ForwardLink(Func<CancellationToken, Task<OpenLink>> dial)
     {
-        _deadlineTimer = new Timer(static link => ((ForwardLink)link!).CheckDeadlines(), this, Timeout.Infinite, Timeout.Infinite);
+        _deadlineTimer = new Timer(
+            static link => ((ForwardLink)link!).CheckDeadlines(),
+            this,
+            Timeout.Infinite,
+            Timeout.Infinite
+        );
         _pump = () => Volatile.Read(ref _writer)?.Pump();
         _ = RunAsync(dial);
     }
@@ -47,7 +52,12 @@ internal sealed class ForwardLink : IDisposable
     {
         if (request.CalculateSize() > MaxCallBytes)
         {
-            throw new RpcException(new Status(StatusCode.InvalidArgument, $"The request is too large to be forwarded to the leader; the limit is {MaxCallBytes} bytes."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.InvalidArgument,
+                    $"The request is too large to be forwarded to the leader; the limit is {MaxCallBytes} bytes."
+                )
+            );
         }
 
         var id = Interlocked.Increment(ref _id);
@@ -55,7 +65,10 @@ internal sealed class ForwardLink : IDisposable
         _waiting[id] = call;
         if (!_queue.Writer.TryWrite(new ForwardCall { Id = id, Request = request }))
         {
-            Fail(id, _broken ?? new RpcException(new Status(StatusCode.Unavailable, "too many calls are waiting for the leader")));
+            Fail(
+                id,
+                _broken ?? new RpcException(new Status(StatusCode.Unavailable, "too many calls are waiting for the leader"))
+            );
         }
         else if (Volatile.Read(ref _broken) is { } broken)
         {
@@ -70,7 +83,8 @@ internal sealed class ForwardLink : IDisposable
         return call.Task;
     }
 
-    public void Dispose() => Break(new RpcException(new Status(StatusCode.Unavailable, "the connection to the leader was closed")));
+    public void Dispose() =>
+        Break(new RpcException(new Status(StatusCode.Unavailable, "the connection to the leader was closed")));
 
     private async Task RunAsync(Func<CancellationToken, Task<OpenLink>> dial)
     {
@@ -80,7 +94,13 @@ internal sealed class ForwardLink : IDisposable
             await using var stream = link.Stream;
             var writer = new LinkWriter<ForwardCall>(stream, _queue.Reader, LinkRecords.Write);
             Volatile.Write(ref _writer, writer);
-            await link.RunAsync(writer, LinkRecords.ReaderOf(stream, ReadBytes), PeerProtocol.MaxMessageBytes, HandleReply, _stop.Token);
+            await link.RunAsync(
+                writer,
+                LinkRecords.ReaderOf(stream, ReadBytes),
+                PeerProtocol.MaxMessageBytes,
+                HandleReply,
+                _stop.Token
+            );
         }
         catch (RpcException failure)
         {
@@ -148,7 +168,11 @@ internal sealed class ForwardLink : IDisposable
         _deadlineTimer.Dispose();
 
         // Fail the calls on another thread, because this one may hold a lock that their continuations need.
-        ThreadPool.UnsafeQueueUserWorkItem(static link => link.link.FailAll(link.failure), (link: this, failure), preferLocal: false);
+        ThreadPool.UnsafeQueueUserWorkItem(
+            static link => link.link.FailAll(link.failure),
+            (link: this, failure),
+            preferLocal: false
+        );
     }
 
     private void FailAll(RpcException failure)

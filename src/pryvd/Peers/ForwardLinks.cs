@@ -39,7 +39,10 @@ public sealed class ForwardLinks(PeerChannels channels) : IDisposable
             if (_link is null || _link.IsBroken || _to != leader)
             {
                 _link?.Dispose();
-                (_link, _to) = (new ForwardLink(cancel => channels.LinkAsync(leader.Node, leader.Address, PeerProtocol.Calls, cancel)), leader);
+                (_link, _to) = (
+                    new ForwardLink(cancel => channels.LinkAsync(leader.Node, leader.Address, PeerProtocol.Calls, cancel)),
+                    leader
+                );
             }
 
             return _link;

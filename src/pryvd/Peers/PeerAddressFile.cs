@@ -22,14 +22,23 @@ public sealed partial class PeerAddressFile(string path, string ownNode)
             return [];
         }
 
-        return [.. ReadEntries().Where(e => e is { Node: not null, Address: not null } && MemberId.TryParse(e.Member, out _)).Select(ToMember)];
+        return
+        [
+            .. ReadEntries()
+                .Where(e => e is { Node: not null, Address: not null } && MemberId.TryParse(e.Member, out _))
+                .Select(ToMember),
+        ];
     }
 
-    public void Remember(Configuration configuration) => Write(
-        [.. configuration.Members.Values.Where(m => m.Node != ownNode).Select(m => new Entry(m.Node, m.Id.ToString(), m.Address))]);
+    public void Remember(Configuration configuration) =>
+        Write([
+            .. configuration
+                .Members.Values.Where(m => m.Node != ownNode)
+                .Select(m => new Entry(m.Node, m.Id.ToString(), m.Address)),
+        ]);
 
-    public void Remember(IEnumerable<Pryv.Internal.V1.PeerAddress> peers) => Write(
-        [.. peers.Where(p => p.NodeId != ownNode).Select(p => new Entry(p.NodeId, p.Member, p.Address))]);
+    public void Remember(IEnumerable<Pryv.Internal.V1.PeerAddress> peers) =>
+        Write([.. peers.Where(p => p.NodeId != ownNode).Select(p => new Entry(p.NodeId, p.Member, p.Address))]);
 
     /// <summary>
     /// A damaged file is treated as missing. It holds nothing that the cluster does not know, and is rewritten.
@@ -52,7 +61,11 @@ public sealed partial class PeerAddressFile(string path, string ownNode)
         {
             if (_written is null || !_written.SequenceEqual(entries))
             {
-                DurableFile.Write(path, JsonSerializer.SerializeToUtf8Bytes(entries, EntryJsonContext.Default.IReadOnlyListEntry), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+                DurableFile.Write(
+                    path,
+                    JsonSerializer.SerializeToUtf8Bytes(entries, EntryJsonContext.Default.IReadOnlyListEntry),
+                    UnixFileMode.UserRead | UnixFileMode.UserWrite
+                );
                 _written = entries;
             }
         }

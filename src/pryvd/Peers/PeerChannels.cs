@@ -5,8 +5,8 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Pryv.Internal.V1;
 using Pryvd.Identity;
-using Pryvd.Peers.Links;
 using Pryvd.Peers.Addresses;
+using Pryvd.Peers.Links;
 using Pryvd.Rpc;
 
 namespace Pryvd.Peers;
@@ -15,7 +15,8 @@ namespace Pryvd.Peers;
 /// Mutual TLS connections to peers, with one channel per node and address. The peer's certificate must identify the expected
 /// node.
 /// </summary>
-public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertificates validator, Action<PeerCheck> onRejected) : IDisposable
+public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertificates validator, Action<PeerCheck> onRejected)
+    : IDisposable
 {
     /// <summary>
     /// After a network outage, TCP retransmits late, by up to the length of the outage. A new connection works at once, so a
@@ -35,7 +36,8 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     public Peer.PeerClient Client(string node, string address) => new(Channel(node, Addresses.CandidatesFor(node, address)[0]));
 
     /// <inheritdoc cref="Client"/>
-    public ProgramStreams.ProgramStreamsClient Streams(string node, string address) => new PeerStreams(cancel => LinkAsync(node, address, PeerProtocol.Streams, cancel));
+    public ProgramStreams.ProgramStreamsClient Streams(string node, string address) =>
+        new PeerStreams(cancel => LinkAsync(node, address, PeerProtocol.Streams, cancel));
 
     /// <exception cref="RpcException">The session has ended.</exception>
     public GrpcChannel Channel(string node, string address)
@@ -59,7 +61,9 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     {
         var end = _linksEnd.Token;
         var tls = PeerTls.Client(certificate(), validator, node, onRejected, protocol);
-        var (stream, source) = _closed ? throw SessionEnded() : await Addresses.DialAsync(node, address, candidate => LinkDialer.DialAsync(candidate, tls, cancel));
+        var (stream, source) = _closed
+            ? throw SessionEnded()
+            : await Addresses.DialAsync(node, address, candidate => LinkDialer.DialAsync(candidate, tls, cancel));
         return new OpenLink(stream, end, source);
     }
 
@@ -91,13 +95,16 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     {
         var handler = GrpcTransport.MutualTls(certificate, (_, presented, _, _) => Accept(presented as X509Certificate2, node));
         (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = KeepAlive;
-        return GrpcChannel.ForAddress($"https://{address}", new GrpcChannelOptions
-        {
-            HttpHandler = handler,
-            DisposeHttpClient = true,
-            MaxReceiveMessageSize = PeerProtocol.MaxMessageBytes,
-            MaxSendMessageSize = PeerProtocol.MaxMessageBytes,
-        });
+        return GrpcChannel.ForAddress(
+            $"https://{address}",
+            new GrpcChannelOptions
+            {
+                HttpHandler = handler,
+                DisposeHttpClient = true,
+                MaxReceiveMessageSize = PeerProtocol.MaxMessageBytes,
+                MaxSendMessageSize = PeerProtocol.MaxMessageBytes,
+            }
+        );
     }
 
     private bool Accept(X509Certificate2? presented, string node)

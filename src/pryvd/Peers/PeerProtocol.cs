@@ -28,22 +28,32 @@ public static class PeerProtocol
     public const int MaxMessageBytes = 8 * 1024 * 1024;
 
     /// <summary>Creates the opening record of a link whose messages can be answered at <paramref name="address"/>.</summary>
-    public static LinkOpening OpeningOf(LogIdentity own, string address) => new(QuestionOf(own)) { Member = own.Member.Value, Address = address };
+    public static LinkOpening OpeningOf(LogIdentity own, string address) =>
+        new(QuestionOf(own)) { Member = own.Member.Value, Address = address };
 
     /// <summary>Creates the opening record of a link that is opened only for a query.</summary>
-    public static LinkOpening QuestionOf(LogIdentity own) => new()
-    {
-        ProtocolVersion = Version,
-        ClusterId = own.Cluster.ToString("N"),
-        Epoch = own.Epoch.Value,
-    };
+    public static LinkOpening QuestionOf(LogIdentity own) =>
+        new()
+        {
+            ProtocolVersion = Version,
+            ClusterId = own.Cluster.ToString("N"),
+            Epoch = own.Epoch.Value,
+        };
 
     /// <summary>Creates the opening record of a link that asks whether a node may start.</summary>
     /// <param name="own">The identity of the node's log.</param>
     /// <param name="run">The id of this run of its daemon.</param>
     /// <param name="address">The address at which the node would be reachable.</param>
     public static LinkOpening StartOf(LogIdentity own, string run, string address) =>
-        new(QuestionOf(own)) { Start = new StartQuestion { Run = run, Address = address, Member = own.Member.Value } };
+        new(QuestionOf(own))
+        {
+            Start = new StartQuestion
+            {
+                Run = run,
+                Address = address,
+                Member = own.Member.Value,
+            },
+        };
 
     public static bool Supports(uint version) => version is >= Oldest and <= Version;
 }

@@ -13,7 +13,13 @@ internal sealed class PeerStreams(Func<CancellationToken, Task<OpenLink>> dial) 
         var link = dial(lifetime.Token);
         var stream = StreamOf(link);
         return new AsyncDuplexStreamingCall<StreamPiece, StreamPiece>(
-            new ChunkWriter(cancel => stream.WaitAsync(cancel)), new ChunkReader(cancel => stream.WaitAsync(cancel)), Task.FromResult(new Metadata()), () => Status.DefaultSuccess, () => [], () => End(lifetime, stream));
+            new ChunkWriter(cancel => stream.WaitAsync(cancel)),
+            new ChunkReader(cancel => stream.WaitAsync(cancel)),
+            Task.FromResult(new Metadata()),
+            () => Status.DefaultSuccess,
+            () => [],
+            () => End(lifetime, stream)
+        );
     }
 
     private static async Task<Stream> StreamOf(Task<OpenLink> link) => (await link).Stream;
@@ -21,7 +27,10 @@ internal sealed class PeerStreams(Func<CancellationToken, Task<OpenLink>> dial) 
     private static void End(CancellationTokenSource lifetime, Task<Stream> stream)
     {
         lifetime.Cancel();
-        _ = stream.ContinueWith(opened => opened.IsCompletedSuccessfully ? opened.Result.DisposeAsync().AsTask() : Task.FromResult(opened.Exception), TaskScheduler.Default);
+        _ = stream.ContinueWith(
+            opened => opened.IsCompletedSuccessfully ? opened.Result.DisposeAsync().AsTask() : Task.FromResult(opened.Exception),
+            TaskScheduler.Default
+        );
         lifetime.Dispose();
     }
 }

@@ -10,20 +10,32 @@ internal static class AutoPorts
     /// <param name="existing">The port numbers that the instance already has on the node, which it keeps.</param>
     /// <param name="after">New numbers are higher than this one.</param>
     /// <returns>Null if the range is exhausted.</returns>
-    public static SortedDictionary<string, int>? Allocate(NodeSlot slot, ComponentSpec spec, InstanceId instance, IReadOnlyDictionary<string, int>? existing, Settings settings, int after = 0)
+    public static SortedDictionary<string, int>? Allocate(
+        NodeSlot slot,
+        ComponentSpec spec,
+        InstanceId instance,
+        IReadOnlyDictionary<string, int>? existing,
+        Settings settings,
+        int after = 0
+    )
     {
         var allocated = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var taken = spec.Ports.Where(port => port.Fixed is not null).Select(port => port.Fixed!.Value).ToHashSet();
         var next = Math.Max(settings.PortsFirst, after + 1);
         foreach (var port in spec.Ports)
         {
-            if (port.Fixed is { } number || (existing is not null && existing.TryGetValue(port.Name, out number) && taken.Add(number)))
+            if (
+                port.Fixed is { } number
+                || (existing is not null && existing.TryGetValue(port.Name, out number) && taken.Add(number))
+            )
             {
                 allocated[port.Name] = number;
                 continue;
             }
 
-            while (next <= settings.PortsLast && (taken.Contains(next) || !slot.IsFree(next, instance) || IsExisting(existing, next)))
+            while (
+                next <= settings.PortsLast && (taken.Contains(next) || !slot.IsFree(next, instance) || IsExisting(existing, next))
+            )
             {
                 next++;
             }
@@ -49,11 +61,26 @@ internal static class AutoPorts
         foreach (var item in builder.In(Bucket.Keep))
         {
             var assignment = item.Assignment!;
-            if (assignment is { Wanted: true, Ports.Count: > 0 } && builder.Input.Running.StatusOf(assignment) is { Reason: StatusReason.PortTaken } status && status.Restart == assignment.Restart
-                && CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Fourth) is null && builder.Pool.Find(assignment.Node) is { } slot)
+            if (
+                assignment is { Wanted: true, Ports.Count: > 0 }
+                && builder.Input.Running.StatusOf(assignment) is { Reason: StatusReason.PortTaken } status
+                && status.Restart == assignment.Restart
+                && CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Fourth) is null
+                && builder.Pool.Find(assignment.Node) is { } slot
+            )
             {
-                var after = assignment.Spec.Ports.Where(port => port.Fixed is null).Select(port => assignment.Ports[port.Name]).DefaultIfEmpty(0).Max();
-                if ((Allocate(slot, assignment.Spec, item.Instance, null, builder.Input.State.Settings, after) ?? Allocate(slot, assignment.Spec, item.Instance, null, builder.Input.State.Settings)) is { } ports)
+                var after = assignment
+                    .Spec.Ports.Where(port => port.Fixed is null)
+                    .Select(port => assignment.Ports[port.Name])
+                    .DefaultIfEmpty(0)
+                    .Max();
+                if (
+                    (
+                        Allocate(slot, assignment.Spec, item.Instance, null, builder.Input.State.Settings, after)
+                        ?? Allocate(slot, assignment.Spec, item.Instance, null, builder.Input.State.Settings)
+                    ) is
+                    { } ports
+                )
                 {
                     builder.Decide(item, DecisionAction.Ports, status.Detail, ports);
                 }
@@ -61,5 +88,6 @@ internal static class AutoPorts
         }
     }
 
-    private static bool IsExisting(IReadOnlyDictionary<string, int>? existing, int number) => existing is not null && existing.Values.Contains(number);
+    private static bool IsExisting(IReadOnlyDictionary<string, int>? existing, int number) =>
+        existing is not null && existing.Values.Contains(number);
 }

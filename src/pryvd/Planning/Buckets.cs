@@ -18,7 +18,11 @@ internal static class Buckets
         {
             foreach (var id in component.Deleting ? [] : component.Spec.Instances())
             {
-                sorted.Add(input.Running.Assignments.Find(id) is { } assignment ? Assigned(input, component, assignment) : Unassigned(component, id));
+                sorted.Add(
+                    input.Running.Assignments.Find(id) is { } assignment
+                        ? Assigned(input, component, assignment)
+                        : Unassigned(component, id)
+                );
             }
         }
 
@@ -31,22 +35,40 @@ internal static class Buckets
 
             if (IsSurplus(component, assignment.Instance))
             {
-                sorted.Add(Surplus(input, component, assignment, component.Deleting ? $"component {component.Name} is being deleted" : DescribeCount(component.Spec)));
+                sorted.Add(
+                    Surplus(
+                        input,
+                        component,
+                        assignment,
+                        component.Deleting ? $"component {component.Name} is being deleted" : DescribeCount(component.Spec)
+                    )
+                );
             }
             else if (component.Spec.OnEachNode)
             {
-                sorted.Add(PerNodePlanner.WhySurplus(input, component, assignment) is { } reason ? Surplus(input, component, assignment, reason) : Assigned(input, component, assignment));
+                sorted.Add(
+                    PerNodePlanner.WhySurplus(input, component, assignment) is { } reason
+                        ? Surplus(input, component, assignment, reason)
+                        : Assigned(input, component, assignment)
+                );
             }
         }
 
         var locked = JobRules.LockedInstances(input.State);
-        return locked.Count == 0 ? sorted : [.. sorted.Select(item => locked.TryGetValue(item.Instance, out var job) ? LockedByJob(item, job) : item)];
+        return locked.Count == 0
+            ? sorted
+            : [.. sorted.Select(item => locked.TryGetValue(item.Instance, out var job) ? LockedByJob(item, job) : item)];
     }
 
     /// <summary>
     /// An instance that a job has locked waits. If something else should happen to it, the job sees that too and ends.
     /// </summary>
-    private static ClassifiedInstance LockedByJob(ClassifiedInstance item, Job job) => item with { Bucket = Bucket.Wait, Reason = $"job {job.Id} ({job.Kind}) is working on it; 'pryvd job watch {job.Id}' shows the progress" };
+    private static ClassifiedInstance LockedByJob(ClassifiedInstance item, Job job) =>
+        item with
+        {
+            Bucket = Bucket.Wait,
+            Reason = $"job {job.Id} ({job.Kind}) is working on it; 'pryvd job watch {job.Id}' shows the progress",
+        };
 
     public static bool IsSurplus(Component component, InstanceId instance) => component.Deleting || !component.Spec.Has(instance);
 
@@ -56,11 +78,13 @@ internal static class Buckets
     public static bool IsMovable(Component component, Assignment assignment) =>
         !component.Spec.OnEachNode && assignment.Spec.MayRunElsewhere && (assignment.Spec.Exclusive || !component.Spec.Exclusive);
 
-    private static ClassifiedInstance Unassigned(Component component, InstanceId id) => component.Stopped
-        ? new ClassifiedInstance(id, component, null, Bucket.Ignore, $"component {component.Name} is stopped")
-        : new ClassifiedInstance(id, component, null, Bucket.Place, DescribeCount(component.Spec));
+    private static ClassifiedInstance Unassigned(Component component, InstanceId id) =>
+        component.Stopped
+            ? new ClassifiedInstance(id, component, null, Bucket.Ignore, $"component {component.Name} is stopped")
+            : new ClassifiedInstance(id, component, null, Bucket.Place, DescribeCount(component.Spec));
 
-    private static string DescribeCount(ComponentSpec spec) => $"{spec.Name} wants {spec.Count}{(spec.IsReplicated ? $", each {spec.Replicas} times" : "")}";
+    private static string DescribeCount(ComponentSpec spec) =>
+        $"{spec.Name} wants {spec.Count}{(spec.IsReplicated ? $", each {spec.Replicas} times" : "")}";
 
     private static ClassifiedInstance Surplus(PlanInput input, Component component, Assignment assignment, string reason)
     {
@@ -71,11 +95,19 @@ internal static class Buckets
             return SurplusOnLostNode(input, component, assignment, isRemoved, reason);
         }
 
-        if (!component.Deleting && assignment.Role == InstanceRole.Primary && input.Running.Assignments.CopiesOf(assignment.Instance).Any(copy => !IsSurplus(component, copy.Instance)))
+        if (
+            !component.Deleting
+            && assignment.Role == InstanceRole.Primary
+            && input.Running.Assignments.CopiesOf(assignment.Instance).Any(copy => !IsSurplus(component, copy.Instance))
+        )
         {
             return new ClassifiedInstance(
-                assignment.Instance, component, assignment, Bucket.Wait,
-                $"{reason}, and {assignment.Instance} is the primary: a job lets another copy take over first, as soon as one is healthy");
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Wait,
+                $"{reason}, and {assignment.Instance} is the primary: a job lets another copy take over first, as soon as one is healthy"
+            );
         }
 
         reason += DescribeRemainingData(input, assignment);
@@ -85,33 +117,62 @@ internal static class Buckets
     }
 
     /// <summary>Shown in the plan, so that an operator who lowers a count knows in advance what happens to the data.</summary>
-    private static string DescribeRemainingData(PlanInput input, Assignment assignment) => assignment is { Spec.KeepsData: true, HomeMade: true }
-        ? $"; its data stays on node {input.NameOf(assignment.Node)} in homes/{assignment.Instance}, and a later {assignment.Instance} continues with it{DescribeRemainingUsers(input, assignment.Instance)}"
-        : "";
+    private static string DescribeRemainingData(PlanInput input, Assignment assignment) =>
+        assignment is { Spec.KeepsData: true, HomeMade: true }
+            ? $"; its data stays on node {input.NameOf(assignment.Node)} in homes/{assignment.Instance}, and a later {assignment.Instance} continues with it{DescribeRemainingUsers(input, assignment.Instance)}"
+            : "";
 
-    private static string DescribeRemainingUsers(PlanInput input, InstanceId instance) => input.State.UserCounts.TryGetValue(instance, out var users)
-        ? $"; {(users == 1 ? "a user whose" : $"{users} users whose")} data is there cannot work until then, unless 'pryvd user move' moves them first"
-        : "";
+    private static string DescribeRemainingUsers(PlanInput input, InstanceId instance) =>
+        input.State.UserCounts.TryGetValue(instance, out var users)
+            ? $"; {(users == 1 ? "a user whose" : $"{users} users whose")} data is there cannot work until then, unless 'pryvd user move' moves them first"
+            : "";
 
-    private static ClassifiedInstance SurplusOnLostNode(PlanInput input, Component component, Assignment assignment, bool isRemoved, string reason)
+    private static ClassifiedInstance SurplusOnLostNode(
+        PlanInput input,
+        Component component,
+        Assignment assignment,
+        bool isRemoved,
+        string reason
+    )
     {
         var node = input.NameOf(assignment.Node);
         if (!isRemoved && assignment.Spec is { Exclusive: true, IsLeased: false })
         {
             return new ClassifiedInstance(
-                assignment.Instance, component, assignment, Bucket.Wait,
-                $"{reason}; node {node} is dead and may still run it: it is removed when the node is back or decommissioned");
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Wait,
+                $"{reason}; node {node} is dead and may still run it: it is removed when the node is back or decommissioned"
+            );
         }
 
-        return WhenLeaseEnded(input, component, assignment, Bucket.Remove, $"{reason}, and node {node} is {(isRemoved ? "gone" : "dead")}{DescribeRemainingData(input, assignment)}");
+        return WhenLeaseEnded(
+            input,
+            component,
+            assignment,
+            Bucket.Remove,
+            $"{reason}, and node {node} is {(isRemoved ? "gone" : "dead")}{DescribeRemainingData(input, assignment)}"
+        );
     }
 
     private static ClassifiedInstance Assigned(PlanInput input, Component component, Assignment assignment)
     {
         var node = input.State.Nodes.Find(assignment.Node);
-        if (component is { Stopped: false, Spec.Schedule: null } && node?.State != NodeState.Ready && assignment.RunVersion == component.RunVersion && RunOnce.IsDone(assignment, input.Running.StatusOf(assignment)))
+        if (
+            component is { Stopped: false, Spec.Schedule: null }
+            && node?.State != NodeState.Ready
+            && assignment.RunVersion == component.RunVersion
+            && RunOnce.IsDone(assignment, input.Running.StatusOf(assignment))
+        )
         {
-            return new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, "it has run once and is not started again, whatever happens to its node");
+            return new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Keep,
+                "it has run once and is not started again, whatever happens to its node"
+            );
         }
 
         if (node is null or { IsRemoved: true })
@@ -122,12 +183,30 @@ internal static class Buckets
         if (component.Stopped)
         {
             return assignment.Wanted
-                ? new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Stop, $"component {component.Name} is stopped")
-                : new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Ignore, $"component {component.Name} is stopped");
+                ? new ClassifiedInstance(
+                    assignment.Instance,
+                    component,
+                    assignment,
+                    Bucket.Stop,
+                    $"component {component.Name} is stopped"
+                )
+                : new ClassifiedInstance(
+                    assignment.Instance,
+                    component,
+                    assignment,
+                    Bucket.Ignore,
+                    $"component {component.Name} is stopped"
+                );
         }
 
         return input.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost
-            ? new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Lost, $"its data on node {node.Name} is lost: {lost.Detail}")
+            ? new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Lost,
+                $"its data on node {node.Name} is lost: {lost.Detail}"
+            )
             : ByNodeState(input, component, assignment, node);
     }
 
@@ -136,58 +215,139 @@ internal static class Buckets
         var node = input.NameOf(assignment.Node);
         if (LostHome.IsHomeNodeRemoved(input.State, assignment))
         {
-            return new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Lost, LostHome.Explain(input.State, assignment) + DescribeCopy(input, assignment.Instance));
+            return new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Lost,
+                LostHome.Explain(input.State, assignment) + DescribeCopy(input, assignment.Instance)
+            );
         }
 
-        if (assignment.Role == InstanceRole.Follower && !component.Stopped && input.Running.Assignments.PrimaryOf(assignment.Instance) is { } primary && IsNodeLost(input, primary))
+        if (
+            assignment.Role == InstanceRole.Follower
+            && !component.Stopped
+            && input.Running.Assignments.PrimaryOf(assignment.Instance) is { } primary
+            && IsNodeLost(input, primary)
+        )
         {
-            return new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Wait, $"node {node} was removed from the cluster, and {primary.Instance}, from which it would copy its data, is not running");
+            return new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Wait,
+                $"node {node} was removed from the cluster, and {primary.Instance}, from which it would copy its data, is not running"
+            );
         }
 
         return component.Stopped
-            ? new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Ignore, $"component {component.Name} is stopped")
+            ? new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Ignore,
+                $"component {component.Name} is stopped"
+            )
             : WhenLeaseEnded(input, component, assignment, Bucket.ReplaceFromDead, $"node {node} was removed from the cluster");
     }
 
     /// <summary>A machine that has rejoined still has the data of its previous node.</summary>
     private static string DescribeCopy(PlanInput input, InstanceId instance) =>
-        input.State.Nodes.Active.FirstOrDefault(node => input.View.Find(node.Id)?.Homes.Instances.Contains(instance) == true) is { } holder
+        input.State.Nodes.Active.FirstOrDefault(node => input.View.Find(node.Id)?.Homes.Instances.Contains(instance) == true)
+            is { } holder
             ? $"; node {holder.Name} has a copy of it in its data folder, in homes/{instance}"
             : "";
 
-    private static bool IsNodeLost(PlanInput input, Assignment assignment) => input.State.Nodes.Find(assignment.Node) is null or { IsRemoved: true } or { State: NodeState.Dead };
+    private static bool IsNodeLost(PlanInput input, Assignment assignment) =>
+        input.State.Nodes.Find(assignment.Node) is null or { IsRemoved: true } or { State: NodeState.Dead };
 
     private static ClassifiedInstance ByNodeState(PlanInput input, Component component, Assignment assignment, Node node)
     {
         var isMovable = IsMovable(component, assignment);
         return node.State switch
         {
-            NodeState.Dead when isMovable => WhenLeaseEnded(input, component, assignment, Bucket.ReplaceFromDead, $"node {node.Name} is dead"),
-            NodeState.Dead => new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.WaitForHome, $"its home {node.Name} is dead; {DescribeHomePolicy(input, assignment)}"),
-            NodeState.Draining when component.Spec.Schedule is not null && assignment.Wanted => ScheduledRuns.Classify(input, component, assignment, node),
+            NodeState.Dead when isMovable => WhenLeaseEnded(
+                input,
+                component,
+                assignment,
+                Bucket.ReplaceFromDead,
+                $"node {node.Name} is dead"
+            ),
+            NodeState.Dead => new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.WaitForHome,
+                $"its home {node.Name} is dead; {DescribeHomePolicy(input, assignment)}"
+            ),
+            NodeState.Draining when component.Spec.Schedule is not null && assignment.Wanted => ScheduledRuns.Classify(
+                input,
+                component,
+                assignment,
+                node
+            ),
             NodeState.Draining or NodeState.Decommissioning when isMovable => new ClassifiedInstance(
-                assignment.Instance, component, assignment, Bucket.Move, $"node {node.Name} is {node.State.Word()}"),
-            NodeState.Draining when DrainMoves.MovesWithData(assignment) && assignment is { Wanted: true } && assignment.SpecVersion == component.Version => new ClassifiedInstance(
-                assignment.Instance, component, assignment, Bucket.WaitForHome, $"node {node.Name} is draining; a job moves it with its data as soon as another node can take it"),
-            NodeState.Draining or NodeState.Ready when component.Spec.Schedule is not null => ScheduledRuns.Classify(input, component, assignment, node),
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Move,
+                $"node {node.Name} is {node.State.Word()}"
+            ),
+            NodeState.Draining
+                when DrainMoves.MovesWithData(assignment)
+                    && assignment is { Wanted: true }
+                    && assignment.SpecVersion == component.Version => new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.WaitForHome,
+                $"node {node.Name} is draining; a job moves it with its data as soon as another node can take it"
+            ),
+            NodeState.Draining or NodeState.Ready when component.Spec.Schedule is not null => ScheduledRuns.Classify(
+                input,
+                component,
+                assignment,
+                node
+            ),
             NodeState.Draining or NodeState.Ready => OnReadyNode(component, assignment, node),
             NodeState.Decommissioning => new ClassifiedInstance(
-                assignment.Instance, component, assignment, assignment.Wanted ? Bucket.Stop : Bucket.WaitForHome, $"its home {node.Name} is being decommissioned, with its data"),
-            _ when assignment.Wanted && assignment.SpecVersion == component.Version => new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason),
-            _ => new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Wait, $"node {node.Name} is {node.State.Word()}; changes wait until it is ready"),
+                assignment.Instance,
+                component,
+                assignment,
+                assignment.Wanted ? Bucket.Stop : Bucket.WaitForHome,
+                $"its home {node.Name} is being decommissioned, with its data"
+            ),
+            _ when assignment.Wanted && assignment.SpecVersion == component.Version => new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Keep,
+                assignment.Reason
+            ),
+            _ => new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Wait,
+                $"node {node.Name} is {node.State.Word()}; changes wait until it is ready"
+            ),
         };
     }
 
-    private static string DescribeHomePolicy(PlanInput input, Assignment assignment) => (assignment.Standby, assignment.Spec.Home) switch
-    {
-        ({ } standbyNode, _) when UnusableStandby(input, assignment, input.NameOf(standbyNode)) is { } reason => reason,
-        ({ } standbyNode, HomePolicy.Standby) when CleanShutdown.LacksLastWrites(input.State, assignment, input.StandbyOf(assignment)) =>
-            $"the machine was shut down, and the standby on node {input.NameOf(standbyNode)} lacks the last writes. Start the machine, "
-            + $"or accept the loss with 'pryvd component failover {assignment.Instance}'",
-        ({ } standbyNode, HomePolicy.Standby) => $"it fails over to its standby on node {input.NameOf(standbyNode)} when that has lasted for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
-        ({ } standbyNode, _) => $"its home policy is to wait until the node is back. 'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
-        _ => "its home policy is to wait until the node is back",
-    };
+    private static string DescribeHomePolicy(PlanInput input, Assignment assignment) =>
+        (assignment.Standby, assignment.Spec.Home) switch
+        {
+            ({ } standbyNode, _) when UnusableStandby(input, assignment, input.NameOf(standbyNode)) is { } reason => reason,
+            ({ } standbyNode, HomePolicy.Standby)
+                when CleanShutdown.LacksLastWrites(input.State, assignment, input.StandbyOf(assignment)) =>
+                $"the machine was shut down, and the standby on node {input.NameOf(standbyNode)} lacks the last writes. Start the machine, "
+                    + $"or accept the loss with 'pryvd component failover {assignment.Instance}'",
+            ({ } standbyNode, HomePolicy.Standby) =>
+                $"it fails over to its standby on node {input.NameOf(standbyNode)} when that has lasted for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
+            ({ } standbyNode, _) =>
+                $"its home policy is to wait until the node is back. 'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
+            _ => "its home policy is to wait until the node is back",
+        };
 
     /// <summary>Why the standby does not take over by itself; null if it may, or if its node has not reported it yet.</summary>
     private static string? UnusableStandby(PlanInput input, Assignment assignment, string standbyNode)
@@ -214,32 +374,71 @@ internal static class Buckets
         if (assignment.SpecVersion != component.Version)
         {
             return new ClassifiedInstance(
-                assignment.Instance, component, assignment, Bucket.Update, $"it has version {assignment.SpecVersion} of {component.Name}, and {component.Version} is wanted");
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Update,
+                $"it has version {assignment.SpecVersion} of {component.Name}, and {component.Version} is wanted"
+            );
         }
 
         if (!assignment.Wanted)
         {
-            return new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Start, $"{component.Name} should run, and {assignment.Instance} is stopped on node {node.Name}");
+            return new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Start,
+                $"{component.Name} should run, and {assignment.Instance} is stopped on node {node.Name}"
+            );
         }
 
         return new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason);
     }
 
     /// <summary>Returns the given bucket once the instance has stopped on an active node, and a wait until then.</summary>
-    public static ClassifiedInstance WhenStopped(PlanInput input, Component component, Assignment assignment, Bucket then, string reason) => input.IsStopped(assignment)
-        ? WhenLeaseEnded(input, component, assignment, then, reason)
-        : new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Wait, $"{reason}: waiting until node {input.NameOf(assignment.Node)} reports that it has stopped");
+    public static ClassifiedInstance WhenStopped(
+        PlanInput input,
+        Component component,
+        Assignment assignment,
+        Bucket then,
+        string reason
+    ) =>
+        input.IsStopped(assignment)
+            ? WhenLeaseEnded(input, component, assignment, then, reason)
+            : new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Wait,
+                $"{reason}: waiting until node {input.NameOf(assignment.Node)} reports that it has stopped"
+            );
 
     /// <summary>Returns the wait until a primary is certain to have stopped, or null once it has.</summary>
     public static ClassifiedInstance? WaitUntilFenced(PlanInput input, ClassifiedInstance primary, string reason)
     {
         var assignment = primary.Assignment!;
-        var ended = IsNodeLost(input, assignment) ? WhenLeaseEnded(input, primary.Component, assignment, Bucket.Keep, reason) : WhenStopped(input, primary.Component, assignment, Bucket.Keep, reason);
+        var ended = IsNodeLost(input, assignment)
+            ? WhenLeaseEnded(input, primary.Component, assignment, Bucket.Keep, reason)
+            : WhenStopped(input, primary.Component, assignment, Bucket.Keep, reason);
         return ended.Bucket == Bucket.Wait ? ended : null;
     }
 
-    private static ClassifiedInstance WhenLeaseEnded(PlanInput input, Component component, Assignment assignment, Bucket then, string reason) => input.LeaseHasExpired(assignment)
-        ? new ClassifiedInstance(assignment.Instance, component, assignment, then, reason)
-        : new ClassifiedInstance(
-            assignment.Instance, component, assignment, Bucket.Wait, $"{reason}: waiting until the lease of node {input.NameOf(assignment.Node)} is certain to have expired", ByTime: true);
+    private static ClassifiedInstance WhenLeaseEnded(
+        PlanInput input,
+        Component component,
+        Assignment assignment,
+        Bucket then,
+        string reason
+    ) =>
+        input.LeaseHasExpired(assignment)
+            ? new ClassifiedInstance(assignment.Instance, component, assignment, then, reason)
+            : new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Wait,
+                $"{reason}: waiting until the lease of node {input.NameOf(assignment.Node)} is certain to have expired",
+                ByTime: true
+            );
 }

@@ -4,7 +4,14 @@ namespace Pryvd.Planning;
 
 /// <summary>An instance, its bucket, and the reason for it.</summary>
 /// <param name="ByTime">Whether the instance waits only for time to pass.</param>
-internal sealed record ClassifiedInstance(InstanceId Instance, Component Component, Assignment? Assignment, Bucket Bucket, string Reason, bool ByTime = false)
+internal sealed record ClassifiedInstance(
+    InstanceId Instance,
+    Component Component,
+    Assignment? Assignment,
+    Bucket Bucket,
+    string Reason,
+    bool ByTime = false
+)
 {
     /// <summary>The cluster time of the instance's next scheduled run, or null if there is none.</summary>
     public long? DueMs { get; init; }
@@ -13,5 +20,14 @@ internal sealed record ClassifiedInstance(InstanceId Instance, Component Compone
     public bool IsAwaiting { get; init; }
 
     /// <summary>Whether the instance still occupies its node after the plan is carried out.</summary>
-    public bool Stays => Bucket is Bucket.Keep or Bucket.Promote or Bucket.Ignore or Bucket.Start or Bucket.Update or Bucket.WaitForHome or Bucket.Lost or Bucket.Wait;
+    public bool Stays =>
+        Bucket
+            is Bucket.Keep
+                or Bucket.Promote
+                or Bucket.Ignore
+                or Bucket.Start
+                or Bucket.Update
+                or Bucket.WaitForHome
+                or Bucket.Lost
+                or Bucket.Wait;
 }

@@ -23,7 +23,10 @@ internal static class DataGates
 
             // A job may still replace the data, and the copy would then be outdated.
             var copy = draft.Input.View.Find(node)?.Standbys.GetValueOrDefault(item.Instance)?.PreUpdate;
-            if (DataRollbacks.IsCopyFor(assignment, assignment.SpecVersion, copy) && !JobRules.LockedInstances(draft.Input.State).ContainsKey(item.Instance))
+            if (
+                DataRollbacks.IsCopyFor(assignment, assignment.SpecVersion, copy)
+                && !JobRules.LockedInstances(draft.Input.State).ContainsKey(item.Instance)
+            )
             {
                 draft.RecordCopy(item, node, copy!.SnapshotTimeMs);
             }
@@ -64,7 +67,8 @@ internal static class DataGates
         }
 
         var reason = $"its data is newer than version {assignment.Rollback.ReturnTo} and must be rolled back first";
-        var advice = $"'pryvd backup restore {item.Instance}' uses a backup instead, and "
+        var advice =
+            $"'pryvd backup restore {item.Instance}' uses a backup instead, and "
             + $"'pryvd component rollback {item.Component.Name} --to {item.Component.Version}' continues with the newer data";
         draft.Wait(item, error is null ? reason : $"{reason}, but {error}. {advice}", needsOperator: error is not null);
         return false;
@@ -82,7 +86,8 @@ internal static class DataGates
         if (assignment.Standby is not { } node)
         {
             // If the new version is the first to want a standby, the whole copy is made after the stop.
-            var getsStandbyLater = Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
+            var getsStandbyLater =
+                Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
             return getsStandbyLater ? null : $"{reason}, and no other node has a standby of it yet";
         }
 
@@ -97,7 +102,9 @@ internal static class DataGates
             return $"{reason}: {standby.Error}";
         }
 
-        return DataRollbacks.AwaitsCatchUp(input.State, component, assignment, standby) ? $"{reason}; its standby is catching up" : null;
+        return DataRollbacks.AwaitsCatchUp(input.State, component, assignment, standby)
+            ? $"{reason}; its standby is catching up"
+            : null;
     }
 
     /// <summary>
@@ -107,8 +114,12 @@ internal static class DataGates
     public static Trial? TrialOf(PlanInput input, ClassifiedInstance item)
     {
         var component = item.Component;
-        if (item is not { Bucket: Bucket.Start or Bucket.Wait, Assignment: { Wanted: false } assignment }
-            || !component.Spec.EffectiveUpdatePolicy.RollsBackData || assignment.SpecVersion != component.Version || !component.Spec.Has(item.Instance))
+        if (
+            item is not { Bucket: Bucket.Start or Bucket.Wait, Assignment: { Wanted: false } assignment }
+            || !component.Spec.EffectiveUpdatePolicy.RollsBackData
+            || assignment.SpecVersion != component.Version
+            || !component.Spec.Has(item.Instance)
+        )
         {
             return null;
         }
@@ -119,9 +130,14 @@ internal static class DataGates
             return isStarting ? new Trial(item, TrialResult.Trying, $"waits until {item.Instance} has started") : null;
         }
 
-        var isLate = input.TimeMs - input.State.PastMs(assignment.VersionAssignedMs) > component.Spec.EffectiveUpdatePolicy.DeadlineMs;
+        var isLate =
+            input.TimeMs - input.State.PastMs(assignment.VersionAssignedMs) > component.Spec.EffectiveUpdatePolicy.DeadlineMs;
         return component.Update.IsTrial && (isLate || !HasStandbyCandidate(input, assignment))
-            ? new Trial(item, TrialResult.Failed, $"no copy of the data of {item.Instance} could be made{Error(input, assignment)}")
+            ? new Trial(
+                item,
+                TrialResult.Failed,
+                $"no copy of the data of {item.Instance} could be made{Error(input, assignment)}"
+            )
             : new Trial(item, TrialResult.Trying, CopyWait(input, assignment));
     }
 
@@ -139,5 +155,7 @@ internal static class DataGates
     }
 
     private static bool HasStandbyCandidate(PlanInput input, Assignment assignment) =>
-        input.State.Nodes.Active.Any(node => node.Id != assignment.Node && node.Role != NodeRole.Witness && node.State != NodeState.Dead);
+        input.State.Nodes.Active.Any(node =>
+            node.Id != assignment.Node && node.Role != NodeRole.Witness && node.State != NodeState.Dead
+        );
 }

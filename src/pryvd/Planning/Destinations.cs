@@ -21,12 +21,22 @@ public static class Destinations
         var builder = new PlanBuilder(OpenForFailover(WithCordoned(input, assignment.Node), assignment, requested));
         var spec = DataResidency.SpecOf(input.State, assignment.Instance, assignment.Spec);
         var search = new NodeSearch(builder.Input, builder.Pool, component with { Spec = spec }, builder.InstancesOf(component));
-        if (requested is { } node && (builder.Pool.Find(node) is not { } slot ? "it does not belong to the cluster" : Obstacle.Find(slot, spec, assignment.Instance, parallel: null)) is { } obstacle)
+        if (
+            requested is { } node
+            && (
+                builder.Pool.Find(node) is not { } slot
+                    ? "it does not belong to the cluster"
+                    : Obstacle.Find(slot, spec, assignment.Instance, parallel: null)
+            )
+                is { } obstacle
+        )
         {
             return Destination.None($"node {input.NameOf(node)} cannot take it: {obstacle}{DescribeStaysIn(assignment, spec)}");
         }
 
-        var best = (requested ?? UsableStandbyNode(builder, assignment, spec)) is { } chosen ? new Candidate(builder.Pool.Find(chosen)!, 0, []) : search.Best(assignment.Instance, parallel: null);
+        var best = (requested ?? UsableStandbyNode(builder, assignment, spec)) is { } chosen
+            ? new Candidate(builder.Pool.Find(chosen)!, 0, [])
+            : search.Best(assignment.Instance, parallel: null);
         if (best is null)
         {
             return Destination.None($"{search.WhyNone(assignment.Instance, parallel: null)}{DescribeStaysIn(assignment, spec)}");
@@ -39,26 +49,44 @@ public static class Destinations
 
     /// <summary>Returns the standby node, which already has most of the data, or null if it cannot take the instance.</summary>
     private static NodeId? UsableStandbyNode(PlanBuilder builder, Assignment assignment, ComponentSpec spec) =>
-        assignment.Standby is { } standbyNode && builder.Pool.Find(standbyNode) is { } slot && Obstacle.Find(slot, spec, assignment.Instance, parallel: null) is null ? standbyNode : null;
+        assignment.Standby is { } standbyNode
+        && builder.Pool.Find(standbyNode) is { } slot
+        && Obstacle.Find(slot, spec, assignment.Instance, parallel: null) is null
+            ? standbyNode
+            : null;
 
     private static string DescribeStaysIn(Assignment assignment, ComponentSpec spec) =>
-        ReferenceEquals(spec, assignment.Spec) ? "" : $". {assignment.Instance} must stay on nodes with '{Tags.Text(spec.Constraints[^1])}' because of 'stays_in'; --may-leave overrides that";
+        ReferenceEquals(spec, assignment.Spec)
+            ? ""
+            : $". {assignment.Instance} must stay on nodes with '{Tags.Text(spec.Constraints[^1])}' because of 'stays_in'; --may-leave overrides that";
 
     /// <summary>For a failover, the node with the standby counts as ready while it is cordoned or being drained.</summary>
     private static PlanInput OpenForFailover(PlanInput input, Assignment assignment, NodeId? requested)
     {
         var state = input.State;
         var standbyNode = LostHome.StandbyNodeOf(state, assignment);
-        if (standbyNode is null || standbyNode.Id != requested || !CopyPolicy.AcceptsFailover(standbyNode) || !FailoverJob.IsUnderWay(state, assignment)
-            || state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth })
+        if (
+            standbyNode is null
+            || standbyNode.Id != requested
+            || !CopyPolicy.AcceptsFailover(standbyNode)
+            || !FailoverJob.IsUnderWay(state, assignment)
+            || state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth }
+        )
         {
             return input;
         }
 
-        return input with { State = state with { Nodes = state.Nodes.Put(standbyNode with { State = NodeState.Ready, Cordoned = false }) } };
+        return input with
+        {
+            State = state with { Nodes = state.Nodes.Put(standbyNode with { State = NodeState.Ready, Cordoned = false }) },
+        };
     }
 
-    private static PlanInput WithCordoned(PlanInput input, NodeId node) => input.State.Nodes.Find(node) is { IsRemoved: false } home
-        ? input with { State = input.State with { Nodes = input.State.Nodes.Put(home with { Cordoned = true }) } }
-        : input;
+    private static PlanInput WithCordoned(PlanInput input, NodeId node) =>
+        input.State.Nodes.Find(node) is { IsRemoved: false } home
+            ? input with
+            {
+                State = input.State with { Nodes = input.State.Nodes.Put(home with { Cordoned = true }) },
+            }
+            : input;
 }

@@ -14,8 +14,10 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
     /// <summary>Part of the placement reason. The CLI searches for this text.</summary>
     public const string DataOnNodeText = "its data is on node";
 
-    private readonly ILookup<InstanceId, NodeSlot> _all = pool.All
-        .SelectMany(slot => (input.View.Find(slot.Node.Id)?.Homes.Instances ?? []).Select(instance => (Instance: instance, Slot: slot)))
+    private readonly ILookup<InstanceId, NodeSlot> _all = pool
+        .All.SelectMany(slot =>
+            (input.View.Find(slot.Node.Id)?.Homes.Instances ?? []).Select(instance => (Instance: instance, Slot: slot))
+        )
         .ToLookup(home => home.Instance, home => home.Slot);
 
     private readonly string? _unreportedNode = pool.All.FirstOrDefault(slot => IsAwaited(input, slot.Node))?.Node.Name;
@@ -44,7 +46,13 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
 
         if (homes is [var home])
         {
-            return Obstacle.Find(home, spec, instance, parallel: null) is { } obstacle ? new Placement(null, $"its data is on node {home.Node.Name}, which cannot take it now: {obstacle}{DescribeAlternative(home.Node, instance, orphaned?.Standby is not null)}", !home.IsInTransition) : new Placement(home, null);
+            return Obstacle.Find(home, spec, instance, parallel: null) is { } obstacle
+                ? new Placement(
+                    null,
+                    $"its data is on node {home.Node.Name}, which cannot take it now: {obstacle}{DescribeAlternative(home.Node, instance, orphaned?.Standby is not null)}",
+                    !home.IsInTransition
+                )
+                : new Placement(home, null);
         }
 
         if (homes.Count == 0 && _unreportedNode is null && orphaned is not null && WithoutHome(orphaned, spec) is { } way)
@@ -54,10 +62,19 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
 
         if (homes.Count > 0)
         {
-            return new Placement(null, $"its data is on each of the nodes {string.Join(", ", homes.Select(slot => slot.Node.Name))}, and only one copy can be used; move homes/{instance} away on the others", true);
+            return new Placement(
+                null,
+                $"its data is on each of the nodes {string.Join(", ", homes.Select(slot => slot.Node.Name))}, and only one copy can be used; move homes/{instance} away on the others",
+                true
+            );
         }
 
-        return new Placement(null, _unreportedNode is null ? null : $"node {_unreportedNode} has not yet reported to this leader whether it has the instance's data");
+        return new Placement(
+            null,
+            _unreportedNode is null
+                ? null
+                : $"node {_unreportedNode} has not yet reported to this leader whether it has the instance's data"
+        );
     }
 
     /// <summary>
@@ -72,8 +89,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             return null;
         }
 
-        var slot = pool.All
-            .Where(slot => slot != keeper && (keeper is not null || slot.Node.Id == orphaned.Node))
+        var slot = pool
+            .All.Where(slot => slot != keeper && (keeper is not null || slot.Node.Id == orphaned.Node))
             .Where(slot => Obstacle.Find(slot, spec, orphaned.Instance, parallel: null) is null)
             .OrderBy(slot => slot.Node.Id != orphaned.Node)
             .FirstOrDefault();
@@ -88,12 +105,17 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         return new Placement(null, waits, NeedsOperator: !pool.All.Any(other => other.IsInTransition));
     }
 
-    private static string DescribeAlternative(Node node, InstanceId instance, bool hasStandby) => !node.MayBeAbandoned ? $". {node.Condition!.Text}"
+    private static string DescribeAlternative(Node node, InstanceId instance, bool hasStandby) =>
+        !node.MayBeAbandoned ? $". {node.Condition!.Text}"
         : node.IsUnresponsive && DiskCopies.Advice(node) is { } advice ? $". {advice}"
         : $". To {(hasStandby ? "go on with its standby" : "begin without it")}, {(node.IsUnresponsive ? $"run 'pryvd node decommission {node.Name}'" : $"move homes/{instance} away there")}";
 
     private IEnumerable<NodeSlot> Remembered(InstanceId instance) =>
-        input.Running.OrphanedHomes.TryGetValue(instance, out var orphaned) && input.View.Find(orphaned.Node) is not { Homes.IsKnown: true } && pool.Find(orphaned.Node) is { } slot ? [slot] : [];
+        input.Running.OrphanedHomes.TryGetValue(instance, out var orphaned)
+        && input.View.Find(orphaned.Node) is not { Homes.IsKnown: true }
+        && pool.Find(orphaned.Node) is { } slot
+            ? [slot]
+            : [];
 
     /// <summary>
     /// A new leader does not know yet which homes a node has. An unreachable node is not waited for, because that would block all

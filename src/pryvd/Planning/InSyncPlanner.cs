@@ -20,17 +20,47 @@ internal static class InSyncPlanner
             return;
         }
 
-        foreach (var item in builder.Instances.Where(item => item.IsAwaiting && Succession.AwaitedSince(input.State, item.Assignment!) is null))
+        foreach (
+            var item in builder.Instances.Where(item =>
+                item.IsAwaiting && Succession.AwaitedSince(input.State, item.Assignment!) is null
+            )
+        )
         {
             builder.Decide(item, DecisionAction.Await, item.Reason);
         }
 
-        foreach (var copies in builder.Instances.Where(item => item.Assignment is { Role: not InstanceRole.Alone } assignment && assignment.Spec.Hooks.ContainsKey(HookNames.Position)).GroupBy(item => item.Instance.First))
+        foreach (
+            var copies in builder
+                .Instances.Where(item =>
+                    item.Assignment is { Role: not InstanceRole.Alone } assignment
+                    && assignment.Spec.Hooks.ContainsKey(HookNames.Position)
+                )
+                .GroupBy(item => item.Instance.First)
+        )
         {
-            if (copies.FirstOrDefault(item => item.Assignment!.Role == InstanceRole.Primary) is { Bucket: Bucket.Keep, Assignment: { } primary } && IsAvailable(input, primary))
+            if (
+                copies.FirstOrDefault(item => item.Assignment!.Role == InstanceRole.Primary)
+                    is { Bucket: Bucket.Keep, Assignment: { } primary }
+                && IsAvailable(input, primary)
+            )
             {
-                var followers = copies.Where(item => item is { Assignment.Role: InstanceRole.Follower, Bucket: Bucket.Keep or Bucket.WaitForHome or Bucket.Lost }).ToList();
-                followers.ForEach(item => Evaluate(builder, primary, item, [.. followers.Where(other => other != item).Select(other => other.Assignment!)]));
+                var followers = copies
+                    .Where(item =>
+                        item
+                            is {
+                                Assignment.Role: InstanceRole.Follower,
+                                Bucket: Bucket.Keep or Bucket.WaitForHome or Bucket.Lost
+                            }
+                    )
+                    .ToList();
+                followers.ForEach(item =>
+                    Evaluate(
+                        builder,
+                        primary,
+                        item,
+                        [.. followers.Where(other => other != item).Select(other => other.Assignment!)]
+                    )
+                );
             }
         }
     }
@@ -54,10 +84,21 @@ internal static class InSyncPlanner
         {
             builder.Sync(follower, DecisionAction.InSync, $"it has caught up with {primary.Instance}", primary);
         }
-        else if (!isAvailable && FindOutage(input, copy) is { } outage && input.PreviousPositionOf(primary)?.Applied >= outage.Since.Value
-            && others.TrueForAll(other => !other.InSync || !IsAvailable(input, other) || Succession.IsCaughtUp(input, primary, other)))
+        else if (
+            !isAvailable
+            && FindOutage(input, copy) is { } outage
+            && input.PreviousPositionOf(primary)?.Applied >= outage.Since.Value
+            && others.TrueForAll(other =>
+                !other.InSync || !IsAvailable(input, other) || Succession.IsCaughtUp(input, primary, other)
+            )
+        )
         {
-            builder.Sync(follower, DecisionAction.OutOfSync, $"{outage.Why}, and {primary.Instance} continues without it", primary);
+            builder.Sync(
+                follower,
+                DecisionAction.OutOfSync,
+                $"{outage.Why}, and {primary.Instance} continues without it",
+                primary
+            );
         }
         else if (isAvailable || copy.InSync)
         {
@@ -66,7 +107,8 @@ internal static class InSyncPlanner
     }
 
     private static bool IsAvailable(PlanInput input, Assignment copy) =>
-        Succession.IsAvailable(input.State, copy) && Health.FailureDetector.LivenessOf(copy.Node, input.View, input.Timing, input.Now) == Liveness.Alive;
+        Succession.IsAvailable(input.State, copy)
+        && Health.FailureDetector.LivenessOf(copy.Node, input.View, input.Timing, input.Now) == Liveness.Alive;
 
     /// <summary>
     /// Returns why the replica is offline and the log index that recorded it, or null while only this leader has noticed.

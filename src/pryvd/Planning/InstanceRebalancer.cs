@@ -16,23 +16,50 @@ internal static class InstanceRebalancer
 
     /// <summary>Returns the nodes that are low on resources, the worst first.</summary>
     public static IReadOnlyList<Node> OverloadedNodes(PlanInput input) =>
-        [.. input.State.Nodes.Active.Where(node => node.State == NodeState.Ready && ScoreOf(input, node) <= UserRebalancePlanner.LowScore && MovableInstances(input, node).Any())
-            .OrderBy(node => ScoreOf(input, node)).ThenBy(node => node.Name, StringComparer.Ordinal)];
+        [
+            .. input
+                .State.Nodes.Active.Where(node =>
+                    node.State == NodeState.Ready
+                    && ScoreOf(input, node) <= UserRebalancePlanner.LowScore
+                    && MovableInstances(input, node).Any()
+                )
+                .OrderBy(node => ScoreOf(input, node))
+                .ThenBy(node => node.Name, StringComparer.Ordinal),
+        ];
 
     /// <param name="node">A node returned by <see cref="OverloadedNodes"/>.</param>
     public static InstanceMove ChooseMove(PlanInput input, Node node)
     {
-        var (good, reason) = (WithOnlyGoodNodes(input), string.Create(CultureInfo.InvariantCulture, $"node {node.Name} is short of resources: its score is {ScoreOf(input, node)} of 100"));
+        var (good, reason) = (
+            WithOnlyGoodNodes(input),
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"node {node.Name} is short of resources: its score is {ScoreOf(input, node)} of 100"
+            )
+        );
         InstanceMove? stuck = null;
         foreach (var assignment in MovableInstances(input, node).Take(MaxCandidates))
         {
             var destination = Destinations.Choose(good, assignment, null);
             if (destination.Node is { } to)
             {
-                return new InstanceMove(assignment.Instance, node, to, string.Create(CultureInfo.InvariantCulture, $"{reason}; node {to.Name} has {ScoreOf(input, to)}"));
+                return new InstanceMove(
+                    assignment.Instance,
+                    node,
+                    to,
+                    string.Create(CultureInfo.InvariantCulture, $"{reason}; node {to.Name} has {ScoreOf(input, to)}")
+                );
             }
 
-            stuck ??= new InstanceMove(assignment.Instance, node, null, string.Create(CultureInfo.InvariantCulture, $"{reason}; no node with {UserRebalancePlanner.GoodScore} or more can take it"));
+            stuck ??= new InstanceMove(
+                assignment.Instance,
+                node,
+                null,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{reason}; no node with {UserRebalancePlanner.GoodScore} or more can take it"
+                )
+            );
         }
 
         return stuck!;
@@ -44,25 +71,38 @@ internal static class InstanceRebalancer
     /// </summary>
     private static IEnumerable<Assignment> MovableInstances(PlanInput input, Node node)
     {
-        var touched = input.State.Jobs.Values.Where(job => job.IsOpen || job.Kind == MoveJob.Kind.Name).SelectMany(job => job.Subjects).ToHashSet(StringComparer.Ordinal);
-        return input.Running.Assignments.On(node.Id).Where(assignment => MayLeave(input, assignment) && !touched.Contains(JobRules.SubjectOf(assignment.Instance)))
-            .OrderBy(assignment => assignment.Spec.KeepsData).ThenBy(assignment => assignment.Spec.Priority).ThenBy(assignment => assignment.Instance);
+        var touched = input
+            .State.Jobs.Values.Where(job => job.IsOpen || job.Kind == MoveJob.Kind.Name)
+            .SelectMany(job => job.Subjects)
+            .ToHashSet(StringComparer.Ordinal);
+        return input
+            .Running.Assignments.On(node.Id)
+            .Where(assignment => MayLeave(input, assignment) && !touched.Contains(JobRules.SubjectOf(assignment.Instance)))
+            .OrderBy(assignment => assignment.Spec.KeepsData)
+            .ThenBy(assignment => assignment.Spec.Priority)
+            .ThenBy(assignment => assignment.Instance);
     }
 
     private static bool MayLeave(PlanInput input, Assignment assignment) =>
-        (assignment.Spec.MayRunElsewhere || DrainMoves.MovesWithData(assignment)) && !RunOnce.AppliesTo(assignment.Spec)
-        && input.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false } component && assignment.SpecVersion == component.Version
+        (assignment.Spec.MayRunElsewhere || DrainMoves.MovesWithData(assignment))
+        && !RunOnce.AppliesTo(assignment.Spec)
+        && input.Running.Components.GetValueOrDefault(assignment.Instance.Component)
+            is { Stopped: false, Deleting: false } component
+        && assignment.SpecVersion == component.Version
         && input.Running.IsServing(assignment);
 
     /// <summary>Returns the input with every node cordoned whose score is not good enough.</summary>
-    private static PlanInput WithOnlyGoodNodes(PlanInput input) => input with
-    {
-        State = input.State with
+    private static PlanInput WithOnlyGoodNodes(PlanInput input) =>
+        input with
         {
-            Nodes = input.State.Nodes.Active.Where(node => !(ScoreOf(input, node) >= UserRebalancePlanner.GoodScore)).ToList()
-                .Aggregate(input.State.Nodes, (nodes, node) => nodes.Put(node with { Cordoned = true })),
-        },
-    };
+            State = input.State with
+            {
+                Nodes = input
+                    .State.Nodes.Active.Where(node => !(ScoreOf(input, node) >= UserRebalancePlanner.GoodScore))
+                    .ToList()
+                    .Aggregate(input.State.Nodes, (nodes, node) => nodes.Put(node with { Cordoned = true })),
+            },
+        };
 
     private static int? ScoreOf(PlanInput input, Node node) => input.View.Find(node.Id)?.Score;
 }

@@ -43,7 +43,10 @@ internal static class MovePlanner
             return StopFirst(builder, item);
         }
 
-        if (Buckets.WhenStopped(builder.Input, item.Component, assignment, Bucket.Move, item.Reason) is { Bucket: Bucket.Wait } waiting)
+        if (
+            Buckets.WhenStopped(builder.Input, item.Component, assignment, Bucket.Move, item.Reason) is
+            { Bucket: Bucket.Wait } waiting
+        )
         {
             builder.Wait(waiting, waiting.Reason);
             return true;
@@ -59,8 +62,11 @@ internal static class MovePlanner
     private static bool IsStarting(PlanBuilder builder, ClassifiedInstance item) =>
         item is { Bucket: Bucket.Keep, Assignment: { Wanted: true } assignment }
         && builder.Input.State.Nodes.Find(assignment.Node) is { IsUnresponsive: false }
-        && (builder.Input.Running.StatusOf(assignment)?.State ?? InstanceState.Pending) is
-            InstanceState.Pending or InstanceState.Fetching or InstanceState.Preparing or InstanceState.Starting;
+        && (builder.Input.Running.StatusOf(assignment)?.State ?? InstanceState.Pending)
+            is InstanceState.Pending
+                or InstanceState.Fetching
+                or InstanceState.Preparing
+                or InstanceState.Starting;
 
     private static bool StopFirst(PlanBuilder builder, ClassifiedInstance item)
     {

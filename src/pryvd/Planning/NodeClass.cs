@@ -39,7 +39,8 @@ internal sealed class NodeClass
         _classes.Add(this);
     }
 
-    public bool Meets(ComponentSpec spec) => spec.Constraints.All(constraint => Tags.IsNodeNameConstraint(constraint) || Tags.Meets(_example, constraint));
+    public bool Meets(ComponentSpec spec) =>
+        spec.Constraints.All(constraint => Tags.IsNodeNameConstraint(constraint) || Tags.Meets(_example, constraint));
 
     public string DomainOf(string key) => Tags.ValueOf(_example, key) ?? "";
 

@@ -22,7 +22,12 @@ internal sealed class NodePool
         foreach (var node in input.State.Nodes.Active)
         {
             var view = input.View.Find(node.Id);
-            _slots[node.Id] = new NodeSlot(node, view, Tags.Merge(node, view?.Tags ?? TagSet.Empty), NodeEligibility.FindObstacle(node, input));
+            _slots[node.Id] = new NodeSlot(
+                node,
+                view,
+                Tags.Merge(node, view?.Tags ?? TagSet.Empty),
+                NodeEligibility.FindObstacle(node, input)
+            );
         }
 
         GroupLocalNodes();
@@ -62,13 +67,21 @@ internal sealed class NodePool
     /// <summary>Nodes with loopback addresses must share one machine, as in `pryvd dev`.</summary>
     private void GroupLocalNodes()
     {
-        var local = _slots.Values.Where(slot => slot.Node.Host is "::1" or "localhost" || slot.Node.Host.StartsWith("127.", StringComparison.Ordinal)).ToList();
+        var local = _slots
+            .Values.Where(slot =>
+                slot.Node.Host is "::1" or "localhost" || slot.Node.Host.StartsWith("127.", StringComparison.Ordinal)
+            )
+            .ToList();
         local.ForEach(slot => slot.Machine = local);
     }
 
     private static bool IsStarting(PlanInput input, Assignment assignment) =>
-        assignment.Wanted && (input.Running.StatusOf(assignment)?.State ?? InstanceState.Pending) is
-            InstanceState.Pending or InstanceState.Fetching or InstanceState.Preparing or InstanceState.Starting;
+        assignment.Wanted
+        && (input.Running.StatusOf(assignment)?.State ?? InstanceState.Pending)
+            is InstanceState.Pending
+                or InstanceState.Fetching
+                or InstanceState.Preparing
+                or InstanceState.Starting;
 
     /// <summary>Only the tags that some component uses affect the classes.</summary>
     private static SortedSet<string> KeysOf(IEnumerable<Component> components)
@@ -78,7 +91,11 @@ internal sealed class NodePool
         {
             keys.UnionWith(component.Spec.Spread);
             keys.UnionWith(component.Spec.StaysIn is { Length: > 0 } staysIn ? [staysIn] : []);
-            keys.UnionWith(component.Spec.Constraints.Where(constraint => !Tags.IsNodeNameConstraint(constraint)).Select(constraint => constraint.Key));
+            keys.UnionWith(
+                component
+                    .Spec.Constraints.Where(constraint => !Tags.IsNodeNameConstraint(constraint))
+                    .Select(constraint => constraint.Key)
+            );
         }
 
         return keys;

@@ -23,7 +23,14 @@ internal sealed class NodeSearch
         _sites = pool.SitesOf(component.Spec);
         RequirementsKey = string.Join(
             '/',
-            (string[])[Sites.KeyOf(component.Spec), .. _nodeConstraints.Select(Tags.Text), $"{component.Spec.Resources}", .. component.Spec.Ports.Select(port => $"{port.Fixed}")]);
+            (string[])
+                [
+                    Sites.KeyOf(component.Spec),
+                    .. _nodeConstraints.Select(Tags.Text),
+                    $"{component.Spec.Resources}",
+                    .. component.Spec.Ports.Select(port => $"{port.Fixed}"),
+                ]
+        );
         foreach (var item in instances)
         {
             if (item is { Stays: true, Assignment: { } assignment } && pool.Find(assignment.Node) is { } slot)
@@ -68,7 +75,9 @@ internal sealed class NodeSearch
         var ports = AutoPorts.Allocate(candidate.Slot, _component.Spec, instance, null, _input.State.Settings);
         if (ports is not null)
         {
-            candidate.Slot.Class!.Change(candidate.Slot, slot => slot.Add(instance, _component.Spec.Resources, ports, starting: true));
+            candidate.Slot.Class!.Change(candidate.Slot, slot =>
+                slot.Add(instance, _component.Spec.Resources, ports, starting: true)
+            );
             _counts.Add(candidate.Slot);
         }
 
@@ -78,10 +87,13 @@ internal sealed class NodeSearch
     /// <summary>Summarizes the obstacles on all nodes, the most frequent first.</summary>
     public string WhyNone(InstanceId instance, int? parallel)
     {
-        var reason = _pool.All
-            .Select(slot => Obstacle.Find(slot, _component.Spec, instance, parallel) ?? "no port is left in the range of the cluster")
+        var reason = _pool
+            .All.Select(slot =>
+                Obstacle.Find(slot, _component.Spec, instance, parallel) ?? "no port is left in the range of the cluster"
+            )
             .GroupBy(reason => reason)
-            .OrderByDescending(group => group.Count()).ThenBy(group => group.Key, StringComparer.Ordinal)
+            .OrderByDescending(group => group.Count())
+            .ThenBy(group => group.Key, StringComparer.Ordinal)
             .Select(group => $"{group.Count()}: {group.Key}")
             .Take(5)
             .ToList();
@@ -103,7 +115,12 @@ internal sealed class NodeSearch
                 return new Candidate(best, 0, bound);
             }
 
-            if (_sites.Find(nodes) is { } site && CompareDomains(site, bound) <= 0 && BestOf(nodes, instance, parallel) is { } slot && _counts.On(slot) == 0)
+            if (
+                _sites.Find(nodes) is { } site
+                && CompareDomains(site, bound) <= 0
+                && BestOf(nodes, instance, parallel) is { } slot
+                && _counts.On(slot) == 0
+            )
             {
                 best = best is null || NodeRanking.CompareFreeCapacity(slot, best) < 0 ? slot : best;
             }
@@ -115,12 +132,22 @@ internal sealed class NodeSearch
     /// <summary>Whether any node of the site could beat the best candidate, judged from the site alone.</summary>
     private bool MayWin(Site site, Candidate? best) =>
         best is not { OnNode: 0 }
-        || CompareDomains(site, best.InDomains) is var comparison && (comparison < 0 || (comparison == 0 && NodeRanking.CompareFreeCapacity(site.Nodes.First, best.Slot) < 0));
+        || CompareDomains(site, best.InDomains) is var comparison
+            && (comparison < 0 || (comparison == 0 && NodeRanking.CompareFreeCapacity(site.Nodes.First, best.Slot) < 0));
 
     private Candidate Better(Candidate? best, NodeSlot slot, Site site)
     {
         var onNode = _counts.On(slot);
-        return best is not null && (onNode > best.OnNode || (onNode == best.OnNode && CompareDomains(site, best.InDomains) is var comparison && (comparison > 0 || (comparison == 0 && NodeRanking.CompareFreeCapacity(slot, best.Slot) > 0))))
+        return
+            best is not null
+            && (
+                onNode > best.OnNode
+                || (
+                    onNode == best.OnNode
+                    && CompareDomains(site, best.InDomains) is var comparison
+                    && (comparison > 0 || (comparison == 0 && NodeRanking.CompareFreeCapacity(slot, best.Slot) > 0))
+                )
+            )
             ? best
             : new Candidate(slot, onNode, _counts.In(site.Domains));
     }

@@ -23,8 +23,16 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     public string? Ineligibility { get; } = ineligibility;
 
     /// <summary>Whether the node is ineligible now, but will soon be either ready or declared dead.</summary>
-    public bool IsInTransition => Ineligibility is not null
-        && (Node.State is NodeState.Commissioning or NodeState.Unreachable || (Node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && Node.Has(Duty.Worker) && view is not { Score: <= 0 }));
+    public bool IsInTransition =>
+        Ineligibility is not null
+        && (
+            Node.State is NodeState.Commissioning or NodeState.Unreachable
+            || (
+                Node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness }
+                && Node.Has(Duty.Worker)
+                && view is not { Score: <= 0 }
+            )
+        );
 
     /// <summary>All nodes on the same machine, including this one. Empty if the machine has only this node.</summary>
     public IReadOnlyList<NodeSlot> Machine { get; set; } = [];
@@ -59,7 +67,13 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     }
 
     /// <summary>Changes the resources and ports of an instance.</summary>
-    public void Replace(InstanceId instance, Resources before, IReadOnlyDictionary<string, int> portsBefore, Resources after, IReadOnlyDictionary<string, int> ports)
+    public void Replace(
+        InstanceId instance,
+        Resources before,
+        IReadOnlyDictionary<string, int> portsBefore,
+        Resources after,
+        IReadOnlyDictionary<string, int> ports
+    )
     {
         Count(before, -1);
         foreach (var port in portsBefore.Values)
@@ -88,10 +102,12 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     public bool HasOtherCopyOf(InstanceId instance) => _copies.TryGetValue(instance.First, out var copy) && copy != instance;
 
     /// <summary>Returns the other instance that uses the port, if any.</summary>
-    public InstanceId? HolderOf(int port, InstanceId except) => _ports.TryGetValue(port, out var holder) && holder != except ? holder : null;
+    public InstanceId? HolderOf(int port, InstanceId except) =>
+        _ports.TryGetValue(port, out var holder) && holder != except ? holder : null;
 
     /// <summary>Whether a process can listen on the port at any address. Nodes on one machine share its ports.</summary>
-    public bool IsFree(int port, InstanceId instance) => HolderOf(port, instance) is null && Machine.All(slot => slot.HolderOf(port, instance) is null);
+    public bool IsFree(int port, InstanceId instance) =>
+        HolderOf(port, instance) is null && Machine.All(slot => slot.HolderOf(port, instance) is null);
 
     private static int Share(int capacity, int used) =>
         capacity <= 0 ? FullShare : (int)Math.Max(0, (capacity - (long)used) * FullShare / capacity);

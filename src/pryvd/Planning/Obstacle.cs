@@ -12,7 +12,9 @@ internal static class Obstacle
         slot.Ineligibility ?? FindInTags(slot, spec) ?? FindInCapacity(slot, spec, instance, Resources.None, parallel);
 
     public static string? FindInTags(NodeSlot slot, ComponentSpec spec) =>
-        spec.Constraints.FirstOrDefault(constraint => !Tags.Meets(slot, constraint)) is { } missed ? $"its tags do not meet '{Tags.Text(missed)}'" : null;
+        spec.Constraints.FirstOrDefault(constraint => !Tags.Meets(slot, constraint)) is { } missed
+            ? $"its tags do not meet '{Tags.Text(missed)}'"
+            : null;
 
     /// <param name="current">The resources that the instance already has on the node.</param>
     public static string? FindInCapacity(NodeSlot slot, ComponentSpec spec, InstanceId instance, Resources current, int? parallel)

@@ -15,13 +15,24 @@ internal static class PerNodePlanner
     public static IEnumerable<(InstanceId Instance, Node Node)> Missing(ClusterState state, ComponentSpec spec, ClusterView? view)
     {
         var assignments = state.Running.Assignments.ForComponent(spec.Name).ToList();
-        var homes = state.Running.OrphanedHomes.Values.Where(home => home.Instance.Component == spec.Name && state.Nodes.Find(home.Node) is { IsRemoved: false }).ToList();
+        var homes = state
+            .Running.OrphanedHomes.Values.Where(home =>
+                home.Instance.Component == spec.Name && state.Nodes.Find(home.Node) is { IsRemoved: false }
+            )
+            .ToList();
         var taken = assignments.Select(item => item.Instance).Concat(homes.Select(home => home.Instance)).ToHashSet();
         var occupied = assignments.Select(item => item.Node).ToHashSet();
         var next = 0;
-        foreach (var node in state.Nodes.Active.Where(node => !occupied.Contains(node.Id) && AcceptsInstances(node) && UnmetConstraint(node, spec, view?.Find(node.Id)) is null))
+        foreach (
+            var node in state.Nodes.Active.Where(node =>
+                !occupied.Contains(node.Id) && AcceptsInstances(node) && UnmetConstraint(node, spec, view?.Find(node.Id)) is null
+            )
+        )
         {
-            if (homes.Find(home => home.Node == node.Id && assignments.TrueForAll(item => item.Instance != home.Instance)) is { } orphaned)
+            if (
+                homes.Find(home => home.Node == node.Id && assignments.TrueForAll(item => item.Instance != home.Instance)) is
+                { } orphaned
+            )
             {
                 yield return (orphaned.Instance, node);
                 continue;
@@ -49,29 +60,51 @@ internal static class PerNodePlanner
             return $"node {input.NameOf(assignment.Node)} was removed from the cluster";
         }
 
-        if (input.Running.Assignments.On(assignment.Node).FirstOrDefault(other => other.Instance.Component == component.Name) is { } first && first != assignment)
+        if (
+            input.Running.Assignments.On(assignment.Node).FirstOrDefault(other => other.Instance.Component == component.Name)
+                is { } first
+            && first != assignment
+        )
         {
             return $"{component.Name} has one instance on each node, and {first.Instance} is on node {node.Name}";
         }
 
         // A node's report can contain tags, so a node that has not reported yet cannot be evaluated.
-        return input.View.Find(node.Id) is { } view && UnmetConstraint(node, component.Spec, view) is { } unmet ? $"node {node.Name} does not suit {component.Name}: {unmet}" : null;
+        return input.View.Find(node.Id) is { } view && UnmetConstraint(node, component.Spec, view) is { } unmet
+            ? $"node {node.Name} does not suit {component.Name}: {unmet}"
+            : null;
     }
 
     /// <summary>Places the missing instances. They are placed first, because each can run on only one node.</summary>
     public static void Place(PlanBuilder builder)
     {
-        foreach (var component in builder.Input.Running.Components.Values.Where(item => item is { Spec.OnEachNode: true, Stopped: false, Deleting: false }))
+        foreach (
+            var component in builder.Input.Running.Components.Values.Where(item =>
+                item is { Spec.OnEachNode: true, Stopped: false, Deleting: false }
+            )
+        )
         {
             foreach (var (instance, node) in Missing(builder.Input.State, component.Spec, builder.Input.View))
             {
-                builder.PlaceOn(new ClassifiedInstance(instance, component, null, Bucket.Place, $"{component.Name} runs on each node that suits it"), node);
+                builder.PlaceOn(
+                    new ClassifiedInstance(
+                        instance,
+                        component,
+                        null,
+                        Bucket.Place,
+                        $"{component.Name} runs on each node that suits it"
+                    ),
+                    node
+                );
             }
         }
     }
 
-    private static bool AcceptsInstances(Node node) => node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && node.Has(Duty.Worker);
+    private static bool AcceptsInstances(Node node) =>
+        node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && node.Has(Duty.Worker);
 
     private static string? UnmetConstraint(Node node, ComponentSpec spec, NodeView? view) =>
-        spec.Constraints.Count == 0 ? null : Obstacle.FindInTags(new NodeSlot(node, view, Tags.Merge(node, view?.Tags ?? TagSet.Empty), null), spec);
+        spec.Constraints.Count == 0
+            ? null
+            : Obstacle.FindInTags(new NodeSlot(node, view, Tags.Merge(node, view?.Tags ?? TagSet.Empty), null), spec);
 }

@@ -21,7 +21,15 @@ internal sealed class PlanBuilder
     public PlanBuilder(PlanInput input)
     {
         Input = input;
-        Instances = [.. PrimaryFailover.Apply(input, Buckets.Classify(input)).OrderByDescending(item => item.Component.Spec.Priority).ThenBy(item => item.Instance.Component, StringComparer.Ordinal).ThenBy(item => item.Instance.Copy).ThenBy(item => item.Instance)];
+        Instances =
+        [
+            .. PrimaryFailover
+                .Apply(input, Buckets.Classify(input))
+                .OrderByDescending(item => item.Component.Spec.Priority)
+                .ThenBy(item => item.Instance.Component, StringComparer.Ordinal)
+                .ThenBy(item => item.Instance.Copy)
+                .ThenBy(item => item.Instance),
+        ];
         Pool = new NodePool(input, Instances);
         _byComponent = Instances.ToLookup(item => item.Component.Name, StringComparer.Ordinal);
     }
@@ -38,23 +46,38 @@ internal sealed class PlanBuilder
     private ExistingHomes Homes => field ??= new ExistingHomes(Input, Pool);
 
     /// <summary>Whether an instance is leaving a node, which may free capacity for others.</summary>
-    public bool IsFreeingCapacity => _isFreeingCapacity ??= Instances.Any(item => item.Bucket is Bucket.Stop or Bucket.Remove or Bucket.Move || Buckets.IsSurplus(item.Component, item.Instance));
+    public bool IsFreeingCapacity =>
+        _isFreeingCapacity ??= Instances.Any(item =>
+            item.Bucket is Bucket.Stop or Bucket.Remove or Bucket.Move || Buckets.IsSurplus(item.Component, item.Instance)
+        );
 
     public IEnumerable<ClassifiedInstance> In(Bucket bucket) => Instances.Where(item => item.Bucket == bucket);
 
-    public IEnumerable<IGrouping<string, ClassifiedInstance>> Components => (IEnumerable<IGrouping<string, ClassifiedInstance>>)_byComponent;
+    public IEnumerable<IGrouping<string, ClassifiedInstance>> Components =>
+        (IEnumerable<IGrouping<string, ClassifiedInstance>>)_byComponent;
 
-    public Plan Build() => new(
-        _decisions, [.. _waits.Select(item => item.Wait).OrderBy(wait => wait.Instance)], _waits.Any(item => item.ByTime)) { Steps = _steps, IsWatching = _isWatching, DueMs = Instances.Min(item => item.DueMs) };
+    public Plan Build() =>
+        new(_decisions, [.. _waits.Select(item => item.Wait).OrderBy(wait => wait.Instance)], _waits.Any(item => item.ByTime))
+        {
+            Steps = _steps,
+            IsWatching = _isWatching,
+            DueMs = Instances.Min(item => item.DueMs),
+        };
 
     /// <param name="needsOperator">Whether the wait will not end soon without an operator.</param>
-    public void Wait(ClassifiedInstance item, string reason, bool needsOperator = false) => _waits.Add((new PlanWait(item.Instance, item.Bucket, reason, needsOperator), item.ByTime));
+    public void Wait(ClassifiedInstance item, string reason, bool needsOperator = false) =>
+        _waits.Add((new PlanWait(item.Instance, item.Bucket, reason, needsOperator), item.ByTime));
 
     /// <param name="rollbackVersion">For a rollback, the version to restore.</param>
     public void Step(Component component, UpdateAction action, string reason, long rollbackVersion = 0) =>
         _steps.Add(new UpdateStep(component.Name, component.Version, action, reason, rollbackVersion));
 
-    public void Decide(ClassifiedInstance item, DecisionAction action, string reason, IReadOnlyDictionary<string, int>? ports = null)
+    public void Decide(
+        ClassifiedInstance item,
+        DecisionAction action,
+        string reason,
+        IReadOnlyDictionary<string, int>? ports = null
+    )
     {
         var decision = new Decision
         {
@@ -89,12 +112,21 @@ internal sealed class PlanBuilder
 
     /// <summary>Assigns the standby of an instance to a node. Any other decision about the instance takes precedence.</summary>
     /// <param name="slot">Null to remove the standby.</param>
-    public void AssignStandby(ClassifiedInstance item, NodeSlot? slot, string reason, DecisionAction action = DecisionAction.Standby)
+    public void AssignStandby(
+        ClassifiedInstance item,
+        NodeSlot? slot,
+        string reason,
+        DecisionAction action = DecisionAction.Standby
+    )
     {
         if (!_decisions.Exists(decision => decision.Instance == item.Instance))
         {
             Decide(item with { Bucket = Bucket.Keep }, action, reason);
-            _decisions[^1] = _decisions[^1] with { Node = slot?.Node.Id ?? new NodeId(""), NodeChanged = slot?.Node.Changed ?? LogIndex.Zero };
+            _decisions[^1] = _decisions[^1] with
+            {
+                Node = slot?.Node.Id ?? new NodeId(""),
+                NodeChanged = slot?.Node.Changed ?? LogIndex.Zero,
+            };
         }
     }
 
@@ -103,7 +135,14 @@ internal sealed class PlanBuilder
     {
         if (!_decisions.Exists(decision => decision.Instance == item.Instance))
         {
-            Decide(item with { Bucket = Bucket.Keep }, DecisionAction.CopyKept, $"node {Input.NameOf(node)} has a copy of its data");
+            Decide(
+                item with
+                {
+                    Bucket = Bucket.Keep,
+                },
+                DecisionAction.CopyKept,
+                $"node {Input.NameOf(node)} has a copy of its data"
+            );
             _decisions[^1] = _decisions[^1] with { Node = node, CopyMomentMs = momentMs };
         }
     }
@@ -123,13 +162,20 @@ internal sealed class PlanBuilder
             return false;
         }
 
-        var releasing = Input.Running.Assignments.ForComponent(item.Component.Name).FirstOrDefault(assignment => assignment.Release == item.Component.RunVersion && assignment.Instance != item.Instance);
+        var releasing = Input
+            .Running.Assignments.ForComponent(item.Component.Name)
+            .FirstOrDefault(assignment =>
+                assignment.Release == item.Component.RunVersion && assignment.Instance != item.Instance
+            );
         if (releasing is null && _released.Add(item.Component.Name))
         {
             return false;
         }
 
-        Wait(item, $"{item.Reason}; its hook {HookNames.Release} runs first{(releasing is null ? "" : $", on {releasing.Instance}")}");
+        Wait(
+            item,
+            $"{item.Reason}; its hook {HookNames.Release} runs first{(releasing is null ? "" : $", on {releasing.Instance}")}"
+        );
         return true;
     }
 
@@ -143,12 +189,19 @@ internal sealed class PlanBuilder
         }
 
         var search = SearchFor(item);
-        if (item is { Assignment: null, Component.Spec: { KeepsData: true } spec } && Homes.Locate(item.Instance, spec) is var existing && existing != default)
+        if (
+            item is { Assignment: null, Component.Spec: { KeepsData: true } spec }
+            && Homes.Locate(item.Instance, spec) is var existing
+            && existing != default
+        )
         {
             return PlaceAtHome(item, search, existing);
         }
 
-        var key = string.Create(CultureInfo.InvariantCulture, $"{search.RequirementsKey}/{parallel}/{(item.Component.Spec.IsReplicated ? item.Instance.First : default)}");
+        var key = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{search.RequirementsKey}/{parallel}/{(item.Component.Spec.IsReplicated ? item.Instance.First : default)}"
+        );
         if (_misses.TryGetValue(key, out var miss))
         {
             Wait(item, $"{item.Reason}; {miss.Why}", miss.NeedsPerson);
@@ -159,7 +212,10 @@ internal sealed class PlanBuilder
         {
             // No capacity is freed while a plan is built. If one instance finds no node, others with the same requirements find
             // none either.
-            _misses[key] = miss = (search.WhyNone(item.Instance, parallel), !IsFreeingCapacity && !Pool.All.Any(slot => MayTake(slot, item)));
+            _misses[key] = miss = (
+                search.WhyNone(item.Instance, parallel),
+                !IsFreeingCapacity && !Pool.All.Any(slot => MayTake(slot, item))
+            );
             Wait(item, $"{item.Reason}; {miss.Why}", miss.NeedsPerson);
             return false;
         }
@@ -168,7 +224,8 @@ internal sealed class PlanBuilder
         return true;
     }
 
-    private static bool MayTake(NodeSlot slot, ClassifiedInstance item) => slot.IsInTransition || Obstacle.Find(slot, item.Component.Spec, item.Instance, parallel: null) is null;
+    private static bool MayTake(NodeSlot slot, ClassifiedInstance item) =>
+        slot.IsInTransition || Obstacle.Find(slot, item.Component.Spec, item.Instance, parallel: null) is null;
 
     /// <summary>Assigns the instance to a specific node, or records why it waits.</summary>
     public void PlaceOn(ClassifiedInstance item, Node node)
@@ -186,35 +243,51 @@ internal sealed class PlanBuilder
             return;
         }
 
-        Wait(item, $"{item.Reason}; node {node.Name} cannot take it now: {obstacle ?? "no port is left in the range of the cluster"}", !IsFreeingCapacity && !MayTake(slot, item));
+        Wait(
+            item,
+            $"{item.Reason}; node {node.Name} cannot take it now: {obstacle ?? "no port is left in the range of the cluster"}",
+            !IsFreeingCapacity && !MayTake(slot, item)
+        );
     }
 
     private bool PlaceAtHome(ClassifiedInstance item, NodeSearch search, ExistingHomes.Placement placement)
     {
         if (placement.Home is { } home && search.Assign(new Candidate(home, 0, []), item.Instance) is { } ports)
         {
-            Assign(item, home, ports, placement.IsWithoutData
-                ? $"no node has its home, and it waits on node {home.Node.Name} for its standby or a backup"
-                : $"{ExistingHomes.DataOnNodeText} {home.Node.Name}, and it continues with that data");
+            Assign(
+                item,
+                home,
+                ports,
+                placement.IsWithoutData
+                    ? $"no node has its home, and it waits on node {home.Node.Name} for its standby or a backup"
+                    : $"{ExistingHomes.DataOnNodeText} {home.Node.Name}, and it continues with that data"
+            );
             return true;
         }
 
-        Wait(item, $"{item.Reason}; {placement.WaitReason ?? $"its data is on node {placement.Home!.Node.Name}, which has no port left in the range of the cluster"}", placement.NeedsOperator && !IsFreeingCapacity);
+        Wait(
+            item,
+            $"{item.Reason}; {placement.WaitReason ?? $"its data is on node {placement.Home!.Node.Name}, which has no port left in the range of the cluster"}",
+            placement.NeedsOperator && !IsFreeingCapacity
+        );
         return false;
     }
 
-    private void Assign(ClassifiedInstance item, NodeSlot slot, IReadOnlyDictionary<string, int> ports, string reason) => _decisions.Add(new Decision
-    {
-        Instance = item.Instance,
-        Action = DecisionAction.Place,
-        Bucket = item.Bucket,
-        Node = slot.Node.Id,
-        Ports = ports,
-        Reason = $"{item.Reason}; {reason}",
-        ComponentVersion = item.Component.Version,
-        AssignmentChanged = item.Assignment?.Changed ?? LogIndex.Zero,
-        NodeChanged = slot.Node.Changed,
-    });
+    private void Assign(ClassifiedInstance item, NodeSlot slot, IReadOnlyDictionary<string, int> ports, string reason) =>
+        _decisions.Add(
+            new Decision
+            {
+                Instance = item.Instance,
+                Action = DecisionAction.Place,
+                Bucket = item.Bucket,
+                Node = slot.Node.Id,
+                Ports = ports,
+                Reason = $"{item.Reason}; {reason}",
+                ComponentVersion = item.Component.Version,
+                AssignmentChanged = item.Assignment?.Changed ?? LogIndex.Zero,
+                NodeChanged = slot.Node.Changed,
+            }
+        );
 
     /// <summary>Whether any node could take the instance now.</summary>
     public bool HasDestination(ClassifiedInstance item) => SearchFor(item).Best(item.Instance, null) is not null;
@@ -228,9 +301,13 @@ internal sealed class PlanBuilder
     private NodeSearch SearchFor(ClassifiedInstance item)
     {
         var spec = item.Component.Spec;
-        var first = spec is { StaysIn.Length: > 0, IsReplicated: true } ? Pool.All.FirstOrDefault(slot => slot.HasOtherCopyOf(item.Instance))?.Node : null;
+        var first = spec is { StaysIn.Length: > 0, IsReplicated: true }
+            ? Pool.All.FirstOrDefault(slot => slot.HasOtherCopyOf(item.Instance))?.Node
+            : null;
         var constrained = DataResidency.SpecOf(Input.State, item.Instance, spec, first);
-        return ReferenceEquals(constrained, spec) ? SearchFor(item.Component) : new NodeSearch(Input, Pool, item.Component with { Spec = constrained }, _byComponent[item.Component.Name]);
+        return ReferenceEquals(constrained, spec)
+            ? SearchFor(item.Component)
+            : new NodeSearch(Input, Pool, item.Component with { Spec = constrained }, _byComponent[item.Component.Name]);
     }
 
     public NodeSearch SearchFor(Component component)

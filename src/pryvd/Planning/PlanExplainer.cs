@@ -20,19 +20,30 @@ public static class PlanExplainer
         }
 
         var plan = Planner.Plan(input);
-        var plannedNode = plan.Decisions.FirstOrDefault(decision => decision.Instance == instance && decision.Action == DecisionAction.Place)?.Node;
-        var nodes = builder.Pool.All
-            .Select(slot => VerdictOf(builder, item, slot, plannedNode ?? item.Assignment?.Node))
-            .OrderByDescending(verdict => verdict.Taken).ThenByDescending(verdict => verdict.Possible).ThenByDescending(verdict => verdict.Score)
+        var plannedNode = plan
+            .Decisions.FirstOrDefault(decision => decision.Instance == instance && decision.Action == DecisionAction.Place)
+            ?.Node;
+        var nodes = builder
+            .Pool.All.Select(slot => VerdictOf(builder, item, slot, plannedNode ?? item.Assignment?.Node))
+            .OrderByDescending(verdict => verdict.Taken)
+            .ThenByDescending(verdict => verdict.Possible)
+            .ThenByDescending(verdict => verdict.Score)
             .ThenBy(verdict => verdict.Node.Name, StringComparer.Ordinal);
-        return new Explanation(instance, item.Assignment, [.. nodes], [.. Next(input, plan, item)], plan.Waits.Any(wait => wait.Instance == instance && wait.NeedsOperator));
+        return new Explanation(
+            instance,
+            item.Assignment,
+            [.. nodes],
+            [.. Next(input, plan, item)],
+            plan.Waits.Any(wait => wait.Instance == instance && wait.NeedsOperator)
+        );
     }
 
     internal static string DescribeChoice(Candidate best)
     {
-        var spread = best.OnNode == 0
-            ? "no instance of its component is there"
-            : $"{best.OnNode} of its component {(best.OnNode == 1 ? "is" : "are")} there, and no node has fewer";
+        var spread =
+            best.OnNode == 0
+                ? "no instance of its component is there"
+                : $"{best.OnNode} of its component {(best.OnNode == 1 ? "is" : "are")} there, and no node has fewer";
         return $"node {best.Slot.Node.Name} fits best: {spread}, {Free(best.Slot)}";
     }
 
@@ -58,10 +69,16 @@ public static class PlanExplainer
         var domains = counts.In(slot);
         for (var i = 0; i < domains.Count; i++)
         {
-            yield return string.Create(CultureInfo.InvariantCulture, $"{domains[i]} of {spec.Name} in {spec.Spread[i]} '{Tags.ValueOf(slot, spec.Spread[i])}'");
+            yield return string.Create(
+                CultureInfo.InvariantCulture,
+                $"{domains[i]} of {spec.Name} in {spec.Spread[i]} '{Tags.ValueOf(slot, spec.Spread[i])}'"
+            );
         }
 
-        yield return string.Create(CultureInfo.InvariantCulture, $"{Free(slot)}, {slot.ReportedScore} of 100 by its own score, {slot.Instances} {(slot.Instances == 1 ? "instance" : "instances")}");
+        yield return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Free(slot)}, {slot.ReportedScore} of 100 by its own score, {slot.Instances} {(slot.Instances == 1 ? "instance" : "instances")}"
+        );
     }
 
     private static string Free(NodeSlot slot) => string.Create(CultureInfo.InvariantCulture, $"{slot.FreeShare / 10m:0.#}% free");
@@ -96,4 +113,10 @@ public sealed record NodeVerdict(Node Node, bool Taken, bool Possible, int Score
 /// <param name="Nodes">Eligible nodes first, sorted from best to worst.</param>
 /// <param name="Next">The plan's next actions for the instance, or what it waits for.</param>
 /// <param name="NeedsOperator">Whether the wait will not end soon without an operator.</param>
-public sealed record Explanation(InstanceId Instance, Assignment? Assignment, IReadOnlyList<NodeVerdict> Nodes, IReadOnlyList<string> Next, bool NeedsOperator);
+public sealed record Explanation(
+    InstanceId Instance,
+    Assignment? Assignment,
+    IReadOnlyList<NodeVerdict> Nodes,
+    IReadOnlyList<string> Next,
+    bool NeedsOperator
+);

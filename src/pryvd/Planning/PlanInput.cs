@@ -32,7 +32,12 @@ public sealed record PlanInput
     /// <summary>Whether the instance's current node can no longer be running it under a lease.</summary>
     public bool LeaseHasExpired(Assignment assignment) =>
         !assignment.IsLeased
-        || Leases.HasExpired(assignment.Instance, Timing, TimeSpan.FromMilliseconds(Running.Graces.GetValueOrDefault(assignment.Node)), FreshAsOf);
+        || Leases.HasExpired(
+            assignment.Instance,
+            Timing,
+            TimeSpan.FromMilliseconds(Running.Graces.GetValueOrDefault(assignment.Node)),
+            FreshAsOf
+        );
 
     public bool IsStopped(Assignment assignment) => View.IsStopped(assignment, Running.StatusOf(assignment));
 
@@ -40,10 +45,13 @@ public sealed record PlanInput
     /// Returns the position that the replica last reported in its current role, or null if it has reported none.
     /// </summary>
     public ReplicaPosition? PositionOf(Assignment copy) =>
-        View.Find(copy.Node)?.Positions.GetValueOrDefault(copy.Instance) is { } reported && copy.Covers(reported.Generation) ? reported : null;
+        View.Find(copy.Node)?.Positions.GetValueOrDefault(copy.Instance) is { } reported && copy.Covers(reported.Generation)
+            ? reported
+            : null;
 
     /// <summary>Returns the restarts that the instance's node reports, or null if there were none.</summary>
-    public Restarts? RestartsOf(Assignment assignment) => View.Find(assignment.Node)?.Restarts.GetValueOrDefault(assignment.Instance);
+    public Restarts? RestartsOf(Assignment assignment) =>
+        View.Find(assignment.Node)?.Restarts.GetValueOrDefault(assignment.Instance);
 
     /// <summary>
     /// Returns the status that the standby node reports for an instance, or null if there is no standby or no report yet.
@@ -59,21 +67,35 @@ public sealed record PlanInput
 
         // An instance that has since moved to its standby node has the pre-update copy on its own node, though that copy may be
         // an older one.
-        return ReportedBy(assignment.Node)?.PreUpdate is { } preUpdate && !(copy?.PreUpdate?.SnapshotTimeMs >= preUpdate.SnapshotTimeMs) ? (copy ?? new StandbyCopy(0, 0, "")) with { PreUpdate = preUpdate } : copy;
+        return
+            ReportedBy(assignment.Node)?.PreUpdate is { } preUpdate
+            && !(copy?.PreUpdate?.SnapshotTimeMs >= preUpdate.SnapshotTimeMs)
+            ? (copy ?? new StandbyCopy(0, 0, "")) with
+            {
+                PreUpdate = preUpdate,
+            }
+            : copy;
 
         StandbyCopy? ReportedBy(NodeId node) => View.Find(node)?.Standbys.GetValueOrDefault(assignment.Instance);
     }
 
     /// <summary>Returns the position from the replica's previous report, provided that it had the same role then.</summary>
     public ReplicaPosition? PreviousPositionOf(Assignment copy) =>
-        View.Find(copy.Node)?.PreviousPositions.GetValueOrDefault(copy.Instance) is { } reported && copy.Covers(reported.Generation) ? reported : PositionOf(copy);
+        View.Find(copy.Node)?.PreviousPositions.GetValueOrDefault(copy.Instance) is { } reported
+        && copy.Covers(reported.Generation)
+            ? reported
+            : PositionOf(copy);
 
     /// <summary>
     /// Returns the replica's position of at least half a minute ago, or null if it is unknown or the position has been reset
     /// since.
     /// </summary>
     public long? OldPositionOf(Assignment copy) =>
-        View.Find(copy.Node)?.OldPositions?.GetValueOrDefault(copy.Instance) is { } reported && copy.Covers(reported.Generation) && reported.Value <= PositionOf(copy)?.Value ? reported.Value : null;
+        View.Find(copy.Node)?.OldPositions?.GetValueOrDefault(copy.Instance) is { } reported
+        && copy.Covers(reported.Generation)
+        && reported.Value <= PositionOf(copy)?.Value
+            ? reported.Value
+            : null;
 
     public string NameOf(NodeId node) => State.Nodes.Find(node)?.Name ?? node.Value;
 }

@@ -27,26 +27,42 @@ public static class PlanValidator
             }
         }
 
-        foreach (var node in plan.Decisions.Where(decision => decision.Action is DecisionAction.Place or DecisionAction.Update).GroupBy(decision => decision.Node))
+        foreach (
+            var node in plan
+                .Decisions.Where(decision => decision.Action is DecisionAction.Place or DecisionAction.Update)
+                .GroupBy(decision => decision.Node)
+        )
         {
             errors.AddRange(ValidateNode(input, node.Key, [.. node]));
         }
 
         errors.AddRange(plan.Steps.Select(step => ValidateStep(input, step)).OfType<string>());
-        errors.AddRange(plan.Decisions.Where(decision => decision.Bucket == Bucket.Update).GroupBy(decision => decision.Instance.Component, StringComparer.Ordinal)
-            .Select(update => ValidateUpdate(input, input.Running.Components[update.Key], [.. update.Select(decision => decision.Instance)])).OfType<string>());
+        errors.AddRange(
+            plan.Decisions.Where(decision => decision.Bucket == Bucket.Update)
+                .GroupBy(decision => decision.Instance.Component, StringComparer.Ordinal)
+                .Select(update =>
+                    ValidateUpdate(input, input.Running.Components[update.Key], [.. update.Select(decision => decision.Instance)])
+                )
+                .OfType<string>()
+        );
         return errors;
     }
 
-    private static string? ValidateStep(PlanInput input, UpdateStep step) => input.Running.Components.GetValueOrDefault(step.Component) switch
-    {
-        not { Deleting: false, Stopped: false, Update.IsPaused: false } => $"{step.Component} cannot take an update step: it is paused, stopped or being deleted",
-        { Update.Stage: UpdateStage.None } => $"{step.Component} has no update in progress",
-        { Version: var version } when version != step.Version => $"{step.Component} has version {version}, not {step.Version}",
-        { Update.IsTrial: false } when step.Action == UpdateAction.RollBack => $"{step.Component} is already being rolled back",
-        _ when step.Action == UpdateAction.RollBack && input.Running.Versions.Find(step.Component, step.RollbackVersion) is null => $"version {step.RollbackVersion} of {step.Component} is not kept",
-        _ => null,
-    };
+    private static string? ValidateStep(PlanInput input, UpdateStep step) =>
+        input.Running.Components.GetValueOrDefault(step.Component) switch
+        {
+            not { Deleting: false, Stopped: false, Update.IsPaused: false } =>
+                $"{step.Component} cannot take an update step: it is paused, stopped or being deleted",
+            { Update.Stage: UpdateStage.None } => $"{step.Component} has no update in progress",
+            { Version: var version } when version != step.Version =>
+                $"{step.Component} has version {version}, not {step.Version}",
+            { Update.IsTrial: false } when step.Action == UpdateAction.RollBack =>
+                $"{step.Component} is already being rolled back",
+            _ when step.Action == UpdateAction.RollBack
+                    && input.Running.Versions.Find(step.Component, step.RollbackVersion) is null =>
+                $"version {step.RollbackVersion} of {step.Component} is not kept",
+            _ => null,
+        };
 
     /// <summary>
     /// Checks R5: an update takes no more instances down than its policy allows, including those that are not healthy yet with
@@ -54,17 +70,33 @@ public static class PlanValidator
     /// </summary>
     private static string? ValidateUpdate(PlanInput input, Component component, IReadOnlyList<InstanceId> updated)
     {
-        var all = input.Running.Assignments.ForComponent(component.Name).Where(assignment => assignment.Wanted && input.State.Nodes.Find(assignment.Node) is { State: not NodeState.Dead, IsRemoved: false }).ToList();
-        var stopping = all.Count(assignment => assignment.RunVersion != component.RunVersion && input.Running.IsHealthyAndCurrent(assignment) && updated.Contains(assignment.Instance));
-        var down = all.Count(assignment => assignment.RunVersion == component.RunVersion && !input.Running.IsHealthyAndCurrent(assignment));
+        var all = input
+            .Running.Assignments.ForComponent(component.Name)
+            .Where(assignment =>
+                assignment.Wanted && input.State.Nodes.Find(assignment.Node) is { State: not NodeState.Dead, IsRemoved: false }
+            )
+            .ToList();
+        var stopping = all.Count(assignment =>
+            assignment.RunVersion != component.RunVersion
+            && input.Running.IsHealthyAndCurrent(assignment)
+            && updated.Contains(assignment.Instance)
+        );
+        var down = all.Count(assignment =>
+            assignment.RunVersion == component.RunVersion && !input.Running.IsHealthyAndCurrent(assignment)
+        );
         var parallel = component.Spec.Update?.Parallel ?? 1;
-        return stopping > 0 && stopping + down > parallel ? $"{component.Name} would have {stopping + down} instances down for its update; {parallel} are allowed" : null;
+        return stopping > 0 && stopping + down > parallel
+            ? $"{component.Name} would have {stopping + down} instances down for its update; {parallel} are allowed"
+            : null;
     }
 
     private static string? ValidateDecision(PlanInput input, Decision decision)
     {
         var assignment = input.Running.Assignments.Find(decision.Instance);
-        if (input.Running.Components.GetValueOrDefault(decision.Instance.Component) is not { } component || component.Version != decision.ComponentVersion)
+        if (
+            input.Running.Components.GetValueOrDefault(decision.Instance.Component) is not { } component
+            || component.Version != decision.ComponentVersion
+        )
         {
             return "its component has changed since the decision";
         }
@@ -74,27 +106,42 @@ public static class PlanValidator
             return "its assignment has changed since the decision";
         }
 
-        return decision.Reason.Length == 0 ? "it has no reason" : decision.Action switch
-        {
-            DecisionAction.Place => ValidatePlace(input, decision, component, assignment),
-            _ when assignment is null => "it has no assignment",
-            DecisionAction.Remove when component is { Deleting: false, Spec.OnEachNode: false } && component.Spec.Has(decision.Instance) => "it is wanted",
-            DecisionAction.Remove => ValidateReassignment(input, component, assignment),
-            DecisionAction.Stop => assignment.Wanted ? null : "it is already stopped",
-            DecisionAction.Start when assignment.Rollback.BlocksStart => "its data must be copied or brought back first",
-            DecisionAction.Update when assignment.Rollback.ReturnTo > 0 => "its data must be brought back first",
-            DecisionAction.CopyKept => assignment.Wanted || assignment.Rollback.DataVersion == 0 ? "it is not waiting for a copy" : null,
-            DecisionAction.Start => assignment.Wanted || component.Stopped || component.Deleting ? "it is already running, or should not run" : null,
-            DecisionAction.Restart or DecisionAction.Ports => assignment.Wanted ? null : "it does not run",
-            DecisionAction.Promote => ValidatePromote(input, decision, component, assignment),
-            DecisionAction.InSync or DecisionAction.OutOfSync => assignment.Role != InstanceRole.Follower || assignment.InSync == (decision.Action == DecisionAction.InSync) ? "it is not a follower, or that is already recorded" : null,
-            DecisionAction.Await => assignment.Role == InstanceRole.Primary ? null : "it is not a primary",
-            DecisionAction.Standby when decision.Node == assignment.History.FormerStandby => null,
-            DecisionAction.Standby => ValidateStandby(input, decision, assignment),
-            DecisionAction.StandbyReady => input.StandbyOf(assignment) is { IsComplete: true } ? null : "its standby is not complete",
-            DecisionAction.Verify => assignment.RunVersion != component.RunVersion || component.Spec.Update?.Verify is null ? "there is nothing to verify on it" : null,
-            _ => assignment.SpecVersion == component.Version ? "it already has that version" : null,
-        };
+        return decision.Reason.Length == 0
+            ? "it has no reason"
+            : decision.Action switch
+            {
+                DecisionAction.Place => ValidatePlace(input, decision, component, assignment),
+                _ when assignment is null => "it has no assignment",
+                DecisionAction.Remove
+                    when component is { Deleting: false, Spec.OnEachNode: false } && component.Spec.Has(decision.Instance) =>
+                    "it is wanted",
+                DecisionAction.Remove => ValidateReassignment(input, component, assignment),
+                DecisionAction.Stop => assignment.Wanted ? null : "it is already stopped",
+                DecisionAction.Start when assignment.Rollback.BlocksStart => "its data must be copied or brought back first",
+                DecisionAction.Update when assignment.Rollback.ReturnTo > 0 => "its data must be brought back first",
+                DecisionAction.CopyKept => assignment.Wanted || assignment.Rollback.DataVersion == 0
+                    ? "it is not waiting for a copy"
+                    : null,
+                DecisionAction.Start => assignment.Wanted || component.Stopped || component.Deleting
+                    ? "it is already running, or should not run"
+                    : null,
+                DecisionAction.Restart or DecisionAction.Ports => assignment.Wanted ? null : "it does not run",
+                DecisionAction.Promote => ValidatePromote(input, decision, component, assignment),
+                DecisionAction.InSync or DecisionAction.OutOfSync => assignment.Role != InstanceRole.Follower
+                || assignment.InSync == (decision.Action == DecisionAction.InSync)
+                    ? "it is not a follower, or that is already recorded"
+                    : null,
+                DecisionAction.Await => assignment.Role == InstanceRole.Primary ? null : "it is not a primary",
+                DecisionAction.Standby when decision.Node == assignment.History.FormerStandby => null,
+                DecisionAction.Standby => ValidateStandby(input, decision, assignment),
+                DecisionAction.StandbyReady => input.StandbyOf(assignment) is { IsComplete: true }
+                    ? null
+                    : "its standby is not complete",
+                DecisionAction.Verify => assignment.RunVersion != component.RunVersion || component.Spec.Update?.Verify is null
+                    ? "there is nothing to verify on it"
+                    : null,
+                _ => assignment.SpecVersion == component.Version ? "it already has that version" : null,
+            };
     }
 
     private static string? ValidatePlace(PlanInput input, Decision decision, Component component, Assignment? assignment)
@@ -104,7 +151,12 @@ public static class PlanValidator
             return "it is not wanted";
         }
 
-        if (input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false } node || node.Changed != decision.NodeChanged || node.Role == NodeRole.Witness || !node.Has(Duty.Worker))
+        if (
+            input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false } node
+            || node.Changed != decision.NodeChanged
+            || node.Role == NodeRole.Witness
+            || !node.Has(Duty.Worker)
+        )
         {
             return "its node is not ready, is cordoned, is not a worker, or has changed since the decision";
         }
@@ -114,12 +166,19 @@ public static class PlanValidator
             return "its node is unresponsive";
         }
 
-        if (input.Running.Assignments.CopiesOf(decision.Instance).Any(other => other.Instance != decision.Instance && other.Node == decision.Node))
+        if (
+            input
+                .Running.Assignments.CopiesOf(decision.Instance)
+                .Any(other => other.Instance != decision.Instance && other.Node == decision.Node)
+        )
         {
             return "another copy of it is there";
         }
 
-        if (component.Spec.OnEachNode && input.Running.Assignments.On(decision.Node).Any(other => other.Instance.Component == component.Name))
+        if (
+            component.Spec.OnEachNode
+            && input.Running.Assignments.On(decision.Node).Any(other => other.Instance.Component == component.Name)
+        )
         {
             return "the node has an instance of it";
         }
@@ -139,8 +198,11 @@ public static class PlanValidator
     private static string? ValidateStandby(PlanInput input, Decision decision, Assignment assignment) =>
         decision.Node == assignment.Node ? "its home is there"
         : decision.Node == assignment.Standby ? "it is there already"
-        : assignment.Standby is not null && CopyPolicy.IsHomeUnavailable(input.State, assignment) ? "its home is away, and the standby may be all that is left"
-        : decision.Node.Value.Length > 0 && input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false } ? "its node is not ready"
+        : assignment.Standby is not null && CopyPolicy.IsHomeUnavailable(input.State, assignment)
+            ? "its home is away, and the standby may be all that is left"
+        : decision.Node.Value.Length > 0
+        && input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false }
+            ? "its node is not ready"
         : null;
 
     /// <summary>
@@ -151,7 +213,8 @@ public static class PlanValidator
     {
         var copies = input.Running.Assignments.CopiesOf(assignment.Instance).ToList();
         var primary = copies.Find(copy => copy.Role == InstanceRole.Primary);
-        var isRunning = component is { Stopped: false, Deleting: false } && assignment is { Role: InstanceRole.Follower, Wanted: true };
+        var isRunning =
+            component is { Stopped: false, Deleting: false } && assignment is { Role: InstanceRole.Follower, Wanted: true };
         if (!isRunning)
         {
             return "it is not a follower, or should not run";
@@ -167,13 +230,25 @@ public static class PlanValidator
             return $"of {primary.Instance}, {error}";
         }
 
-        if (assignment.Spec.Hooks.ContainsKey(HookNames.Position) && copies.Exists(copy => copy is { Role: InstanceRole.Follower, InSync: true } && copy != assignment && input.PositionOf(copy)?.Value is null))
+        if (
+            assignment.Spec.Hooks.ContainsKey(HookNames.Position)
+            && copies.Exists(copy =>
+                copy is { Role: InstanceRole.Follower, InSync: true }
+                && copy != assignment
+                && input.PositionOf(copy)?.Value is null
+            )
+        )
         {
             return "another copy may be further ahead";
         }
 
-        var isBehind = copies.Exists(copy => copy.Role == InstanceRole.Follower && (copy.InSync || !assignment.InSync) && input.Running.IsServing(copy) && input.State.Nodes.Find(copy.Node) is { IsUnresponsive: false }
-            && input.PositionOf(copy)?.Value > (input.PositionOf(assignment)?.Value ?? 0));
+        var isBehind = copies.Exists(copy =>
+            copy.Role == InstanceRole.Follower
+            && (copy.InSync || !assignment.InSync)
+            && input.Running.IsServing(copy)
+            && input.State.Nodes.Find(copy.Node) is { IsUnresponsive: false }
+            && input.PositionOf(copy)?.Value > (input.PositionOf(assignment)?.Value ?? 0)
+        );
         return isBehind ? "another healthy copy is further ahead" : null;
     }
 
@@ -184,8 +259,10 @@ public static class PlanValidator
     private static string? ValidateReassignment(PlanInput input, Component component, Assignment assignment)
     {
         var isSurplus = component.Deleting || component.Spec.OnEachNode || !component.Spec.Has(assignment.Instance);
-        var isCopy = assignment.Role == InstanceRole.Follower && input.State.Nodes.Find(assignment.Node) is null or { IsRemoved: true };
-        return ValidateStopped(input, assignment) ?? (assignment.Spec.KeepsData && assignment.HomeMade && !isSurplus && !isCopy ? "its data is at its home" : null);
+        var isCopy =
+            assignment.Role == InstanceRole.Follower && input.State.Nodes.Find(assignment.Node) is null or { IsRemoved: true };
+        return ValidateStopped(input, assignment)
+            ?? (assignment.Spec.KeepsData && assignment.HomeMade && !isSurplus && !isCopy ? "its data is at its home" : null);
     }
 
     /// <summary>Returns the reason why the instance may still be running on its node, or null if it cannot be.</summary>
@@ -199,8 +276,15 @@ public static class PlanValidator
             return "it may still run where it is";
         }
 
-        if (assignment.IsLeased && !input.Leases.HasExpired(
-            assignment.Instance, input.Timing, TimeSpan.FromMilliseconds(input.Running.Graces.GetValueOrDefault(assignment.Node)), input.FreshAsOf))
+        if (
+            assignment.IsLeased
+            && !input.Leases.HasExpired(
+                assignment.Instance,
+                input.Timing,
+                TimeSpan.FromMilliseconds(input.Running.Graces.GetValueOrDefault(assignment.Node)),
+                input.FreshAsOf
+            )
+        )
         {
             return "its lease may still be valid";
         }
@@ -210,13 +294,18 @@ public static class PlanValidator
 
     private static IEnumerable<string> ValidateNode(PlanInput input, NodeId node, IReadOnlyList<Decision> decisions)
     {
-        var onNode = input.Running.Assignments.On(node).ToDictionary(assignment => assignment.Instance, assignment => (assignment.Spec.Resources, assignment.Ports));
+        var onNode = input
+            .Running.Assignments.On(node)
+            .ToDictionary(assignment => assignment.Instance, assignment => (assignment.Spec.Resources, assignment.Ports));
         var before = Sum(onNode.Values.Select(item => item.Resources));
         foreach (var decision in decisions)
         {
             var spec = input.Running.Components[decision.Instance.Component].Spec;
             onNode[decision.Instance] = (spec.Resources, decision.Ports);
-            if (spec.Ports.Any(port => !decision.Ports.TryGetValue(port.Name, out var number) || (port.Fixed ?? number) != number) || decision.Ports.Count != spec.Ports.Count)
+            if (
+                spec.Ports.Any(port => !decision.Ports.TryGetValue(port.Name, out var number) || (port.Fixed ?? number) != number)
+                || decision.Ports.Count != spec.Ports.Count
+            )
             {
                 yield return $"{decision.Instance} does not get the ports of its spec";
             }
@@ -224,12 +313,18 @@ public static class PlanValidator
 
         var after = Sum(onNode.Values.Select(item => item.Resources));
         var capacity = input.View.Find(node)?.Capacity ?? default;
-        if ((after.CpuMillis > before.CpuMillis && after.CpuMillis > capacity.CpuMillis) || (after.MemoryMb > before.MemoryMb && after.MemoryMb > capacity.MemoryMb))
+        if (
+            (after.CpuMillis > before.CpuMillis && after.CpuMillis > capacity.CpuMillis)
+            || (after.MemoryMb > before.MemoryMb && after.MemoryMb > capacity.MemoryMb)
+        )
         {
             yield return $"node {input.NameOf(node)} would exceed its capacity";
         }
 
-        if (decisions.Any(decision => decision.Ports.Count > 0) && onNode.Values.SelectMany(item => item.Ports.Values).GroupBy(port => port).Any(port => port.Count() > 1))
+        if (
+            decisions.Any(decision => decision.Ports.Count > 0)
+            && onNode.Values.SelectMany(item => item.Ports.Values).GroupBy(port => port).Any(port => port.Count() > 1)
+        )
         {
             yield return $"a port of node {input.NameOf(node)} would be assigned twice";
         }

@@ -90,7 +90,8 @@ public static class Planner
     }
 
     /// <summary>Nothing else in a component changes while one of its replicas is taking over.</summary>
-    private static bool HasNoPromotion(IEnumerable<ClassifiedInstance> instances) => instances.All(item => item.Bucket != Bucket.Promote);
+    private static bool HasNoPromotion(IEnumerable<ClassifiedInstance> instances) =>
+        instances.All(item => item.Bucket != Bucket.Promote);
 
     private static void Restart(PlanBuilder builder)
     {
@@ -102,7 +103,11 @@ public static class Planner
 
     private static void Start(PlanBuilder builder)
     {
-        foreach (var item in builder.In(Bucket.Start).Where(item => DataGates.AllowsStart(builder, item) && !builder.AwaitsRelease(item)))
+        foreach (
+            var item in builder
+                .In(Bucket.Start)
+                .Where(item => DataGates.AllowsStart(builder, item) && !builder.AwaitsRelease(item))
+        )
         {
             builder.Decide(item, DecisionAction.Start, item.Reason);
         }
@@ -110,7 +115,12 @@ public static class Planner
 
     /// <summary>A dead node may stay dead for a long time, and only an operator ends a node's maintenance.</summary>
     private static bool NeedsOperator(PlanBuilder builder, ClassifiedInstance item) =>
-        item.Bucket == Bucket.Lost || (!item.ByTime && item.Assignment is { } assignment && builder.Input.State.Nodes.Find(assignment.Node) is { State: NodeState.Dead or NodeState.Maintenance });
+        item.Bucket == Bucket.Lost
+        || (
+            !item.ByTime
+            && item.Assignment is { } assignment
+            && builder.Input.State.Nodes.Find(assignment.Node) is { State: NodeState.Dead or NodeState.Maintenance }
+        );
 
     private static void RecordWaits(PlanBuilder builder)
     {

@@ -21,7 +21,9 @@ internal static class PrimaryFailover
         var changed = sorted
             .Where(item => item is { Assignment.Role: not InstanceRole.Alone, Component: { Stopped: false, Deleting: false } })
             .GroupBy(item => item.Instance.First)
-            .Where(copies => !copies.Any(item => item.Assignment!.Role == InstanceRole.Primary && locked.ContainsKey(item.Instance)))
+            .Where(copies =>
+                !copies.Any(item => item.Assignment!.Role == InstanceRole.Primary && locked.ContainsKey(item.Instance))
+            )
             .SelectMany(copies => Evaluate(input, [.. copies.Where(item => !locked.ContainsKey(item.Instance))]))
             .ToDictionary(item => item.Instance);
         return changed.Count == 0 ? sorted : sorted.ConvertAll(item => changed.GetValueOrDefault(item.Instance, item));
@@ -29,24 +31,44 @@ internal static class PrimaryFailover
 
     private static IEnumerable<ClassifiedInstance> Evaluate(PlanInput input, IReadOnlyList<ClassifiedInstance> copies)
     {
-        if (copies.FirstOrDefault(item => item.Assignment!.Role == InstanceRole.Primary) is not { } primary || FindPrimaryFailure(input, primary) is not { } reason)
+        if (
+            copies.FirstOrDefault(item => item.Assignment!.Role == InstanceRole.Primary) is not { } primary
+            || FindPrimaryFailure(input, primary) is not { } reason
+        )
         {
             return [];
         }
 
         var assignment = primary.Assignment!;
-        var healthy = copies.Where(item => item.Assignment!.Role == InstanceRole.Follower && Succession.IsAvailable(input.State, item.Assignment)).ToList();
+        var healthy = copies
+            .Where(item => item.Assignment!.Role == InstanceRole.Follower && Succession.IsAvailable(input.State, item.Assignment))
+            .ToList();
         if (healthy.Count == 0)
         {
             // A primary that is merely stopped is started again.
-            return primary.Bucket == Bucket.Start ? [] : [primary with { Reason = $"{primary.Reason}; no other copy is healthy, so none takes over" }];
+            return primary.Bucket == Bucket.Start
+                ? []
+                : [primary with { Reason = $"{primary.Reason}; no other copy is healthy, so none takes over" }];
         }
 
         var withPositionHook = healthy.FindAll(item => item.Assignment!.Spec.Hooks.ContainsKey(HookNames.Position));
         var obstacle = withPositionHook.Count == 0 ? null : Succession.FindBlocker(input, assignment, withPositionHook);
         if (assignment.Wanted && IsNodeAvailable(input, assignment))
         {
-            return [obstacle is null ? primary with { Bucket = Bucket.Stop, Reason = $"{reason}: it is stopped, and another copy takes over" } : primary with { Bucket = Bucket.Wait, Reason = $"{reason}; {obstacle}" }];
+            return
+            [
+                obstacle is null
+                    ? primary with
+                    {
+                        Bucket = Bucket.Stop,
+                        Reason = $"{reason}: it is stopped, and another copy takes over",
+                    }
+                    : primary with
+                    {
+                        Bucket = Bucket.Wait,
+                        Reason = $"{reason}; {obstacle}",
+                    },
+            ];
         }
 
         if (Buckets.WaitUntilFenced(input, primary, reason) is { } waiting)
@@ -59,40 +81,98 @@ internal static class PrimaryFailover
             : Choose(input, primary, withPositionHook, reason, obstacle);
     }
 
-    private static IEnumerable<ClassifiedInstance> Choose(PlanInput input, ClassifiedInstance primary, List<ClassifiedInstance> withPositionHook, string reason, string? obstacle)
+    private static IEnumerable<ClassifiedInstance> Choose(
+        PlanInput input,
+        ClassifiedInstance primary,
+        List<ClassifiedInstance> withPositionHook,
+        string reason,
+        string? obstacle
+    )
     {
         // A position that a replica reported before the primary stopped may be outdated.
         var (assignment, waiting) = (primary.Assignment!, primary with { Bucket = Bucket.Wait });
         var since = LogIndex.Max(assignment.Changed, input.State.Nodes.Find(assignment.Node)?.Changed ?? LogIndex.Zero);
-        if (withPositionHook.Find(item => input.PositionOf(item.Assignment!) is not { } reported || reported.Applied < since.Value) is { } unreported)
+        if (
+            withPositionHook.Find(item =>
+                input.PositionOf(item.Assignment!) is not { } reported || reported.Applied < since.Value
+            ) is
+            { } unreported
+        )
         {
-            return [waiting with { Reason = $"{reason}: waiting until {unreported.Instance} has reported its position", ByTime = true }];
+            return
+            [
+                waiting with
+                {
+                    Reason = $"{reason}: waiting until {unreported.Instance} has reported its position",
+                    ByTime = true,
+                },
+            ];
         }
 
         if (obstacle is not null)
         {
             // Early on, a replica may just be restarting or briefly unable to answer, so the plan is re-evaluated soon.
             var isEarly = input.View.SilenceOf(assignment.Node, input.Now) < 2 * input.Timing.Dead;
-            return primary.Bucket == Bucket.Start ? [] : [waiting with { Reason = $"{reason}; {obstacle}", ByTime = isEarly, IsAwaiting = !isEarly }];
+            return primary.Bucket == Bucket.Start
+                ? []
+                : [waiting with { Reason = $"{reason}; {obstacle}", ByTime = isEarly, IsAwaiting = !isEarly }];
         }
 
         var successor = Succession.Successors(input, assignment, withPositionHook)[0];
-        return TakeOver(input, waiting, successor, reason, DescribePosition(input, assignment, input.PositionOf(successor.Assignment!)!.Value!.Value));
+        return TakeOver(
+            input,
+            waiting,
+            successor,
+            reason,
+            DescribePosition(input, assignment, input.PositionOf(successor.Assignment!)!.Value!.Value)
+        );
     }
 
     /// <summary>
     /// A node that has just missed some reports may be briefly delayed or dead as well, so the takeover waits until that is
     /// known.
     /// </summary>
-    private static IEnumerable<ClassifiedInstance> TakeOver(PlanInput input, ClassifiedInstance primary, ClassifiedInstance successor, string reason, string choiceReason) => Health.FailureDetector.LivenessOf(successor.Assignment!.Node, input.View, input.Timing, input.Now) != Liveness.Alive
-        ? [primary with { Reason = $"{reason}: waiting until node {input.NameOf(successor.Assignment.Node)} with {successor.Instance} reports again, or is unreachable", ByTime = true }]
-        : [primary with { Reason = $"{reason}; {successor.Instance} takes over" }, successor with { Bucket = Bucket.Promote, Reason = $"the primary {primary.Instance} has failed: {reason}; {choiceReason}" }];
+    private static IEnumerable<ClassifiedInstance> TakeOver(
+        PlanInput input,
+        ClassifiedInstance primary,
+        ClassifiedInstance successor,
+        string reason,
+        string choiceReason
+    ) =>
+        Health.FailureDetector.LivenessOf(successor.Assignment!.Node, input.View, input.Timing, input.Now) != Liveness.Alive
+            ?
+            [
+                primary with
+                {
+                    Reason =
+                        $"{reason}: waiting until node {input.NameOf(successor.Assignment.Node)} with {successor.Instance} reports again, or is unreachable",
+                    ByTime = true,
+                },
+            ]
+            :
+            [
+                primary with
+                {
+                    Reason = $"{reason}; {successor.Instance} takes over",
+                },
+                successor with
+                {
+                    Bucket = Bucket.Promote,
+                    Reason = $"the primary {primary.Instance} has failed: {reason}; {choiceReason}",
+                },
+            ];
 
     /// <summary>Mentions any data loss, since the primary may have been ahead of every replica.</summary>
     private static string DescribePosition(PlanInput input, Assignment primary, long position)
     {
         var last = input.PositionOf(primary)?.Value;
-        var lost = last > position ? string.Create(CultureInfo.InvariantCulture, $", and {primary.Instance} was at {last} in its last report: the difference is lost") : "";
+        var lost =
+            last > position
+                ? string.Create(
+                    CultureInfo.InvariantCulture,
+                    $", and {primary.Instance} was at {last} in its last report: the difference is lost"
+                )
+                : "";
         return string.Create(CultureInfo.InvariantCulture, $"it is the most up-to-date copy, at position {position}{lost}");
     }
 
@@ -119,14 +199,18 @@ internal static class PrimaryFailover
         return input.Running.StatusOf(assignment)?.State switch
         {
             InstanceState.DataLost => $"its data on node {node.Name} is lost",
-            InstanceState.CrashLoop when primary.Component.Update.Stage == UpdateStage.None && primary.Bucket == Bucket.Keep => $"it is in a crash loop on node {node.Name}",
+            InstanceState.CrashLoop when primary.Component.Update.Stage == UpdateStage.None && primary.Bucket == Bucket.Keep =>
+                $"it is in a crash loop on node {node.Name}",
             _ => null,
         };
     }
 
     /// <summary>Whether a switchover is being rolled back, in which case the primary starts again.</summary>
     private static bool IsRollingBack(PlanInput input, Assignment assignment) =>
-        input.State.Jobs.Values.Any(job => job.State == JobState.Cancelling && job.Subjects.Contains(JobRules.SubjectOf(assignment.Instance)));
+        input.State.Jobs.Values.Any(job =>
+            job.State == JobState.Cancelling && job.Subjects.Contains(JobRules.SubjectOf(assignment.Instance))
+        );
 
-    private static bool IsNodeAvailable(PlanInput input, Assignment assignment) => input.State.Nodes.Find(assignment.Node) is { IsRemoved: false, State: not NodeState.Dead };
+    private static bool IsNodeAvailable(PlanInput input, Assignment assignment) =>
+        input.State.Nodes.Find(assignment.Node) is { IsRemoved: false, State: not NodeState.Dead };
 }

@@ -13,8 +13,13 @@ internal static class RollingRestart
 {
     public static void Plan(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
     {
-        var waiting = instances.Select(item => (Item: item, Why: RestartReason(builder, item))).Where(entry => entry.Why.Length > 0)
-            .OrderBy(entry => builder.Input.Running.IsHealthyAndCurrent(entry.Item.Assignment!)).ThenBy(entry => entry.Item.Assignment!.Role == InstanceRole.Primary).ThenBy(entry => entry.Item.Instance).ToList();
+        var waiting = instances
+            .Select(item => (Item: item, Why: RestartReason(builder, item)))
+            .Where(entry => entry.Why.Length > 0)
+            .OrderBy(entry => builder.Input.Running.IsHealthyAndCurrent(entry.Item.Assignment!))
+            .ThenBy(entry => entry.Item.Assignment!.Role == InstanceRole.Primary)
+            .ThenBy(entry => entry.Item.Instance)
+            .ToList();
         if (waiting.Count == 0)
         {
             return;
@@ -28,7 +33,10 @@ internal static class RollingRestart
 
         var (next, reason) = waiting[0];
         builder.Decide(next, DecisionAction.Restart, IsRequested(next) ? reason : $"{reason}, and it reads it only at startup");
-        waiting.Skip(1).ToList().ForEach(entry => builder.Wait(entry.Item, $"{entry.Why}; one instance at a time: after {next.Instance}"));
+        waiting
+            .Skip(1)
+            .ToList()
+            .ForEach(entry => builder.Wait(entry.Item, $"{entry.Why}; one instance at a time: after {next.Instance}"));
     }
 
     /// <summary>
@@ -36,7 +44,10 @@ internal static class RollingRestart
     /// </summary>
     private static string RestartReason(PlanBuilder builder, ClassifiedInstance item)
     {
-        if (item is not { Bucket: Bucket.Keep, Assignment: { Wanted: true } assignment } || builder.Input.State.Nodes.Find(assignment.Node) is not { State: NodeState.Ready or NodeState.Draining })
+        if (
+            item is not { Bucket: Bucket.Keep, Assignment: { Wanted: true } assignment }
+            || builder.Input.State.Nodes.Find(assignment.Node) is not { State: NodeState.Ready or NodeState.Draining }
+        )
         {
             return "";
         }
@@ -46,7 +57,11 @@ internal static class RollingRestart
             return $"a restart of {item.Component.Name} was requested";
         }
 
-        return builder.Input.Running.IsHealthyAndCurrent(assignment) && builder.Input.Running.StatusOf(assignment)?.Reason == StatusReason.RestartAwaited ? "its configuration has changed" : "";
+        return
+            builder.Input.Running.IsHealthyAndCurrent(assignment)
+            && builder.Input.Running.StatusOf(assignment)?.Reason == StatusReason.RestartAwaited
+            ? "its configuration has changed"
+            : "";
     }
 
     private static bool IsRequested(ClassifiedInstance item) => item.Assignment!.IsRestartPending(item.Component);
@@ -56,7 +71,10 @@ internal static class RollingRestart
     {
         if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Second) is { } behind)
         {
-            return ($"node {behind.Name} has an older version, so restart the component manually with 'pryvd component restart'", false);
+            return (
+                $"node {behind.Name} has an older version, so restart the component manually with 'pryvd component restart'",
+                false
+            );
         }
 
         if (instances[0].Component is { Update.IsPaused: true } component)
@@ -64,7 +82,12 @@ internal static class RollingRestart
             return ($"it is paused; 'pryvd component resume {component.Name}' continues", false);
         }
 
-        foreach (var item in instances.Where(item => item.Assignment is { Wanted: true } assignment && builder.Input.State.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }))
+        foreach (
+            var item in instances.Where(item =>
+                item.Assignment is { Wanted: true } assignment
+                && builder.Input.State.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
+            )
+        )
         {
             if (item.Bucket == Bucket.Update)
             {

@@ -20,7 +20,9 @@ internal static class RollingUpdate
         var outdated = instances.Where(item => item.Bucket == Bucket.Update).ToList();
         if (component.Update.IsPaused)
         {
-            outdated.ForEach(item => builder.Wait(item, $"{item.Reason}; the update is paused, 'pryvd component resume {component.Name}' continues it"));
+            outdated.ForEach(item =>
+                builder.Wait(item, $"{item.Reason}; the update is paused, 'pryvd component resume {component.Name}' continues it")
+            );
             return;
         }
 
@@ -30,8 +32,15 @@ internal static class RollingUpdate
             UpdateStopped(builder, item);
         }
 
-        outdated.RemoveAll(item => item.Assignment!.Wanted && (TryUpdateInPlace(builder, item) || IsAboutToTakeOver(builder, item)));
-        var running = outdated.Where(item => item.Assignment!.Wanted).OrderBy(item => builder.Input.Running.IsHealthyAndCurrent(item.Assignment!)).ThenBy(item => item.Assignment!.Role == InstanceRole.Primary).ThenBy(item => item.Instance).ToList();
+        outdated.RemoveAll(item =>
+            item.Assignment!.Wanted && (TryUpdateInPlace(builder, item) || IsAboutToTakeOver(builder, item))
+        );
+        var running = outdated
+            .Where(item => item.Assignment!.Wanted)
+            .OrderBy(item => builder.Input.Running.IsHealthyAndCurrent(item.Assignment!))
+            .ThenBy(item => item.Assignment!.Role == InstanceRole.Primary)
+            .ThenBy(item => item.Instance)
+            .ToList();
         if (running.Count > 0 || component.Update.Stage != UpdateStage.None)
         {
             Advance(builder, component, instances, running);
@@ -44,25 +53,59 @@ internal static class RollingUpdate
     /// </summary>
     private static bool IsAboutToTakeOver(PlanBuilder builder, ClassifiedInstance item)
     {
-        var primary = builder.Input.Running.Assignments.CopiesOf(item.Instance).FirstOrDefault(copy => copy.Role == InstanceRole.Primary && !item.Component.Spec.Has(copy.Instance));
-        if (primary is null || (!AutomaticSwitchovers.IsPending(builder.Input.State, primary) && !builder.Input.Running.Assignments.CopiesOf(item.Instance).Any(copy => IsBecomingHealthy(builder, item.Component, copy))))
+        var primary = builder
+            .Input.Running.Assignments.CopiesOf(item.Instance)
+            .FirstOrDefault(copy => copy.Role == InstanceRole.Primary && !item.Component.Spec.Has(copy.Instance));
+        if (
+            primary is null
+            || (
+                !AutomaticSwitchovers.IsPending(builder.Input.State, primary)
+                && !builder
+                    .Input.Running.Assignments.CopiesOf(item.Instance)
+                    .Any(copy => IsBecomingHealthy(builder, item.Component, copy))
+            )
+        )
         {
             return false;
         }
 
-        builder.Wait(item with { ByTime = true }, $"{item.Reason}; first another copy takes over from {primary.Instance}, which is no longer needed");
+        builder.Wait(
+            item with
+            {
+                ByTime = true,
+            },
+            $"{item.Reason}; first another copy takes over from {primary.Instance}, which is no longer needed"
+        );
         return true;
     }
 
     /// <summary>Whether a replica that stays is not healthy yet, but may be shortly.</summary>
     private static bool IsBecomingHealthy(PlanBuilder builder, Component component, Assignment copy) =>
-        component.Spec.Has(copy.Instance) && copy.Wanted && (builder.Input.Running.StatusOf(copy) is not { } status
-            || (!builder.Input.Running.IsHealthyAndCurrent(copy) && builder.Input.TimeMs - builder.Input.State.PastMs(status.SinceMs) < FollowerGraceMs));
+        component.Spec.Has(copy.Instance)
+        && copy.Wanted
+        && (
+            builder.Input.Running.StatusOf(copy) is not { } status
+            || (
+                !builder.Input.Running.IsHealthyAndCurrent(copy)
+                && builder.Input.TimeMs - builder.Input.State.PastMs(status.SinceMs) < FollowerGraceMs
+            )
+        );
 
-    private static void Advance(PlanBuilder builder, Component component, IReadOnlyList<ClassifiedInstance> instances, List<ClassifiedInstance> running)
+    private static void Advance(
+        PlanBuilder builder,
+        Component component,
+        IReadOnlyList<ClassifiedInstance> instances,
+        List<ClassifiedInstance> running
+    )
     {
-        var isChecksOnly = running.Any(item => item.Assignment!.RunVersion == component.RunVersion) || (running.Count == 0 && component.RunVersion != component.Version);
-        var trials = instances.Except(running).Select(item => DataGates.TrialOf(builder.Input, item) ?? Trial.Evaluate(builder, item, isChecksOnly)).OfType<Trial>().ToList();
+        var isChecksOnly =
+            running.Any(item => item.Assignment!.RunVersion == component.RunVersion)
+            || (running.Count == 0 && component.RunVersion != component.Version);
+        var trials = instances
+            .Except(running)
+            .Select(item => DataGates.TrialOf(builder.Input, item) ?? Trial.Evaluate(builder, item, isChecksOnly))
+            .OfType<Trial>()
+            .ToList();
         if (running.Count == 0 && trials.Count == 0)
         {
             // All instances are stopped or on unavailable nodes.
@@ -76,17 +119,32 @@ internal static class RollingUpdate
         }
 
         // The leader plans again soon only while something waits. So trials are listed even if more instances could be updated.
-        trials.Where(trial => trial.Result != TrialResult.Passed && trial.Item.Assignment!.Wanted && component.Update.Stage != UpdateStage.None).ToList().ForEach(trial => builder.Wait(trial.Item with { ByTime = trial.ByTime }, trial.Reason));
+        trials
+            .Where(trial =>
+                trial.Result != TrialResult.Passed && trial.Item.Assignment!.Wanted && component.Update.Stage != UpdateStage.None
+            )
+            .ToList()
+            .ForEach(trial => builder.Wait(trial.Item with { ByTime = trial.ByTime }, trial.Reason));
         if (gate.Free == 0)
         {
             return;
         }
 
         var updated = UpdateNext(builder, running, gate.Free);
-        if (updated == 0 && trials.Count > 0 && component.Update.Stage != UpdateStage.None && trials.TrueForAll(trial => trial.Result == TrialResult.Passed) && !instances.Any(IsStoppedForUpdate)
-            && !running.Exists(item => FindDataWait(builder, item) is not null))
+        if (
+            updated == 0
+            && trials.Count > 0
+            && component.Update.Stage != UpdateStage.None
+            && trials.TrueForAll(trial => trial.Result == TrialResult.Passed)
+            && !instances.Any(IsStoppedForUpdate)
+            && !running.Exists(item => FindDataWait(builder, item) is not null)
+        )
         {
-            builder.Step(component, UpdateAction.Finish, $"version {component.Version} is healthy on {trials.Count} of {instances.Count(item => component.Spec.Has(item.Instance))} instances");
+            builder.Step(
+                component,
+                UpdateAction.Finish,
+                $"version {component.Version} is healthy on {trials.Count} of {instances.Count(item => component.Spec.Has(item.Instance))} instances"
+            );
         }
     }
 
@@ -102,7 +160,10 @@ internal static class RollingUpdate
             }
             else
             {
-                builder.Wait(item, $"{item.Reason}; {(free == 1 ? "one instance" : $"{free} instances")} at a time: after {string.Join(", ", updated.Select(other => other.Instance))}");
+                builder.Wait(
+                    item,
+                    $"{item.Reason}; {(free == 1 ? "one instance" : $"{free} instances")} at a time: after {string.Join(", ", updated.Select(other => other.Instance))}"
+                );
             }
         }
 
@@ -110,8 +171,10 @@ internal static class RollingUpdate
     }
 
     /// <summary>It was stopped for its update, and is about to run again, or its data is about to come back.</summary>
-    private static bool IsStoppedForUpdate(ClassifiedInstance item) => item is { Bucket: Bucket.Update or Bucket.Start, Assignment.Wanted: false }
-        or { Bucket: Bucket.Update, Assignment.Rollback.ReturnTo: > 0 };
+    private static bool IsStoppedForUpdate(ClassifiedInstance item) =>
+        item
+            is { Bucket: Bucket.Update or Bucket.Start, Assignment.Wanted: false }
+                or { Bucket: Bucket.Update, Assignment.Rollback.ReturnTo: > 0 };
 
     /// <summary>
     /// An instance whose process is unchanged gets the new spec immediately, since nothing has to stop. Changed checks are rolled
@@ -120,12 +183,21 @@ internal static class RollingUpdate
     private static bool TryUpdateInPlace(PlanBuilder builder, ClassifiedInstance item)
     {
         var (assignment, spec) = (item.Assignment!, item.Component.Spec);
-        if (assignment.RunVersion != item.Component.RunVersion || !assignment.Spec.Checks.SequenceEqual(spec.Checks) || Obstacle.FindInTags(builder.Pool.Find(assignment.Node)!, spec) is not null)
+        if (
+            assignment.RunVersion != item.Component.RunVersion
+            || !assignment.Spec.Checks.SequenceEqual(spec.Checks)
+            || Obstacle.FindInTags(builder.Pool.Find(assignment.Node)!, spec) is not null
+        )
         {
             return false;
         }
 
-        builder.Decide(item, DecisionAction.Update, $"{item.Reason}, which runs the same process: it is not restarted", assignment.Ports);
+        builder.Decide(
+            item,
+            DecisionAction.Update,
+            $"{item.Reason}, which runs the same process: it is not restarted",
+            assignment.Ports
+        );
         return true;
     }
 
@@ -142,7 +214,11 @@ internal static class RollingUpdate
 
         if (spec.IsLeased && !assignment.Spec.IsLeased)
         {
-            builder.Decide(item, DecisionAction.Stop, $"{item.Reason}, which needs a lease: it is stopped once, because its current run has none");
+            builder.Decide(
+                item,
+                DecisionAction.Stop,
+                $"{item.Reason}, which needs a lease: it is stopped once, because its current run has none"
+            );
             return true;
         }
 
@@ -187,7 +263,9 @@ internal static class RollingUpdate
             return false;
         }
 
-        Change(slot, changed => changed.Replace(item.Instance, assignment.Spec.Resources, assignment.Ports, spec.Resources, ports));
+        Change(slot, changed =>
+            changed.Replace(item.Instance, assignment.Spec.Resources, assignment.Ports, spec.Resources, ports)
+        );
         builder.Decide(item, DecisionAction.Update, item.Reason, ports);
         return true;
     }
@@ -199,7 +277,10 @@ internal static class RollingUpdate
     private static string? FindDataWait(PlanBuilder builder, ClassifiedInstance item)
     {
         var (assignment, copy) = (item.Assignment!, builder.Input.StandbyOf(item.Assignment!));
-        if (DataRollbacks.AreRecorded(builder.Input.State) && !DataRollbackScheduler.IsDue(builder.Input.State, item.Component, assignment, copy))
+        if (
+            DataRollbacks.AreRecorded(builder.Input.State)
+            && !DataRollbackScheduler.IsDue(builder.Input.State, item.Component, assignment, copy)
+        )
         {
             return DataGates.StopDelay(builder.Input, item.Component, assignment);
         }
@@ -250,7 +331,11 @@ internal static class RollingUpdate
         var reason = $"{item.Reason}, which does not fit node {builder.Input.NameOf(item.Assignment!.Node)}: {obstacle}";
         if (!Buckets.IsMovable(item.Component, item.Assignment) || !builder.HasDestination(item))
         {
-            builder.Wait(item, $"{reason}; change the component, free resources on that node, or move {item.Instance} with 'pryvd component move {item.Instance}'", needsOperator: !builder.IsFreeingCapacity);
+            builder.Wait(
+                item,
+                $"{reason}; change the component, free resources on that node, or move {item.Instance} with 'pryvd component move {item.Instance}'",
+                needsOperator: !builder.IsFreeingCapacity
+            );
             return false;
         }
 

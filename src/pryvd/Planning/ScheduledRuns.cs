@@ -23,12 +23,27 @@ internal static class ScheduledRuns
 
         if (assignment.SpecVersion != component.Version)
         {
-            return new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Update, $"it has version {assignment.SpecVersion} of {component.Name}, and {component.Version} is wanted");
+            return new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Update,
+                $"it has version {assignment.SpecVersion} of {component.Name}, and {component.Version} is wanted"
+            );
         }
 
         var next = CronSchedule.Next(schedule, input.State.PastMs(assignment.ScheduleCheckedMs));
         return node.State == NodeState.Ready && next <= input.TimeMs
-            ? new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Start, $"it is due ({schedule.At}, {schedule.Zone})")
-            : new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason) { DueMs = node.State == NodeState.Ready ? next : null };
+            ? new ClassifiedInstance(
+                assignment.Instance,
+                component,
+                assignment,
+                Bucket.Start,
+                $"it is due ({schedule.At}, {schedule.Zone})"
+            )
+            : new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason)
+            {
+                DueMs = node.State == NodeState.Ready ? next : null,
+            };
     }
 }

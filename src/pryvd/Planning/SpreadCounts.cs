@@ -6,7 +6,10 @@ namespace Pryvd.Planning;
 internal sealed class SpreadCounts(IReadOnlyList<string> spread)
 {
     private readonly Dictionary<NodeId, int> _nodes = [];
-    private readonly Dictionary<string, int>[] _domains = [.. spread.Select(_ => new Dictionary<string, int>(StringComparer.Ordinal))];
+    private readonly Dictionary<string, int>[] _domains =
+    [
+        .. spread.Select(_ => new Dictionary<string, int>(StringComparer.Ordinal)),
+    ];
 
     public void Add(NodeSlot slot)
     {
@@ -23,14 +26,20 @@ internal sealed class SpreadCounts(IReadOnlyList<string> spread)
     /// <summary>Returns, for each failure domain, the lowest instance count among its values.</summary>
     /// <param name="values">The distinct values of each domain.</param>
     public int[] MinPerDomain(IReadOnlyList<string>[] values) =>
-        [.. _domains.Select((domain, i) => domain.Count < values[i].Count ? 0 : values[i].Min(value => domain.GetValueOrDefault(value)))];
+        [
+            .. _domains.Select(
+                (domain, i) => domain.Count < values[i].Count ? 0 : values[i].Min(value => domain.GetValueOrDefault(value))
+            ),
+        ];
 
     /// <param name="position">The index of the failure domain in the spread.</param>
     public int In(int position, string domain) => _domains[position].GetValueOrDefault(domain);
 
-    public IReadOnlyList<int> In(string[] domains) => domains.Length == 0 ? [] : [.. domains.Select((domain, i) => In(i, domain))];
+    public IReadOnlyList<int> In(string[] domains) =>
+        domains.Length == 0 ? [] : [.. domains.Select((domain, i) => In(i, domain))];
 
-    public IReadOnlyList<int> In(NodeSlot slot) => [.. _domains.Select((domain, i) => domain.GetValueOrDefault(DomainOf(slot, i)))];
+    public IReadOnlyList<int> In(NodeSlot slot) =>
+        [.. _domains.Select((domain, i) => domain.GetValueOrDefault(DomainOf(slot, i)))];
 
     private string DomainOf(NodeSlot slot, int position) => Tags.ValueOf(slot, spread[position]) ?? "";
 }

@@ -29,7 +29,10 @@ internal static class StandbyPlanner
             return;
         }
 
-        var standbyCounts = input.Running.Assignments.All.Where(assignment => assignment.Standby is not null).GroupBy(assignment => assignment.Standby!.Value).ToDictionary(node => node.Key, node => node.Count());
+        var standbyCounts = input
+            .Running.Assignments.All.Where(assignment => assignment.Standby is not null)
+            .GroupBy(assignment => assignment.Standby!.Value)
+            .ToDictionary(node => node.Key, node => node.Count());
         foreach (var item in due)
         {
             if (Standbys.IntervalMs(input.State.Settings, item.Assignment!.Spec) == 0)
@@ -39,7 +42,11 @@ internal static class StandbyPlanner
             else if (Best(builder, item.Assignment, standbyCounts) is { } slot)
             {
                 standbyCounts[slot.Node.Id] = standbyCounts.GetValueOrDefault(slot.Node.Id) + 1;
-                builder.AssignStandby(item, slot, $"{ChangeReason(input, item.Assignment)}; node {slot.Node.Name} fits best{DescribeDomain(builder, item.Assignment, slot)}");
+                builder.AssignStandby(
+                    item,
+                    slot,
+                    $"{ChangeReason(input, item.Assignment)}; node {slot.Node.Name} fits best{DescribeDomain(builder, item.Assignment, slot)}"
+                );
             }
         }
     }
@@ -48,11 +55,19 @@ internal static class StandbyPlanner
     private static void PlanHandover(PlanBuilder builder, ClassifiedInstance item, Assignment assignment)
     {
         var input = builder.Input;
-        var (successor, former) = (builder.Pool.Find(assignment.Standby!.Value), builder.Pool.Find(assignment.History.FormerStandby!.Value));
+        var (successor, former) = (
+            builder.Pool.Find(assignment.Standby!.Value),
+            builder.Pool.Find(assignment.History.FormerStandby!.Value)
+        );
         var copy = input.StandbyOf(assignment);
         if (successor is not null && copy is { IsComplete: true })
         {
-            builder.AssignStandby(item, successor, $"node {successor.Node.Name} has a complete copy of its standby", DecisionAction.StandbyReady);
+            builder.AssignStandby(
+                item,
+                successor,
+                $"node {successor.Node.Name} has a complete copy of its standby",
+                DecisionAction.StandbyReady
+            );
             return;
         }
 
@@ -60,7 +75,11 @@ internal static class StandbyPlanner
         var hasNoCopy = successor is null || successor.Node.IsUnresponsive || input.View.Find(successor.Node.Id) is not null;
         if (hasNoCopy && former is { Node.IsUnresponsive: false } && CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
-            builder.AssignStandby(item, former, $"its home is unavailable, and only node {former.Node.Name} has a complete standby");
+            builder.AssignStandby(
+                item,
+                former,
+                $"its home is unavailable, and only node {former.Node.Name} has a complete standby"
+            );
             return;
         }
 
@@ -91,52 +110,82 @@ internal static class StandbyPlanner
             return $"it gets a standby when node {behind.Name} has a newer version";
         }
 
-        return Best(builder, assignment, []) is null ? "no other node can keep a standby of it" : "it gets a standby with the next plan";
+        return Best(builder, assignment, []) is null
+            ? "no other node can keep a standby of it"
+            : "it gets a standby with the next plan";
     }
 
     private static bool IsDue(PlanInput input, ClassifiedInstance item)
     {
-        if (item is not { Bucket: not (Bucket.Remove or Bucket.Lost), Assignment: { HomeMade: true } assignment } || input.State.Nodes.Find(assignment.Node) is null or { IsRemoved: true } or { IsUnresponsive: true })
+        if (
+            item is not { Bucket: not (Bucket.Remove or Bucket.Lost), Assignment: { HomeMade: true } assignment }
+            || input.State.Nodes.Find(assignment.Node) is null or { IsRemoved: true } or { IsUnresponsive: true }
+        )
         {
             return false;
         }
 
         var isWanted = Standbys.IntervalMs(input.State.Settings, assignment.Spec) > 0;
-        return assignment.Standby is null ? isWanted
-            : !CopyPolicy.IsHomeUnavailable(input.State, assignment) && (!isWanted || WhyUnsuitable(input, assignment, assignment.Standby.Value) is not null);
+        return assignment.Standby is null
+            ? isWanted
+            : !CopyPolicy.IsHomeUnavailable(input.State, assignment)
+                && (!isWanted || WhyUnsuitable(input, assignment, assignment.Standby.Value) is not null);
     }
 
-    private static string ChangeReason(PlanInput input, Assignment assignment) => assignment.Standby is { } standbyNode ? $"its standby leaves node {input.NameOf(standbyNode)}, which {WhyUnsuitable(input, assignment, standbyNode)}" : "it wants a standby";
+    private static string ChangeReason(PlanInput input, Assignment assignment) =>
+        assignment.Standby is { } standbyNode
+            ? $"its standby leaves node {input.NameOf(standbyNode)}, which {WhyUnsuitable(input, assignment, standbyNode)}"
+            : "it wants a standby";
 
     /// <summary>Returns the reason why a node can no longer hold the standby, or null if it can.</summary>
-    private static string? WhyUnsuitable(PlanInput input, Assignment assignment, NodeId standbyNode) => input.State.Nodes.Find(standbyNode) switch
-    {
-        null or { IsRemoved: true } => "was removed from the cluster",
-        { State: NodeState.Draining or NodeState.Decommissioning } node => $"is {node.State.Word()}",
-        { State: NodeState.Dead } when input.View.SilenceOf(standbyNode, input.Now) >= TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs) => "is dead",
-        { } node when assignment.Spec.StaysIn is { Length: > 0 } key && input.State.Nodes.Find(assignment.Node) is { } home && DataResidency.TagOf(node, key) != DataResidency.TagOf(home, key) => $"has another {key} than its home",
-        _ => null,
-    };
+    private static string? WhyUnsuitable(PlanInput input, Assignment assignment, NodeId standbyNode) =>
+        input.State.Nodes.Find(standbyNode) switch
+        {
+            null or { IsRemoved: true } => "was removed from the cluster",
+            { State: NodeState.Draining or NodeState.Decommissioning } node => $"is {node.State.Word()}",
+            { State: NodeState.Dead }
+                when input.View.SilenceOf(standbyNode, input.Now)
+                    >= TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs) => "is dead",
+            { } node
+                when assignment.Spec.StaysIn is { Length: > 0 } key
+                    && input.State.Nodes.Find(assignment.Node) is { } home
+                    && DataResidency.TagOf(node, key) != DataResidency.TagOf(home, key) => $"has another {key} than its home",
+            _ => null,
+        };
 
     /// <summary>
     /// Prefers another failure domain than the home's, widest first, then a node that could run the instance, then the one with
     /// the fewest standbys, then the one with the most free capacity.
     /// </summary>
-    private static NodeSlot? Best(PlanBuilder builder, Assignment assignment, Dictionary<NodeId, int> standbyCounts) => builder.Pool.All
-        .Where(slot => slot.Node.Id != assignment.Node && slot.Node.Id != assignment.Standby && slot.Ineligibility is null && Obstacle.FindInTags(slot, DataResidency.SpecOf(builder.Input.State, assignment.Instance, assignment.Spec)) is null)
-        .OrderBy(slot => DomainSortKey(builder, assignment, slot), StringComparer.Ordinal)
-        .ThenBy(slot => Obstacle.FindInCapacity(slot, assignment.Spec, assignment.Instance, Resources.None, parallel: null) is not null)
-        .ThenBy(slot => standbyCounts.GetValueOrDefault(slot.Node.Id))
-        .ThenBy(slot => slot, Comparer<NodeSlot>.Create(NodeRanking.CompareFreeCapacity))
-        .FirstOrDefault();
+    private static NodeSlot? Best(PlanBuilder builder, Assignment assignment, Dictionary<NodeId, int> standbyCounts) =>
+        builder
+            .Pool.All.Where(slot =>
+                slot.Node.Id != assignment.Node
+                && slot.Node.Id != assignment.Standby
+                && slot.Ineligibility is null
+                && Obstacle.FindInTags(slot, DataResidency.SpecOf(builder.Input.State, assignment.Instance, assignment.Spec))
+                    is null
+            )
+            .OrderBy(slot => DomainSortKey(builder, assignment, slot), StringComparer.Ordinal)
+            .ThenBy(slot =>
+                Obstacle.FindInCapacity(slot, assignment.Spec, assignment.Instance, Resources.None, parallel: null) is not null
+            )
+            .ThenBy(slot => standbyCounts.GetValueOrDefault(slot.Node.Id))
+            .ThenBy(slot => slot, Comparer<NodeSlot>.Create(NodeRanking.CompareFreeCapacity))
+            .FirstOrDefault();
 
     /// <summary>
     /// Returns one letter per failure domain, widest first: 'b' if both nodes share the domain, and 'a' if they do not.
     /// </summary>
-    private static string DomainSortKey(PlanBuilder builder, Assignment assignment, NodeSlot slot) => builder.Pool.Find(assignment.Node) is { } home
-        ? string.Concat(assignment.Spec.Spread.Select(domain => Tags.ValueOf(slot, domain) == Tags.ValueOf(home, domain) ? 'b' : 'a'))
-        : "";
+    private static string DomainSortKey(PlanBuilder builder, Assignment assignment, NodeSlot slot) =>
+        builder.Pool.Find(assignment.Node) is { } home
+            ? string.Concat(
+                assignment.Spec.Spread.Select(domain => Tags.ValueOf(slot, domain) == Tags.ValueOf(home, domain) ? 'b' : 'a')
+            )
+            : "";
 
-    private static string DescribeDomain(PlanBuilder builder, Assignment assignment, NodeSlot slot) => DomainSortKey(builder, assignment, slot).IndexOf('a', StringComparison.Ordinal) is >= 0 and var at
-        ? $", in another {assignment.Spec.Spread[at]} than its home" : "";
+    private static string DescribeDomain(PlanBuilder builder, Assignment assignment, NodeSlot slot) =>
+        DomainSortKey(builder, assignment, slot).IndexOf('a', StringComparison.Ordinal) is >= 0 and var at
+            ? $", in another {assignment.Spec.Spread[at]} than its home"
+            : "";
 }

@@ -5,12 +5,13 @@ namespace Pryvd.Planning;
 /// <summary>Names of states for use in sentences.</summary>
 internal static class StateText
 {
-    public static string Describe(InstanceState state) => state switch
-    {
-        InstanceState.CrashLoop => "in a crash loop",
-        InstanceState.Backoff => "crashing",
-        InstanceState.GaveUp => "not started again",
-        InstanceState.DataLost => "without its data",
-        _ => state.ToString().ToLowerInvariant(),
-    };
+    public static string Describe(InstanceState state) =>
+        state switch
+        {
+            InstanceState.CrashLoop => "in a crash loop",
+            InstanceState.Backoff => "crashing",
+            InstanceState.GaveUp => "not started again",
+            InstanceState.DataLost => "without its data",
+            _ => state.ToString().ToLowerInvariant(),
+        };
 }

@@ -22,39 +22,72 @@ public static class Succession
 
     /// <summary>Returns the followers that were in sync and whose position is currently unknown.</summary>
     public static IReadOnlyList<Assignment> UnavailableInSync(ClusterState state, Assignment primary) =>
-        [.. state.Running.Assignments.CopiesOf(primary.Instance).Where(copy => copy is { Role: InstanceRole.Follower, InSync: true } && !IsAvailable(state, copy))];
+        [
+            .. state
+                .Running.Assignments.CopiesOf(primary.Instance)
+                .Where(copy => copy is { Role: InstanceRole.Follower, InSync: true } && !IsAvailable(state, copy)),
+        ];
 
     /// <summary>
     /// Returns the condition of a node that may have writes that others lack. The writes are available again once the node is
     /// repaired, so they must not be discarded before that.
     /// </summary>
     public static NodeCondition? FindNodeCondition(ClusterState state, Assignment primary) =>
-        UnavailableInSync(state, primary).Append(primary).Select(copy => state.Nodes.Find(copy.Node)).FirstOrDefault(node => node is { MayBeAbandoned: false })?.Condition;
+        UnavailableInSync(state, primary)
+            .Append(primary)
+            .Select(copy => state.Nodes.Find(copy.Node))
+            .FirstOrDefault(node => node is { MayBeAbandoned: false })
+            ?.Condition;
 
     /// <summary>
     /// Returns the cluster time since which the takeover has been waiting for other replicas, or null if it is not waiting.
     /// </summary>
     public static long? AwaitedSince(ClusterState state, Assignment primary) =>
-        primary.AwaitingMs > 0 && state.PastMs(primary.AwaitingMs) is var since && since >= state.PastMs(state.Running.StatusOf(primary)?.SinceMs ?? 0) ? since : null;
+        primary.AwaitingMs > 0
+        && state.PastMs(primary.AwaitingMs) is var since
+        && since >= state.PastMs(state.Running.StatusOf(primary)?.SinceMs ?? 0)
+            ? since
+            : null;
 
     /// <summary>Returns the followers that may take over, the most up-to-date first.</summary>
-    internal static List<ClassifiedInstance> Successors(PlanInput input, Assignment primary, IEnumerable<ClassifiedInstance> withPositionHook) => [.. withPositionHook
-        .Where(item => PositionOf(input, item) is not null && (!IsSyncTracked(input.State) || item.Assignment!.InSync || IsCaughtUp(input, primary, item.Assignment!)))
-        .OrderByDescending(item => PositionOf(input, item)).ThenBy(item => item.Instance)];
+    internal static List<ClassifiedInstance> Successors(
+        PlanInput input,
+        Assignment primary,
+        IEnumerable<ClassifiedInstance> withPositionHook
+    ) =>
+        [
+            .. withPositionHook
+                .Where(item =>
+                    PositionOf(input, item) is not null
+                    && (!IsSyncTracked(input.State) || item.Assignment!.InSync || IsCaughtUp(input, primary, item.Assignment!))
+                )
+                .OrderByDescending(item => PositionOf(input, item))
+                .ThenBy(item => item.Instance),
+        ];
 
     /// <summary>
     /// Describes a wait that only other nodes or an operator can end, or returns null if nothing blocks the takeover.
     /// </summary>
     internal static string? FindBlocker(PlanInput input, Assignment primary, List<ClassifiedInstance> withPositionHook)
     {
-        var best = withPositionHook.Where(item => PositionOf(input, item) is not null).OrderByDescending(item => PositionOf(input, item)).FirstOrDefault();
+        var best = withPositionHook
+            .Where(item => PositionOf(input, item) is not null)
+            .OrderByDescending(item => PositionOf(input, item))
+            .FirstOrDefault();
         if (best is null)
         {
             return $"no other copy can take over: their position hooks fail{DescribeRemedy(input, primary, withPositionHook[0], "anyway")}";
         }
 
-        List<Assignment> missing = !IsSyncTracked(input.State) ? []
-            : [.. UnavailableInSync(input.State, primary), .. withPositionHook.Where(item => item.Assignment!.InSync && PositionOf(input, item) is null).Select(item => item.Assignment!)];
+        List<Assignment> missing = !IsSyncTracked(input.State)
+            ? []
+            :
+            [
+                .. UnavailableInSync(input.State, primary),
+                .. withPositionHook
+                    .Where(item => item.Assignment!.InSync && PositionOf(input, item) is null)
+                    .Select(item => item.Assignment!),
+            ];
         if (missing.Count > 0)
         {
             return $"waiting for {string.Join(" and ", missing.Select(copy => DescribeReplica(input, copy)))}, because writes may be there that {best.Instance} lacks{DescribeRemedy(input, primary, best, "without them")}";
@@ -72,8 +105,14 @@ public static class Succession
     internal static bool IsCaughtUp(PlanInput input, Assignment primary, Assignment follower)
     {
         var (primaryPosition, followerPosition) = (input.PreviousPositionOf(primary), input.PositionOf(follower));
-        return followerPosition is { Value: { } position } && followerPosition.Generation == follower.Generation && primaryPosition is not null
-            && (primaryPosition.Value is { } first ? position >= first : input.PositionOf(primary)?.Value is null && input.Running.StatusOf(primary)?.State == InstanceState.Healthy);
+        return followerPosition is { Value: { } position }
+            && followerPosition.Generation == follower.Generation
+            && primaryPosition is not null
+            && (
+                primaryPosition.Value is { } first
+                    ? position >= first
+                    : input.PositionOf(primary)?.Value is null && input.Running.StatusOf(primary)?.State == InstanceState.Healthy
+            );
     }
 
     private static long? PositionOf(PlanInput input, ClassifiedInstance copy) => input.PositionOf(copy.Assignment!)?.Value;
@@ -103,9 +142,12 @@ public static class Succession
     }
 
     private static string DescribeLag(PlanInput input, Assignment copy) =>
-        copy.SyncMs == 0 ? "never had all of its data" : $"lacks what was written in the last {Age.Format(input.TimeMs - input.State.PastMs(copy.SyncMs))}";
+        copy.SyncMs == 0
+            ? "never had all of its data"
+            : $"lacks what was written in the last {Age.Format(input.TimeMs - input.State.PastMs(copy.SyncMs))}";
 
-    private static string DescribeRemedy(PlanInput input, Assignment primary, ClassifiedInstance best, string how) => FindNodeCondition(input.State, primary) is { } condition
-        ? $". {condition.Text}"
-        : $"; 'pryvd component switchover {best.Instance.First} --accept-loss' lets {best.Instance} take over {how}";
+    private static string DescribeRemedy(PlanInput input, Assignment primary, ClassifiedInstance best, string how) =>
+        FindNodeCondition(input.State, primary) is { } condition
+            ? $". {condition.Text}"
+            : $"; 'pryvd component switchover {best.Instance.First} --accept-loss' lets {best.Instance} take over {how}";
 }

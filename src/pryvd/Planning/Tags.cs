@@ -10,13 +10,14 @@ internal static class Tags
     public const string Group = "group";
     public const string Node = "node";
 
-    public static string? ValueOf(NodeSlot slot, string key) => key switch
-    {
-        Datacenter => slot.Node.Datacenter.Length > 0 ? slot.Node.Datacenter : null,
-        Group => slot.Node.Group.Length > 0 ? slot.Node.Group : null,
-        Node => slot.Node.Name,
-        _ => Duties.TagOf(slot.Node, key) ?? slot.Tags.Items.GetValueOrDefault(key),
-    };
+    public static string? ValueOf(NodeSlot slot, string key) =>
+        key switch
+        {
+            Datacenter => slot.Node.Datacenter.Length > 0 ? slot.Node.Datacenter : null,
+            Group => slot.Node.Group.Length > 0 ? slot.Node.Group : null,
+            Node => slot.Node.Name,
+            _ => Duties.TagOf(slot.Node, key) ?? slot.Tags.Items.GetValueOrDefault(key),
+        };
 
     public static bool IsNodeNameConstraint(TagConstraint constraint) => constraint.Key == Node;
 
@@ -34,5 +35,6 @@ internal static class Tags
     }
 
     /// <summary>Configured tags win over those that plugins report.</summary>
-    public static TagSet Merge(Model.Node node, TagSet reported) => reported.Count == 0 ? node.EffectiveTags : reported.With(node.EffectiveTags);
+    public static TagSet Merge(Model.Node node, TagSet reported) =>
+        reported.Count == 0 ? node.EffectiveTags : reported.With(node.EffectiveTags);
 }

@@ -23,7 +23,11 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
     /// unavailable.</returns>
     public static Trial? Evaluate(PlanBuilder builder, ClassifiedInstance item, bool isChecksOnly)
     {
-        if (item is not { Stays: true, Bucket: not Bucket.WaitForHome, Assignment: { Wanted: true } assignment } || assignment.RunVersion != item.Component.RunVersion || IsOnDeadNode(builder, assignment))
+        if (
+            item is not { Stays: true, Bucket: not Bucket.WaitForHome, Assignment: { Wanted: true } assignment }
+            || assignment.RunVersion != item.Component.RunVersion
+            || IsOnDeadNode(builder, assignment)
+        )
         {
             return null;
         }
@@ -39,7 +43,9 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
             return new Trial(item, TrialResult.Trying, $"waiting until the changed checks of {item.Instance} have passed");
         }
 
-        return item.Component.Update.Stage is UpdateStage.Canary or UpdateStage.Rolling && FindMinHealthyWait(builder, item) is { } wait
+        return
+            item.Component.Update.Stage is UpdateStage.Canary or UpdateStage.Rolling
+            && FindMinHealthyWait(builder, item) is { } wait
             ? new Trial(item, TrialResult.Trying, wait, ByTime: true)
             : new Trial(item, TrialResult.Passed, "");
     }
@@ -49,17 +55,29 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
     /// to follow.
     /// </summary>
     public static string? FindMinHealthyWait(PlanBuilder builder, ClassifiedInstance item) =>
-        builder.Input.Running.StatusOf(item.Assignment!) is { State: InstanceState.Healthy } status && builder.Input.TimeMs - builder.Input.State.PastMs(status.SinceMs) < item.Component.Spec.EffectiveUpdatePolicy.HealthyForMs
+        builder.Input.Running.StatusOf(item.Assignment!) is { State: InstanceState.Healthy } status
+        && builder.Input.TimeMs - builder.Input.State.PastMs(status.SinceMs)
+            < item.Component.Spec.EffectiveUpdatePolicy.HealthyForMs
             ? $"waiting until {item.Instance} has been healthy for {Seconds(item.Component.Spec.EffectiveUpdatePolicy.HealthyForMs)}"
             : null;
 
-    private static Trial EvaluateUnhealthy(PlanBuilder builder, ClassifiedInstance item, Assignment assignment, InstanceStatus? status)
+    private static Trial EvaluateUnhealthy(
+        PlanBuilder builder,
+        ClassifiedInstance item,
+        Assignment assignment,
+        InstanceStatus? status
+    )
     {
         var (isTrial, version) = (item.Component.Update.IsTrial, item.Component.Version);
-        var isCurrentStatus = status is { Reason: not StatusReason.PortTaken } && (!isTrial || status.SpecVersion == assignment.RunVersion);
+        var isCurrentStatus =
+            status is { Reason: not StatusReason.PortTaken } && (!isTrial || status.SpecVersion == assignment.RunVersion);
         if (isCurrentStatus && item.Component.Update.IsFailedBy(status!.State))
         {
-            return new Trial(item, TrialResult.Failed, $"{item.Instance} is {StateText.Describe(status.State)} with version {version}: {status.Detail}");
+            return new Trial(
+                item,
+                TrialResult.Failed,
+                $"{item.Instance} is {StateText.Describe(status.State)} with version {version}: {status.Detail}"
+            );
         }
 
         if (isTrial && status?.Reason == StatusReason.GivenUp && HasReported(builder, assignment))
@@ -68,13 +86,24 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         }
 
         return isTrial && status?.Reason != StatusReason.Releasing && IsPastDeadline(builder, item.Component, assignment, status)
-            ? new Trial(item, TrialResult.Failed, $"{item.Instance} was not healthy {Seconds(item.Component.Spec.EffectiveUpdatePolicy.DeadlineMs)} after it got version {version}{DetailSuffix(status)}")
+            ? new Trial(
+                item,
+                TrialResult.Failed,
+                $"{item.Instance} was not healthy {Seconds(item.Component.Spec.EffectiveUpdatePolicy.DeadlineMs)} after it got version {version}{DetailSuffix(status)}"
+            )
             : new Trial(item, TrialResult.Trying, $"waiting until {item.Instance} is healthy with version {version}");
     }
 
     /// <summary>The release hook has its own timeout, so the deadline counts from the hook's end.</summary>
     private static bool IsPastDeadline(PlanBuilder builder, Component component, Assignment assignment, InstanceStatus? status) =>
-        assignment.VersionAssignedMs > 0 && builder.Input.TimeMs - builder.Input.State.PastMs(assignment.Release > 0 && status is not null ? Math.Max(assignment.VersionAssignedMs, status.SinceMs) : assignment.VersionAssignedMs) > component.Spec.EffectiveUpdatePolicy.DeadlineMs
+        assignment.VersionAssignedMs > 0
+        && builder.Input.TimeMs
+            - builder.Input.State.PastMs(
+                assignment.Release > 0 && status is not null
+                    ? Math.Max(assignment.VersionAssignedMs, status.SinceMs)
+                    : assignment.VersionAssignedMs
+            )
+            > component.Spec.EffectiveUpdatePolicy.DeadlineMs
         && builder.Input.State.Nodes.Find(assignment.Node) is { State: NodeState.Ready or NodeState.Draining };
 
     /// <summary>
@@ -83,9 +112,12 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
     /// </summary>
     private static bool HasReported(PlanBuilder builder, Assignment assignment) =>
         builder.Input.State.Nodes.Find(assignment.Node) is not { State: NodeState.Ready or NodeState.Draining }
-        || builder.Input.View.Find(assignment.Node) is { } node && node.Applied >= assignment.Changed.Value && !node.Differing.Contains(assignment.Instance);
+        || builder.Input.View.Find(assignment.Node) is { } node
+            && node.Applied >= assignment.Changed.Value
+            && !node.Differing.Contains(assignment.Instance);
 
-    private static bool IsOnDeadNode(PlanBuilder builder, Assignment assignment) => builder.Input.State.Nodes.Find(assignment.Node)?.State is null or NodeState.Dead;
+    private static bool IsOnDeadNode(PlanBuilder builder, Assignment assignment) =>
+        builder.Input.State.Nodes.Find(assignment.Node)?.State is null or NodeState.Dead;
 
     private static string DetailSuffix(InstanceStatus? status) => status is null or { Detail: "" } ? "" : $": {status.Detail}";
 

@@ -26,7 +26,14 @@ internal static class UnsetVariables
             {
                 if (input.State.Nodes.Find(id) is { } node && Unset(input.State, node, spec.Name, keys) is { Count: > 0 } unset)
                 {
-                    yield return new PlanWait(instance, Bucket.Wait, $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {(unset.Count == 1 ? $"this variable with '{SecretNames.CommandFor(unset[0])}'" : $"these variables with 'pryvd var set'{(unset.Exists(SecretNames.LooksSecret) ? ", and --secret for passwords" : "")}")}") { UnsetVariables = unset };
+                    yield return new PlanWait(
+                        instance,
+                        Bucket.Wait,
+                        $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {(unset.Count == 1 ? $"this variable with '{SecretNames.CommandFor(unset[0])}'" : $"these variables with 'pryvd var set'{(unset.Exists(SecretNames.LooksSecret) ? ", and --secret for passwords" : "")}")}"
+                    )
+                    {
+                        UnsetVariables = unset,
+                    };
                 }
             }
         }
@@ -34,11 +41,24 @@ internal static class UnsetVariables
 
     /// <summary>Returns the variables that the spec uses, each with all names under which it may be set.</summary>
     public static IReadOnlyList<(string Key, IEnumerable<string> Names)> KeysOf(ComponentSpec spec) =>
-    [
-        .. ClusterVariables.KeysOf(spec).Select(key => (key, (IEnumerable<string>)[key])),
-        .. TemplateVariables.RequiredBy(spec).Except(ClusterVariables.KeysOf(spec)).Select(key => (key, TemplateVariables.Prefixes(key))),
-    ];
+        [
+            .. ClusterVariables.KeysOf(spec).Select(key => (key, (IEnumerable<string>)[key])),
+            .. TemplateVariables
+                .RequiredBy(spec)
+                .Except(ClusterVariables.KeysOf(spec))
+                .Select(key => (key, TemplateVariables.Prefixes(key))),
+        ];
 
-    private static List<string> Unset(ClusterState state, Node node, string component, IReadOnlyList<(string Key, IEnumerable<string> Names)> keys) =>
-        [.. keys.Where(item => !item.Names.Any(name => VarResolution.Find(state.Vars, node.Name, node.Group, component, name) is not null)).Select(item => item.Key)];
+    private static List<string> Unset(
+        ClusterState state,
+        Node node,
+        string component,
+        IReadOnlyList<(string Key, IEnumerable<string> Names)> keys
+    ) =>
+        [
+            .. keys.Where(item =>
+                    !item.Names.Any(name => VarResolution.Find(state.Vars, node.Name, node.Group, component, name) is not null)
+                )
+                .Select(item => item.Key),
+        ];
 }

@@ -30,7 +30,9 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
             available = Math.Min(available, canaries - trials.Count);
         }
 
-        return available > 0 ? new UpdateGate(available, "") : new UpdateGate(0, trying[0].Reason, trying.TrueForAll(trial => trial.ByTime));
+        return available > 0
+            ? new UpdateGate(available, "")
+            : new UpdateGate(0, trying[0].Reason, trying.TrueForAll(trial => trial.ByTime));
     }
 
     private static UpdateGate OnFailure(PlanBuilder builder, Component component, Trial failed)
@@ -42,7 +44,10 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
 
         if (builder.Input.Running.Versions.LastThatRan(component) is not { } previous)
         {
-            return new UpdateGate(0, $"the update is halted, because {failed.Reason}; no earlier version is known to have run, so there is no automatic rollback");
+            return new UpdateGate(
+                0,
+                $"the update is halted, because {failed.Reason}; no earlier version is known to have run, so there is no automatic rollback"
+            );
         }
 
         builder.Step(component, UpdateAction.RollBack, failed.Reason, previous.Version);
@@ -53,19 +58,31 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
     /// Called when all canaries are healthy. If the policy has a verification, it runs on one of them. Otherwise an operator
     /// decides.
     /// </summary>
-    private static UpdateGate OnCanariesHealthy(PlanBuilder builder, Component component, IReadOnlyList<Trial> trials, int remaining)
+    private static UpdateGate OnCanariesHealthy(
+        PlanBuilder builder,
+        Component component,
+        IReadOnlyList<Trial> trials,
+        int remaining
+    )
     {
         if (component.Spec.EffectiveUpdatePolicy is not { Verify: not null, Canaries: > 0 })
         {
             return remaining == 0 || component.Spec.EffectiveUpdatePolicy.Canaries == 0
                 ? Promote(builder, component, "no instance waits for its canaries")
-                : new UpdateGate(0, $"healthy on {Names(trials)}; 'pryvd component promote {component.Name}' continues, 'pryvd component rollback {component.Name}' rolls back");
+                : new UpdateGate(
+                    0,
+                    $"healthy on {Names(trials)}; 'pryvd component promote {component.Name}' continues, 'pryvd component rollback {component.Name}' rolls back"
+                );
         }
 
         var canary = (trials.FirstOrDefault(trial => trial.Item.Assignment!.Verify == component.RunVersion) ?? trials[0]).Item;
         if (canary.Assignment!.Verify != component.RunVersion)
         {
-            builder.Decide(canary, DecisionAction.Verify, $"version {component.Version} is verified on it before the others get it");
+            builder.Decide(
+                canary,
+                DecisionAction.Verify,
+                $"version {component.Version} is verified on it before the others get it"
+            );
         }
 
         return builder.Input.Running.StatusOf(canary.Assignment)?.Reason == StatusReason.Verified
@@ -79,5 +96,6 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
         return new UpdateGate(0, reason);
     }
 
-    private static string Names(IReadOnlyList<Trial> trials) => string.Join(", ", trials.Take(3).Select(trial => trial.Item.Instance)) + (trials.Count > 3 ? ", ..." : "");
+    private static string Names(IReadOnlyList<Trial> trials) =>
+        string.Join(", ", trials.Take(3).Select(trial => trial.Item.Instance)) + (trials.Count > 3 ? ", ..." : "");
 }

@@ -18,25 +18,62 @@ internal static class UserRebalancePlanner
     /// <param name="scoreOf">Returns a node's own score from 0 to 100, or null if it has not reported.</param>
     /// <param name="hooks">The hooks that a component must have.</param>
     /// <returns>The instances with users on such nodes, the worst node first.</returns>
-    public static IReadOnlyList<UserRebalance> Plan(ClusterState state, Func<NodeId, int?> scoreOf, IReadOnlyList<string> hooks) =>
-        [.. state.UserCounts.Keys.Select(state.Running.Assignments.ServingOf).OfType<Assignment>()
-            .Where(assignment => scoreOf(assignment.Node) is <= LowScore && hooks.All(assignment.Spec.Hooks.ContainsKey))
-            .OrderBy(assignment => scoreOf(assignment.Node)).ThenByDescending(assignment => state.UserCounts[assignment.Instance.First]).ThenBy(assignment => assignment.Instance)
-            .Select(assignment => ChooseTarget(state, assignment, scoreOf))];
+    public static IReadOnlyList<UserRebalance> Plan(
+        ClusterState state,
+        Func<NodeId, int?> scoreOf,
+        IReadOnlyList<string> hooks
+    ) =>
+        [
+            .. state
+                .UserCounts.Keys.Select(state.Running.Assignments.ServingOf)
+                .OfType<Assignment>()
+                .Where(assignment => scoreOf(assignment.Node) is <= LowScore && hooks.All(assignment.Spec.Hooks.ContainsKey))
+                .OrderBy(assignment => scoreOf(assignment.Node))
+                .ThenByDescending(assignment => state.UserCounts[assignment.Instance.First])
+                .ThenBy(assignment => assignment.Instance)
+                .Select(assignment => ChooseTarget(state, assignment, scoreOf)),
+        ];
 
     private static UserRebalance ChooseTarget(ClusterState state, Assignment assignment, Func<NodeId, int?> scoreOf)
     {
-        var target = state.Running.Assignments.ForComponent(assignment.Instance.Component)
-            .Where(other => other.Role != InstanceRole.Follower && other.Instance.Ordinal != assignment.Instance.Ordinal && DataResidency.Allows(state, assignment.Instance, other.Instance) && scoreOf(other.Node) is >= GoodScore
-                && state.Nodes.Find(other.Node) is { State: NodeState.Ready, Cordoned: false } node && RouteTable.IsServing(state, other, node))
-            .OrderByDescending(other => scoreOf(other.Node)).ThenBy(other => state.UserCounts.GetValueOrDefault(other.Instance.First)).ThenBy(other => other.Instance).FirstOrDefault();
-        var reason = string.Create(CultureInfo.InvariantCulture, $"node {NameOf(state, assignment)} is short of resources: its score is {scoreOf(assignment.Node)} of 100");
+        var target = state
+            .Running.Assignments.ForComponent(assignment.Instance.Component)
+            .Where(other =>
+                other.Role != InstanceRole.Follower
+                && other.Instance.Ordinal != assignment.Instance.Ordinal
+                && DataResidency.Allows(state, assignment.Instance, other.Instance)
+                && scoreOf(other.Node) is >= GoodScore
+                && state.Nodes.Find(other.Node) is { State: NodeState.Ready, Cordoned: false } node
+                && RouteTable.IsServing(state, other, node)
+            )
+            .OrderByDescending(other => scoreOf(other.Node))
+            .ThenBy(other => state.UserCounts.GetValueOrDefault(other.Instance.First))
+            .ThenBy(other => other.Instance)
+            .FirstOrDefault();
+        var reason = string.Create(
+            CultureInfo.InvariantCulture,
+            $"node {NameOf(state, assignment)} is short of resources: its score is {scoreOf(assignment.Node)} of 100"
+        );
         return target is null
-            ? new UserRebalance(assignment.Instance.First, assignment.Node, null, string.Create(CultureInfo.InvariantCulture, $"{reason}; no other node with {assignment.Instance.Component} has {GoodScore} or more"))
-            : new UserRebalance(assignment.Instance.First, assignment.Node, target.Instance.First, string.Create(CultureInfo.InvariantCulture, $"{reason}; node {NameOf(state, target)} has {scoreOf(target.Node)}"));
+            ? new UserRebalance(
+                assignment.Instance.First,
+                assignment.Node,
+                null,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{reason}; no other node with {assignment.Instance.Component} has {GoodScore} or more"
+                )
+            )
+            : new UserRebalance(
+                assignment.Instance.First,
+                assignment.Node,
+                target.Instance.First,
+                string.Create(CultureInfo.InvariantCulture, $"{reason}; node {NameOf(state, target)} has {scoreOf(target.Node)}")
+            );
     }
 
-    private static string NameOf(ClusterState state, Assignment assignment) => state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value;
+    private static string NameOf(ClusterState state, Assignment assignment) =>
+        state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value;
 }
 
 /// <param name="To">The destination of the instance's users, or null if no instance can take them.</param>

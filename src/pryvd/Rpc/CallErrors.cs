@@ -11,7 +11,11 @@ namespace Pryvd.Rpc;
 /// <param name="statusOf">Maps an exception other than <see cref="RpcException"/> to a status, or returns null for a bug in the
 /// handler.</param>
 /// <param name="logger">Logs those bugs.</param>
-internal sealed class CallErrors(IHostApplicationLifetime lifetime, Func<Exception, RpcException?> statusOf, ILogger<CallErrors> logger) : CallInterceptor
+internal sealed class CallErrors(
+    IHostApplicationLifetime lifetime,
+    Func<Exception, RpcException?> statusOf,
+    ILogger<CallErrors> logger
+) : CallInterceptor
 {
     protected override async Task<T> RunAsync<T>(ServerCallContext context, object? request, Func<Task<T>> next)
     {
@@ -22,7 +26,12 @@ internal sealed class CallErrors(IHostApplicationLifetime lifetime, Func<Excepti
         }
         catch (RpcException rejection)
         {
-            logger.LogDebug("{Method} ended with {StatusCode}: {Detail}", context.Method, rejection.StatusCode, rejection.Status.Detail);
+            logger.LogDebug(
+                "{Method} ended with {StatusCode}: {Detail}",
+                context.Method,
+                rejection.StatusCode,
+                rejection.Status.Detail
+            );
             throw;
         }
         catch (Exception failure)
@@ -44,10 +53,21 @@ internal sealed class CallErrors(IHostApplicationLifetime lifetime, Func<Excepti
         }
 
         logger.LogError(failure, "The handler of {Method} failed", context.Method);
-        return new RpcException(new Status(StatusCode.Unknown, $"The handler of {context.Method} failed; see the daemon's log for the reason."));
+        return new RpcException(
+            new Status(StatusCode.Unknown, $"The handler of {context.Method} failed; see the daemon's log for the reason.")
+        );
     }
 
-    private RpcException Cancelled(ServerCallContext context) => new(lifetime.ApplicationStopping.IsCancellationRequested
-        ? new Status(StatusCode.Unavailable, $"This node's daemon is stopping, so {context.Method} was cancelled; try again, or use another node.")
-        : new Status(StatusCode.Cancelled, $"The caller of {context.Method} has disconnected, or its deadline has passed."));
+    private RpcException Cancelled(ServerCallContext context) =>
+        new(
+            lifetime.ApplicationStopping.IsCancellationRequested
+                ? new Status(
+                    StatusCode.Unavailable,
+                    $"This node's daemon is stopping, so {context.Method} was cancelled; try again, or use another node."
+                )
+                : new Status(
+                    StatusCode.Cancelled,
+                    $"The caller of {context.Method} has disconnected, or its deadline has passed."
+                )
+        );
 }

@@ -16,5 +16,7 @@ public static class ConnectionFailure
     /// exceptions.
     /// </summary>
     public static string Reason(RpcException failure) =>
-        Is(failure) ? $"it cannot be reached: {failure.Status.DebugException!.GetBaseException().Message}" : failure.Status.Detail;
+        Is(failure)
+            ? $"it cannot be reached: {failure.Status.DebugException!.GetBaseException().Message}"
+            : failure.Status.Detail;
 }

@@ -8,25 +8,36 @@ namespace Pryvd.Rpc;
 /// </summary>
 internal static class Errors
 {
-    public static RpcException NoLeader(string what) => new(new Status(
-        StatusCode.Unavailable,
-        $"{what}: no leader can be reached from this node. Run 'pryvd status' to see why and what to do. Reads with --stale use this node's local state."));
+    public static RpcException NoLeader(string what) =>
+        new(
+            new Status(
+                StatusCode.Unavailable,
+                $"{what}: no leader can be reached from this node. Run 'pryvd status' to see why and what to do. Reads with --stale use this node's local state."
+            )
+        );
 
     /// <summary>
     /// Creates the "no leader" error, with the cause if it is known: a node that was removed from its cluster never finds a
     /// leader.
     /// </summary>
     /// <param name="denial">The message of a peer that no longer accepts this node as part of the cluster, or null.</param>
-    public static RpcException NoLeader(string what, string? denial) => denial is not null
-        ? new RpcException(new Status(StatusCode.PermissionDenied, $"{what}: this node is no longer part of the cluster. {denial}"))
-        : NoLeader(what);
+    public static RpcException NoLeader(string what, string? denial) =>
+        denial is not null
+            ? new RpcException(
+                new Status(StatusCode.PermissionDenied, $"{what}: this node is no longer part of the cluster. {denial}")
+            )
+            : NoLeader(what);
 
-    public static RpcException NotInCluster() => new(new Status(
-        StatusCode.FailedPrecondition,
-        "This node belongs to no cluster. Create one with 'pryvd init', or join one with 'pryvd join PEER --token-file FILE'."));
+    public static RpcException NotInCluster() =>
+        new(
+            new Status(
+                StatusCode.FailedPrecondition,
+                "This node belongs to no cluster. Create one with 'pryvd init', or join one with 'pryvd join PEER --token-file FILE'."
+            )
+        );
 
-    public static RpcException Stopped(string reason) => new(new Status(
-        StatusCode.FailedPrecondition, $"This node has stopped: {reason}"));
+    public static RpcException Stopped(string reason) =>
+        new(new Status(StatusCode.FailedPrecondition, $"This node has stopped: {reason}"));
 
     public static RpcException Invalid(string message) => new(new Status(StatusCode.InvalidArgument, message));
 

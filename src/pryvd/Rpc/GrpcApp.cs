@@ -20,11 +20,18 @@ internal static class GrpcApp
     /// <summary>Creates the builder for a gRPC server.</summary>
     /// <param name="statusOf">Maps exceptions to gRPC errors; see <see cref="CallErrors"/>.</param>
     /// <param name="maxMessageBytes">Maximum request size.</param>
-    public static WebApplicationBuilder CreateBuilder(Serilog.ILogger log, Func<Exception, RpcException?> statusOf, int maxMessageBytes)
+    public static WebApplicationBuilder CreateBuilder(
+        Serilog.ILogger log,
+        Func<Exception, RpcException?> statusOf,
+        int maxMessageBytes
+    )
     {
         var builder = ServerApp.CreateBuilder(log);
         builder.WebHost.ConfigureKestrel(ConfigureLimits).UseSockets(sockets => sockets.UnsafePreferInlineScheduling = true);
-        builder.Services.AddSingleton(statusOf).AddSingleton<CallErrors>().AddGrpc(options => options.MaxReceiveMessageSize = maxMessageBytes);
+        builder
+            .Services.AddSingleton(statusOf)
+            .AddSingleton<CallErrors>()
+            .AddGrpc(options => options.MaxReceiveMessageSize = maxMessageBytes);
         return builder;
     }
 

@@ -18,8 +18,11 @@ public static class GrpcTransport
     private static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>Plain HTTP/2, or TLS where the address is https.</summary>
-    public static SocketsHttpHandler Tcp() => CreateHandler((context, cancel) =>
-        ConnectAsync(new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }, context.DnsEndPoint, cancel));
+    public static SocketsHttpHandler Tcp() =>
+        CreateHandler(
+            (context, cancel) =>
+                ConnectAsync(new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }, context.DnsEndPoint, cancel)
+        );
 
     /// <summary>HTTP/2 over a Unix socket; the host in the channel's address has no meaning.</summary>
     public static SocketsHttpHandler UnixSocket(string path) => CreateHandler((_, cancel) => OpenAsync(path, cancel));
@@ -34,13 +37,20 @@ public static class GrpcTransport
 
     /// <summary>Connects to a Unix socket.</summary>
     public static ValueTask<Stream> OpenAsync(string path, CancellationToken cancel) =>
-        ConnectAsync(new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified), new UnixDomainSocketEndPoint(path), cancel);
+        ConnectAsync(
+            new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified),
+            new UnixDomainSocketEndPoint(path),
+            cancel
+        );
 
     /// <summary>
     /// Mutual TLS 1.3. Both callbacks run at every handshake, so new connections use a renewed certificate or CA.
     /// <paramref name="validateServer"/> is the only check of the server's identity.
     /// </summary>
-    public static SocketsHttpHandler MutualTls(Func<X509Certificate2> clientCertificate, RemoteCertificateValidationCallback validateServer)
+    public static SocketsHttpHandler MutualTls(
+        Func<X509Certificate2> clientCertificate,
+        RemoteCertificateValidationCallback validateServer
+    )
     {
         var handler = Tcp();
         handler.SslOptions = new SslClientAuthenticationOptions
@@ -52,20 +62,23 @@ public static class GrpcTransport
         return handler;
     }
 
-    private static SocketsHttpHandler CreateHandler(Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect) => new()
-    {
-        ConnectCallback = connect,
-        UseProxy = false,
-        UseCookies = false,
-        AllowAutoRedirect = false,
-        EnableMultipleHttp2Connections = true,
-        ConnectTimeout = ConnectTimeout,
-        InitialHttp2StreamWindowSize = StreamWindowBytes,
-        PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
-        KeepAlivePingDelay = PingDelay,
-        KeepAlivePingTimeout = PingDelay,
-        KeepAlivePingPolicy = HttpKeepAlivePingPolicy.Always,
-    };
+    private static SocketsHttpHandler CreateHandler(
+        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect
+    ) =>
+        new()
+        {
+            ConnectCallback = connect,
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            EnableMultipleHttp2Connections = true,
+            ConnectTimeout = ConnectTimeout,
+            InitialHttp2StreamWindowSize = StreamWindowBytes,
+            PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
+            KeepAlivePingDelay = PingDelay,
+            KeepAlivePingTimeout = PingDelay,
+            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.Always,
+        };
 
     private static async ValueTask<Stream> ConnectAsync(Socket socket, EndPoint to, CancellationToken cancel)
     {

@@ -48,7 +48,9 @@ internal static class RequestIds
         }
         else if (!RequestId.TryParse(identified.RequestId, out _))
         {
-            throw Errors.Invalid($"The request id '{Clip.To(identified.RequestId, 80)}' is malformed. Get one from NewRequestId, or omit it.");
+            throw Errors.Invalid(
+                $"The request id '{Clip.To(identified.RequestId, 80)}' is malformed. Get one from NewRequestId, or omit it."
+            );
         }
     }
 

@@ -31,7 +31,11 @@ internal sealed class TimeoutStreamWriter<T>(IServerStreamWriter<T> stream, Time
         var advice = position.Length > 0 ? $"resume from position {position}" : "start again from the beginning";
         var trailers = position.Length > 0 ? new Metadata { { ResumeTrailer, position } } : [];
         return new RpcException(
-            new Status(StatusCode.ResourceExhausted, $"The stream was closed because the client read nothing for {timeout.TotalSeconds:0.#} s; {advice}."),
-            trailers);
+            new Status(
+                StatusCode.ResourceExhausted,
+                $"The stream was closed because the client read nothing for {timeout.TotalSeconds:0.#} s; {advice}."
+            ),
+            trailers
+        );
     }
 }

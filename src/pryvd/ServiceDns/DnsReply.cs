@@ -9,7 +9,13 @@ namespace Pryvd.ServiceDns;
 /// <param name="IsAuthoritative">Whether the name is in a zone of this server.</param>
 /// <param name="Denial">The authority section of a negative answer, which says how long it may be cached.</param>
 /// <param name="Additional">Records that the client would ask for next. Omitted if they do not fit.</param>
-internal sealed record DnsReply(DnsResult Result, bool IsAuthoritative, IReadOnlyList<DnsRecord> Answers, IReadOnlyList<DnsRecord> Denial, IReadOnlyList<DnsRecord> Additional)
+internal sealed record DnsReply(
+    DnsResult Result,
+    bool IsAuthoritative,
+    IReadOnlyList<DnsRecord> Answers,
+    IReadOnlyList<DnsRecord> Denial,
+    IReadOnlyList<DnsRecord> Additional
+)
 {
     /// <summary>Larger datagrams are fragmented in transit and often get lost.</summary>
     public const int MaxDatagramBytes = 1232;
@@ -19,18 +25,26 @@ internal sealed record DnsReply(DnsResult Result, bool IsAuthoritative, IReadOnl
     public static DnsReply Create(DnsResult result) => new(result, false, [], [], []);
 
     /// <summary>Returns the maximum size of a UDP reply to this query.</summary>
-    public static int LimitOf(DnsQuery query) => Math.Clamp(query.EdnsSize ?? MinDatagramBytes, MinDatagramBytes, MaxDatagramBytes);
+    public static int LimitOf(DnsQuery query) =>
+        Math.Clamp(query.EdnsSize ?? MinDatagramBytes, MinDatagramBytes, MaxDatagramBytes);
 
     /// <param name="limit">Maximum size in bytes. If the answer is longer, it is omitted entirely and the client is told to retry
     /// over TCP.</param>
     public ReadOnlyMemory<byte> Write(DnsQuery query, int limit)
     {
         var complete = Write(query, Answers, Denial, Additional, isTruncated: false);
-        var needed = complete.Length <= limit || Additional.Count == 0 ? complete : Write(query, Answers, Denial, [], isTruncated: false);
+        var needed =
+            complete.Length <= limit || Additional.Count == 0 ? complete : Write(query, Answers, Denial, [], isTruncated: false);
         return needed.Length <= limit ? needed : Write(query, [], [], [], isTruncated: true);
     }
 
-    private ReadOnlyMemory<byte> Write(DnsQuery query, IReadOnlyList<DnsRecord> answers, IReadOnlyList<DnsRecord> denial, IReadOnlyList<DnsRecord> additional, bool isTruncated)
+    private ReadOnlyMemory<byte> Write(
+        DnsQuery query,
+        IReadOnlyList<DnsRecord> answers,
+        IReadOnlyList<DnsRecord> denial,
+        IReadOnlyList<DnsRecord> additional,
+        bool isTruncated
+    )
     {
         var to = new ArrayBufferWriter<byte>(512);
         query.Head.Span.CopyTo(to.GetSpan(query.Head.Length));
@@ -49,7 +63,22 @@ internal sealed record DnsReply(DnsResult Result, bool IsAuthoritative, IReadOnl
 
         if (query.EdnsSize is not null)
         {
-            to.Write((byte[])[0, 0, (byte)DnsType.Opt, MaxDatagramBytes >> 8, MaxDatagramBytes & 0xFF, (byte)((int)Result >> 4), 0, 0, 0, 0, 0]);
+            to.Write(
+                (byte[])
+                    [
+                        0,
+                        0,
+                        (byte)DnsType.Opt,
+                        MaxDatagramBytes >> 8,
+                        MaxDatagramBytes & 0xFF,
+                        (byte)((int)Result >> 4),
+                        0,
+                        0,
+                        0,
+                        0,
+                        0,
+                    ]
+            );
         }
 
         return to.WrittenMemory;
@@ -66,14 +95,29 @@ internal sealed record DnsRecord(string Owner, DnsType Type, byte[] Data)
     private static readonly byte[] Question = [0xC0, DnsQuery.HeaderBytes];
 
     public static DnsRecord Create(string owner, IPAddress address) =>
-        new(owner, address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? DnsType.A : DnsType.Aaaa, address.GetAddressBytes());
+        new(
+            owner,
+            address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? DnsType.A : DnsType.Aaaa,
+            address.GetAddressBytes()
+        );
 
     /// <summary>A TXT record is encoded in chunks of up to 255 bytes.</summary>
     public static DnsRecord Create(string owner, string text) =>
-        new(owner, DnsType.Txt, [.. Encoding.UTF8.GetBytes(text).Chunk(byte.MaxValue).DefaultIfEmpty([]).SelectMany(chunk => (byte[])[(byte)chunk.Length, .. chunk])]);
+        new(
+            owner,
+            DnsType.Txt,
+            [
+                .. Encoding
+                    .UTF8.GetBytes(text)
+                    .Chunk(byte.MaxValue)
+                    .DefaultIfEmpty([])
+                    .SelectMany(chunk => (byte[])[(byte)chunk.Length, .. chunk]),
+            ]
+        );
 
     /// <summary>All targets have the same priority and weight.</summary>
-    public static DnsRecord Service(string owner, string target, int port) => new(owner, DnsType.Srv, [0, 0, 0, 0, (byte)(port >> 8), (byte)port, .. NameBytes(target)]);
+    public static DnsRecord Service(string owner, string target, int port) =>
+        new(owner, DnsType.Srv, [0, 0, 0, 0, (byte)(port >> 8), (byte)port, .. NameBytes(target)]);
 
     /// <summary>Creates the zone's SOA record.</summary>
     /// <param name="serial">Increases with each change.</param>
@@ -101,5 +145,6 @@ internal sealed record DnsRecord(string Owner, DnsType Type, byte[] Data)
         to.Write(Data);
     }
 
-    private static byte[] NameBytes(string name) => [.. name.Split('.').SelectMany(label => (byte[])[(byte)label.Length, .. Encoding.Latin1.GetBytes(label)]), 0];
+    private static byte[] NameBytes(string name) =>
+        [.. name.Split('.').SelectMany(label => (byte[])[(byte)label.Length, .. Encoding.Latin1.GetBytes(label)]), 0];
 }

@@ -33,13 +33,21 @@ internal static class DnsResponder
         // Clients use the first record, so shuffling spreads the load.
         Random.Shared.Shuffle(answers);
         var targets = query.Type == DnsType.Srv ? entry.Services.Select(service => service.Target).Distinct() : [];
-        return new DnsReply(DnsResult.Ok, true, answers, answers.Length > 0 ? [] : [authority], [.. targets.SelectMany(target => Addresses(target, table.Find(target)))]);
+        return new DnsReply(
+            DnsResult.Ok,
+            true,
+            answers,
+            answers.Length > 0 ? [] : [authority],
+            [.. targets.SelectMany(target => Addresses(target, table.Find(target)))]
+        );
     }
 
     private static IEnumerable<DnsRecord> Records(DnsQuery query, NameTable.Entry entry) =>
-        Addresses(query.Name, entry).Concat(entry.Services.Select(service => DnsRecord.Service(query.Name, service.Target, service.Port)))
+        Addresses(query.Name, entry)
+            .Concat(entry.Services.Select(service => DnsRecord.Service(query.Name, service.Target, service.Port)))
             .Concat(entry.TxtValues.Select(text => DnsRecord.Create(query.Name, text)))
             .Where(record => query.Type == DnsType.Any || record.Type == query.Type);
 
-    private static IEnumerable<DnsRecord> Addresses(string name, NameTable.Entry? entry) => entry?.Addresses.Select(address => DnsRecord.Create(name, address)) ?? [];
+    private static IEnumerable<DnsRecord> Addresses(string name, NameTable.Entry? entry) =>
+        entry?.Addresses.Select(address => DnsRecord.Create(name, address)) ?? [];
 }

@@ -29,7 +29,10 @@ internal sealed class DnsServer : IAsyncDisposable
     private DnsServer(NodeHost host, Socket datagrams, TcpListener listener)
     {
         (_cache, _datagrams, _listener) = (new NameTableCache(host), datagrams, listener);
-        _running = Task.WhenAll(Task.Run(() => UntilStoppedAsync(ReceiveDatagramsAsync)), Task.Run(() => UntilStoppedAsync(AcceptConnectionsAsync)));
+        _running = Task.WhenAll(
+            Task.Run(() => UntilStoppedAsync(ReceiveDatagramsAsync)),
+            Task.Run(() => UntilStoppedAsync(AcceptConnectionsAsync))
+        );
     }
 
     /// <exception cref="StartupException">The port cannot be bound.</exception>
@@ -46,7 +49,10 @@ internal sealed class DnsServer : IAsyncDisposable
         {
             datagrams.Dispose();
             listener.Dispose();
-            throw new StartupException($"The DNS port {address} cannot be bound: {error.Message}. Stop what uses it, or choose another with --dns.", error);
+            throw new StartupException(
+                $"The DNS port {address} cannot be bound: {error.Message}. Stop what uses it, or choose another with --dns.",
+                error
+            );
         }
 
         log.Information("Host names of routes are answered over DNS at {Address}", address);
@@ -82,7 +88,12 @@ internal sealed class DnsServer : IAsyncDisposable
         var buffer = new byte[MaxQueryBytes];
         while (true)
         {
-            var received = await _datagrams.ReceiveFromAsync(buffer, SocketFlags.None, new IPEndPoint(_datagrams.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, 0), _stop.Token);
+            var received = await _datagrams.ReceiveFromAsync(
+                buffer,
+                SocketFlags.None,
+                new IPEndPoint(_datagrams.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, 0),
+                _stop.Token
+            );
             if (DnsQuery.Parse(buffer.AsMemory(0, received.ReceivedBytes).ToArray()) is { } query)
             {
                 await _queries.WaitAsync(_stop.Token);
@@ -152,7 +163,12 @@ internal sealed class DnsServer : IAsyncDisposable
 
                 using var answering = slot.MarkBusy();
                 var reply = (await ReplyAsync(query)).Write(query, ushort.MaxValue);
-                await stream.WriteAsync(new byte[] { (byte)(reply.Length >> 8), (byte)reply.Length }.Concat(reply.ToArray()).ToArray(), timeout.Token);
+                await stream.WriteAsync(
+                    new byte[] { (byte)(reply.Length >> 8), (byte)reply.Length }
+                        .Concat(reply.ToArray())
+                        .ToArray(),
+                    timeout.Token
+                );
             }
         }
         catch (Exception end) when (end is IOException or OperationCanceledException or EndOfStreamException)

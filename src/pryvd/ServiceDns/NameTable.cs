@@ -32,18 +32,32 @@ internal sealed class NameTable
 
     /// <param name="addresses">The addresses of each node, by its host.</param>
     /// <param name="homeOf">Returns a user's instance, by component and user key.</param>
-    public NameTable(ClusterState state, IReadOnlyDictionary<string, IPAddress[]> addresses, Func<string, string, InstanceId?> homeOf)
+    public NameTable(
+        ClusterState state,
+        IReadOnlyDictionary<string, IPAddress[]> addresses,
+        Func<string, string, InstanceId?> homeOf
+    )
     {
         _homeOf = homeOf;
         var routes = RouteTable.Build(state);
-        var txtVariables = state.Vars.InScope(VarScope.Cluster).Where(item => item.Name.Key.StartsWith(TextPrefix, StringComparison.Ordinal) && item is { IsSecret: false, Deleted: false }).ToList();
-        _zones = routes.Select(route => HostPattern.Zone(route.Host)).Concat(txtVariables.Select(NameOf)).ToFrozenSet(StringComparer.Ordinal);
+        var txtVariables = state
+            .Vars.InScope(VarScope.Cluster)
+            .Where(item =>
+                item.Name.Key.StartsWith(TextPrefix, StringComparison.Ordinal) && item is { IsSecret: false, Deleted: false }
+            )
+            .ToList();
+        _zones = routes
+            .Select(route => HostPattern.Zone(route.Host))
+            .Concat(txtVariables.Select(NameOf))
+            .ToFrozenSet(StringComparer.Ordinal);
         foreach (var route in routes)
         {
             var host = HostPattern.ToWildcard(route.Host);
             GetOrAdd(host);
             GetOrAdd(HostPattern.Zone(route.Host));
-            foreach (var target in route.Targets.Count > 0 ? route.Targets : route.AllTargets.DistinctBy(target => target.Instance))
+            foreach (
+                var target in route.Targets.Count > 0 ? route.Targets : route.AllTargets.DistinctBy(target => target.Instance)
+            )
             {
                 Add(host, target, state.Running.Assignments.Find(target.Instance)?.Spec, addresses[target.Address]);
             }
@@ -52,7 +66,13 @@ internal sealed class NameTable
             {
                 // Prefer the component of the running instances, which keep their names even if the component now declares
                 // others.
-                if ((route.AllTargets.Select(target => target.Instance.Component).FirstOrDefault() ?? OwnerOf(state, route.Host)) is { } component)
+                if (
+                    (
+                        route.AllTargets.Select(target => target.Instance.Component).FirstOrDefault()
+                        ?? OwnerOf(state, route.Host)
+                    ) is
+                    { } component
+                )
                 {
                     _components[host] = component;
                 }
@@ -67,7 +87,10 @@ internal sealed class NameTable
 
         txtVariables.ForEach(item => GetOrAdd(NameOf(item)).TxtValues.UnionWith(TxtValuesOf(item.Json)));
         _names = _building.ToFrozenDictionary(StringComparer.Ordinal);
-        _emptyNonTerminals = _names.Keys.SelectMany(HostPattern.MatchingWildcards).Select(HostPattern.Zone).ToFrozenSet(StringComparer.Ordinal);
+        _emptyNonTerminals = _names
+            .Keys.SelectMany(HostPattern.MatchingWildcards)
+            .Select(HostPattern.Zone)
+            .ToFrozenSet(StringComparer.Ordinal);
     }
 
     private static string? OwnerOf(ClusterState state, string host) =>
@@ -81,7 +104,8 @@ internal sealed class NameTable
     private static string NameOf(ExtraVar item) => item.Name.Key[TextPrefix.Length..].ToLowerInvariant();
 
     /// <summary>Each line is one record, because a certificate for both a name and its wildcard needs two at once.</summary>
-    private static IEnumerable<string> TxtValuesOf(string json) => ExtraVar.Unquote(json).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    private static IEnumerable<string> TxtValuesOf(string json) =>
+        ExtraVar.Unquote(json).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     /// <summary>Returns the longest zone that contains the name, or null if this server has none.</summary>
     public string? ZoneOf(string name)
@@ -101,7 +125,12 @@ internal sealed class NameTable
     }
 
     /// <summary>Null for a name that does not exist.</summary>
-    public Entry? Find(string name) => _names.GetValueOrDefault(name) ?? HostPattern.MatchingWildcards(name).Select(pattern => FindByPattern(name, pattern)).FirstOrDefault(entry => entry is not null)
+    public Entry? Find(string name) =>
+        _names.GetValueOrDefault(name)
+        ?? HostPattern
+            .MatchingWildcards(name)
+            .Select(pattern => FindByPattern(name, pattern))
+            .FirstOrDefault(entry => entry is not null)
         ?? (_emptyNonTerminals.Contains(name) ? new Entry() : null);
 
     /// <summary>
@@ -139,7 +168,13 @@ internal sealed class NameTable
         var service = (node, target.Port);
         GetOrAdd(host).Addresses.UnionWith(addresses);
         GetOrAdd(host).Services.Add(service);
-        foreach (var port in spec?.Routes.Where(route => HostPattern.ToWildcard(HostPattern.ForInstance(route.Host, target.Instance)) == host).Select(route => route.Port) ?? [])
+        foreach (
+            var port in spec?.Routes.Where(route =>
+                    HostPattern.ToWildcard(HostPattern.ForInstance(route.Host, target.Instance)) == host
+                )
+                .Select(route => route.Port)
+                ?? []
+        )
         {
             GetOrAdd($"_{port}._tcp.{host}").Services.Add(service);
         }
@@ -150,7 +185,8 @@ internal sealed class NameTable
         }
     }
 
-    private static bool IsName(string name) => name.Length <= MaxNameLength && name.Split('.').All(label => label.Length is > 0 and <= MaxLabelLength);
+    private static bool IsName(string name) =>
+        name.Length <= MaxNameLength && name.Split('.').All(label => label.Length is > 0 and <= MaxLabelLength);
 
     private Entry GetOrAdd(string name)
     {

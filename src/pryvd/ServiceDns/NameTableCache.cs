@@ -39,7 +39,14 @@ internal sealed class NameTableCache(NodeHost host) : IDisposable
                 var view = session.Store.Read();
                 if (_snapshot is not { } current || !current.IsValidFor(view.State))
                 {
-                    _snapshot = new Snapshot(view.State, new NameTable(view.State, await AddressesAsync(view.State), (component, key) => session.Store.Users.Get(component, key)?.Instance), (uint)view.Position.Index.Value, Stopwatch.GetTimestamp());
+                    _snapshot = new Snapshot(
+                        view.State,
+                        new NameTable(view.State, await AddressesAsync(view.State), (component, key) =>
+                            session.Store.Users.Get(component, key)?.Instance
+                        ),
+                        (uint)view.Position.Index.Value,
+                        Stopwatch.GetTimestamp()
+                    );
                 }
 
                 snapshot = _snapshot;
@@ -93,7 +100,16 @@ internal sealed class NameTableCache(NodeHost host) : IDisposable
 
     private sealed record Snapshot(ClusterState State, NameTable Table, uint Serial, long At)
     {
-        public bool IsValidFor(ClusterState now) => Stopwatch.GetElapsedTime(At) is var age
-            && (age < MinRebuildInterval || (age < MaxAge && ReferenceEquals(State.Running, now.Running) && ReferenceEquals(State.Nodes, now.Nodes) && ReferenceEquals(State.Vars, now.Vars)));
+        public bool IsValidFor(ClusterState now) =>
+            Stopwatch.GetElapsedTime(At) is var age
+            && (
+                age < MinRebuildInterval
+                || (
+                    age < MaxAge
+                    && ReferenceEquals(State.Running, now.Running)
+                    && ReferenceEquals(State.Nodes, now.Nodes)
+                    && ReferenceEquals(State.Vars, now.Vars)
+                )
+            );
     }
 }

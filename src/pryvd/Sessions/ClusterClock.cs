@@ -57,7 +57,8 @@ public sealed class ClusterClock
     }
 
     /// <summary>Records the clock reading that another node reported. Used on the leader.</summary>
-    public void RecordNodeClock(string node, long clockMs) => _others[node] = (clockMs - (long)Elapsed.TotalMilliseconds, Elapsed);
+    public void RecordNodeClock(string node, long clockMs) =>
+        _others[node] = (clockMs - (long)Elapsed.TotalMilliseconds, Elapsed);
 
     /// <summary>Adopts the time received from the leader.</summary>
     public void SetFromLeader(long timeMs) => _time = new ClusterTime(timeMs, Elapsed);

@@ -22,14 +22,19 @@ public abstract class ClusterSession : IAsyncDisposable
         (Context, Store, Faults) = (context, store, new FaultTracker(context.Logger, context.Clock));
         Time = new ClusterClock(context.Clock, store.Read().State.TimeMs);
         Certificates = new PeerCertificates(context.Identity.Authority, serial => Store.Read().IsRevoked(serial));
-        Channels = new PeerChannels(() => Identity.Certificate, Certificates, check => context.Logger.LogWarning("A peer was refused: {Reason}", check.Reason));
+        Channels = new PeerChannels(
+            () => Identity.Certificate,
+            Certificates,
+            check => context.Logger.LogWarning("A peer was refused: {Reason}", check.Reason)
+        );
         Forwarding = new ForwardLinks(Channels);
         StateMachine = new StoreStateMachine(
             store,
             new AppliedTail(store.Applied, onlyWhileRead: hasLog),
             context.Folder.SnapshotsPath,
             failure => context.Logger.LogWarning("Could not create a snapshot for a peer; will retry: {Reason}", failure.Message),
-            fault => Faults.Record("a change to the cluster state (rejected on all nodes)", fault));
+            fault => Faults.Record("a change to the cluster state (rejected on all nodes)", fault)
+        );
         Pulls = new PullSlots();
         Copies = new PullSnapshotCache(store, context.Folder.SnapshotsPath);
     }
@@ -140,7 +145,8 @@ public abstract class ClusterSession : IAsyncDisposable
     }
 
     /// <summary>Whether the node with this id is a voter.</summary>
-    internal bool IsVoter(string node) => Configuration is var configuration && configuration.All.Any(m => m.Node == node && configuration.IsVoter(m.Id));
+    internal bool IsVoter(string node) =>
+        Configuration is var configuration && configuration.All.Any(m => m.Node == node && configuration.IsVoter(m.Id));
 
     /// <summary>Records the address at which a node was seen.</summary>
     internal virtual void RecordPeerAddress(string node, string address)
@@ -155,7 +161,11 @@ public abstract class ClusterSession : IAsyncDisposable
     internal Task RefreshAddressAsync()
     {
         var others = Configuration is { IsEmpty: false } known ? known.All : Context.Peers.Read();
-        return Context.Own.RefreshAsync(others.Where(member => member.Node != NodeId).Select(member => Channels.Addresses.CandidatesFor(member.Node, member.Address)[0]));
+        return Context.Own.RefreshAsync(
+            others
+                .Where(member => member.Node != NodeId)
+                .Select(member => Channels.Addresses.CandidatesFor(member.Node, member.Address)[0])
+        );
     }
 
     /// <summary>

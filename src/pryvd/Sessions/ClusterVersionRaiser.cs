@@ -15,13 +15,20 @@ namespace Pryvd.Sessions;
 /// <param name="confirm">Completes when all committed entries are applied locally; returns null if this node is not the
 /// leader.</param>
 /// <param name="propose">Writes a command to the log.</param>
-internal sealed class ClusterVersionRaiser(Func<ClusterState> state, Func<Task<LogIndex?>> confirm, Func<CommandEnvelope, Task<ProposalResult>> propose)
+internal sealed class ClusterVersionRaiser(
+    Func<ClusterState> state,
+    Func<Task<LogIndex?>> confirm,
+    Func<CommandEnvelope, Task<ProposalResult>> propose
+)
 {
     private readonly SemaphoreSlim _lock = new(1);
 
     /// <summary>Whether the command must be proposed through this class. Very few commands must.</summary>
     public bool AppliesTo(CommandEnvelope command) =>
-        (CommandVersions.PreferredBy(command) is > CommandVersions.First and var wanted && wanted > (state().Cluster?.ClusterVersion ?? wanted)) || BringsOlderNode(command);
+        (
+            CommandVersions.PreferredBy(command) is > CommandVersions.First and var wanted
+            && wanted > (state().Cluster?.ClusterVersion ?? wanted)
+        ) || BringsOlderNode(command);
 
     public async Task<ProposalResult> ProposeAsync(CommandEnvelope command)
     {
@@ -59,7 +66,14 @@ internal sealed class ClusterVersionRaiser(Func<ClusterState> state, Func<Task<L
             return null;
         }
 
-        var raised = await propose(new CommandEnvelope { Actor = command.Actor, Cause = "all nodes understand it", RaiseClusterVersion = new RaiseClusterVersion { Version = version } });
+        var raised = await propose(
+            new CommandEnvelope
+            {
+                Actor = command.Actor,
+                Cause = "all nodes understand it",
+                RaiseClusterVersion = new RaiseClusterVersion { Version = version },
+            }
+        );
         return state().Cluster?.ClusterVersion >= version ? null : raised;
     }
 

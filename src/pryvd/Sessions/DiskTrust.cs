@@ -44,7 +44,8 @@ public sealed class DiskTrust
             return [];
         }
 
-        return state.Running.Assignments.On(self)
+        return state
+            .Running.Assignments.On(self)
             .Where(held => held.Spec.KeepsData && !known.Released.Contains(held.Instance))
             .Where(held => !known.IsGraceOver || CopyPolicy.MayHaveNewerCopy(state, held))
             .Select(held => held.Instance)

@@ -21,12 +21,19 @@ public sealed class FaultTracker(ILogger logger, TimeProvider clock)
     private readonly ConcurrentDictionary<string, (string Reason, long At)> _last = new(StringComparer.Ordinal);
 
     /// <summary>The tasks that are currently failing, with the reasons.</summary>
-    public IReadOnlyList<(string Work, string Reason)> Active => [.. _last.Where(item => IsActive(item.Value.At)).Select(item => (item.Key, item.Value.Reason)).OrderBy(item => item.Key, StringComparer.Ordinal)];
+    public IReadOnlyList<(string Work, string Reason)> Active =>
+        [
+            .. _last
+                .Where(item => IsActive(item.Value.At))
+                .Select(item => (item.Key, item.Value.Reason))
+                .OrderBy(item => item.Key, StringComparer.Ordinal),
+        ];
 
     /// <summary>
     /// Whether the exception affects only one task. After any other exception, none of the daemon's state can be trusted.
     /// </summary>
-    public static bool IsRecoverable(Exception failure) => failure is not (InvariantException or StoreException or DiskException or LogDamageException or OutOfMemoryException);
+    public static bool IsRecoverable(Exception failure) =>
+        failure is not (InvariantException or StoreException or DiskException or LogDamageException or OutOfMemoryException);
 
     /// <summary>Records a failure.</summary>
     /// <param name="work">Name of the blocked task, worded to fit in the middle of a sentence.</param>
@@ -47,11 +54,21 @@ public sealed class FaultTracker(ILogger logger, TimeProvider clock)
     }
 
     /// <summary>Runs a periodic task until <paramref name="ended"/> completes, and restarts it after a failure.</summary>
-    public Task RunWithRestartAsync(PeriodicTask task, Task ended, CancellationToken stop = default, FailurePolicy policy = FailurePolicy.AlertAndRetry) =>
-        RunWithRestartAsync(task.Name, () => task.RunAsync(clock, ended, stop), ended, stop, policy);
+    public Task RunWithRestartAsync(
+        PeriodicTask task,
+        Task ended,
+        CancellationToken stop = default,
+        FailurePolicy policy = FailurePolicy.AlertAndRetry
+    ) => RunWithRestartAsync(task.Name, () => task.RunAsync(clock, ended, stop), ended, stop, policy);
 
     /// <summary>Runs a long-lived task until <paramref name="ended"/> completes, and restarts it after a failure.</summary>
-    public async Task RunWithRestartAsync(string work, Func<Task> run, Task ended, CancellationToken stop = default, FailurePolicy policy = FailurePolicy.AlertAndRetry)
+    public async Task RunWithRestartAsync(
+        string work,
+        Func<Task> run,
+        Task ended,
+        CancellationToken stop = default,
+        FailurePolicy policy = FailurePolicy.AlertAndRetry
+    )
     {
         while (true)
         {

@@ -15,7 +15,16 @@ internal static class HomesLastUsedFile
     {
         try
         {
-            return File.Exists(folder.HomesTimePath) && long.TryParse(File.ReadAllText(folder.HomesTimePath), NumberStyles.None, CultureInfo.InvariantCulture, out var timeMs) ? timeMs : null;
+            return
+                File.Exists(folder.HomesTimePath)
+                && long.TryParse(
+                    File.ReadAllText(folder.HomesTimePath),
+                    NumberStyles.None,
+                    CultureInfo.InvariantCulture,
+                    out var timeMs
+                )
+                ? timeMs
+                : null;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -41,5 +50,9 @@ internal static class HomesLastUsedFile
     /// <summary>Writes the time durably.</summary>
     /// <exception cref="IOException">The write failed.</exception>
     public static void Write(DataFolder folder, long timeMs) =>
-        DurableFile.Write(folder.HomesTimePath, Encoding.ASCII.GetBytes(timeMs.ToString(CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        DurableFile.Write(
+            folder.HomesTimePath,
+            Encoding.ASCII.GetBytes(timeMs.ToString(CultureInfo.InvariantCulture)),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
 }

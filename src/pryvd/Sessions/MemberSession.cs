@@ -45,7 +45,14 @@ public sealed class MemberSession : ClusterSession
         LogIdentity = log.Identity;
         Transport = new PeerTransport(log.Identity, context.Own, Channels, Notices, NameOfNode, context.Clock, context.Logger);
         InitialSettings = store.Read().State.Settings;
-        Runner = new ReplicaRunner(log, StateMachine, Transport, OptionsOf(InitialSettings.HeartbeatMs, InitialSettings.ElectionMs), Tick, NewSeed());
+        Runner = new ReplicaRunner(
+            log,
+            StateMachine,
+            Transport,
+            OptionsOf(InitialSettings.HeartbeatMs, InitialSettings.ElectionMs),
+            Tick,
+            NewSeed()
+        );
 
         // No member is promoted until the leader has distributed the cluster keys.
         Runner.SetPolicy(new AutopilotPolicy { Prepared = [] });
@@ -70,7 +77,10 @@ public sealed class MemberSession : ClusterSession
     public override Configuration Configuration => Runner?.Status.Configuration ?? Configuration.Empty;
 
     public override PeerEndpoint? Leader =>
-        Runner.Status is var status && !status.Leader.IsNone && status.Leader != status.Self && status.Configuration.Find(status.Leader) is { } leader
+        Runner.Status is var status
+        && !status.Leader.IsNone
+        && status.Leader != status.Self
+        && status.Configuration.Find(status.Leader) is { } leader
             ? new PeerEndpoint(leader.Node, leader.Address)
             : null;
 
@@ -78,7 +88,8 @@ public sealed class MemberSession : ClusterSession
 
     public override LogIndex Commit => Runner.Status.Commit;
 
-    public override bool Leads => !Runner.Ended.IsCompleted && Runner.Status is { Role: RaftRole.Leader, HasCommittedInTerm: true };
+    public override bool Leads =>
+        !Runner.Ended.IsCompleted && Runner.Status is { Role: RaftRole.Leader, HasCommittedInTerm: true };
 
     /// <summary>
     /// Whether this member won the election, even if it is not yet ready to lead. <see cref="LeaderMoved"/> completes when this
@@ -194,13 +205,14 @@ public sealed class MemberSession : ClusterSession
     }
 
     /// <summary>Returns the commit index carried by a message that only leaders send, or null for other messages.</summary>
-    private static LogIndex? CommitIndexFrom(Message message) => message switch
-    {
-        Message.Append m => m.Commit,
-        Message.Heartbeat m => m.Commit,
-        Message.SnapshotChunk m => m.Snapshot.Position.Index,
-        _ => null,
-    };
+    private static LogIndex? CommitIndexFrom(Message message) =>
+        message switch
+        {
+            Message.Append m => m.Commit,
+            Message.Heartbeat m => m.Commit,
+            Message.SnapshotChunk m => m.Snapshot.Position.Index,
+            _ => null,
+        };
 
     public override Task<LogIndex?> ReadIndexAsync() => Runner.ReadIndexAsync();
 
@@ -213,7 +225,14 @@ public sealed class MemberSession : ClusterSession
         envelope.TimeMs = Time.NowMs;
         var size = envelope.CalculateSize();
         return size > Limits.CommandBytes
-            ? Task.FromResult(new ProposalResult(ProposalStatus.Invalid, LogIndex.Zero, null, $"The command is too large: {size} bytes, and the limit is {Limits.CommandBytes}. Split it into smaller requests."))
+            ? Task.FromResult(
+                new ProposalResult(
+                    ProposalStatus.Invalid,
+                    LogIndex.Zero,
+                    null,
+                    $"The command is too large: {size} bytes, and the limit is {Limits.CommandBytes}. Split it into smaller requests."
+                )
+            )
             : Runner.ProposeAsync(envelope.ToByteArray());
     }
 
@@ -238,16 +257,17 @@ public sealed class MemberSession : ClusterSession
         ConfigurationCodec.Decode(log.Configurations.Count > 0 ? log.Configurations[^1].Data : log.Base.Configuration).All;
 
     /// <summary>Converts the cluster's timing settings to replica options.</summary>
-    public static ReplicaOptions OptionsOf(int heartbeatMs, int electionMs) => new()
-    {
-        Raft = new RaftOptions
+    public static ReplicaOptions OptionsOf(int heartbeatMs, int electionMs) =>
+        new()
         {
-            HeartbeatTicks = Math.Max(1, heartbeatMs / (int)Tick.TotalMilliseconds),
-            ElectionTicks = Math.Max(2, electionMs / (int)Tick.TotalMilliseconds),
-            StartTicks = Math.Max(1, heartbeatMs / (int)Tick.TotalMilliseconds),
-            GatherEntries = 128,
-        },
-    };
+            Raft = new RaftOptions
+            {
+                HeartbeatTicks = Math.Max(1, heartbeatMs / (int)Tick.TotalMilliseconds),
+                ElectionTicks = Math.Max(2, electionMs / (int)Tick.TotalMilliseconds),
+                StartTicks = Math.Max(1, heartbeatMs / (int)Tick.TotalMilliseconds),
+                GatherEntries = 128,
+            },
+        };
 
     /// <summary>
     /// Checks the log against the state. The log may be behind the state, or conflict with the state's last entry, only if a
@@ -266,14 +286,16 @@ public sealed class MemberSession : ClusterSession
         {
             throw new SessionException(
                 $"the log in {context.Folder.LogPath} ends at {log.Last}, but the state has applied {store.Applied}: acknowledged entries were lost. "
-                + $"Do not keep using this log: {context.HowToRejoin}");
+                    + $"Do not keep using this log: {context.HowToRejoin}"
+            );
         }
 
         if (store.Applied < log.Base.Position.Index)
         {
             throw new SessionException(
                 $"the state in {context.Folder.Path} ends at {store.Applied}, but the log begins after {log.Base.Position.Index}: the state was lost or replaced by an old one. "
-                + $"Restore the state from the peers: {context.HowToRejoin}");
+                    + $"Restore the state from the peers: {context.HowToRejoin}"
+            );
         }
     }
 
@@ -283,10 +305,12 @@ public sealed class MemberSession : ClusterSession
     private static LogIndex InstalledIndex(DataFolder folder)
     {
         var name = File.ReadAllText(Path.Combine(folder.Path, "CURRENT")).Trim();
-        return name.StartsWith("state-", StringComparison.Ordinal) && name.EndsWith(".db", StringComparison.Ordinal)
+        return
+            name.StartsWith("state-", StringComparison.Ordinal)
+            && name.EndsWith(".db", StringComparison.Ordinal)
             && long.TryParse(name["state-".Length..^".db".Length], CultureInfo.InvariantCulture, out var index)
-                ? new LogIndex(index)
-                : LogIndex.Zero;
+            ? new LogIndex(index)
+            : LogIndex.Zero;
     }
 
     private static ulong NewSeed() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
@@ -294,8 +318,7 @@ public sealed class MemberSession : ClusterSession
     /// <summary>
     /// Returns the peers recorded at join time if this member has no configuration yet, so that it can answer them.
     /// </summary>
-    private IEnumerable<Member> PeersIfUnknown() =>
-        Runner.Status.Configuration.IsEmpty ? Context.Peers.Read() : [];
+    private IEnumerable<Member> PeersIfUnknown() => Runner.Status.Configuration.IsEmpty ? Context.Peers.Read() : [];
 
     /// <summary>Saves the peers' addresses. A slow or full disk must not block the replica here.</summary>
     private void RememberPeers(Configuration configuration)
@@ -340,6 +363,11 @@ public sealed class MemberSession : ClusterSession
 
         Context.Logger.LogInformation(
             "Raft: {Role} in term {Term}, leader {Leader}, {Voters} voters of {Members} members",
-            status.Role, status.Term.Value, NameOf(status.Leader), status.Configuration.Voters.Count(), status.Configuration.Members.Count);
+            status.Role,
+            status.Term.Value,
+            NameOf(status.Leader),
+            status.Configuration.Voters.Count(),
+            status.Configuration.Members.Count
+        );
     }
 }

@@ -8,7 +8,15 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>The dependencies of a session.</summary>
-public sealed class SessionContext(DataFolder folder, NodeIdentity identity, PeerAddressFile peers, OwnAddress own, string datacenter, TimeProvider clock, ILogger logger)
+public sealed class SessionContext(
+    DataFolder folder,
+    NodeIdentity identity,
+    PeerAddressFile peers,
+    OwnAddress own,
+    string datacenter,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     private volatile NodeIdentity _identity = identity;
 

@@ -21,5 +21,10 @@ public sealed class SessionException(string message) : Exception(message)
     /// <param name="folder">The data directory on that disk.</param>
     /// <param name="state">The state stored on that disk.</param>
     public static SessionException ForOutdatedDisk(DataFolder folder, ClusterState state) =>
-        new("The disk is an older copy: it lacks data that this node had before. The node fetches the cluster state from the other nodes; the data of its instances is as old as the disk.") { DiskMs = Math.Max(1, HomesLastUsedFile.Read(folder) ?? state.TimeMs) };
+        new(
+            "The disk is an older copy: it lacks data that this node had before. The node fetches the cluster state from the other nodes; the data of its instances is as old as the disk."
+        )
+        {
+            DiskMs = Math.Max(1, HomesLastUsedFile.Read(folder) ?? state.TimeMs),
+        };
 }

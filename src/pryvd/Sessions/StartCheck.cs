@@ -34,9 +34,19 @@ internal static class StartCheck
     /// <returns>The highest log index that this member has had on disk, or the maximum index if peers have seen higher start or
     /// uptime counters.</returns>
     /// <exception cref="SessionException">This node must not start.</exception>
-    public static Task<LogIndex> RunAsync(LogIdentity own, IEnumerable<Member> known, SessionContext context, CancellationToken stop)
+    public static Task<LogIndex> RunAsync(
+        LogIdentity own,
+        IEnumerable<Member> known,
+        SessionContext context,
+        CancellationToken stop
+    )
     {
-        var members = known.Concat(context.Peers.Read()).Where(member => member.Address.Length > 0).DistinctBy(member => member.Node).Take(Configuration.MaxMembers + 1).ToList();
+        var members = known
+            .Concat(context.Peers.Read())
+            .Where(member => member.Address.Length > 0)
+            .DistinctBy(member => member.Node)
+            .Take(Configuration.MaxMembers + 1)
+            .ToList();
         return Task.Run(() => CheckWithPeersAsync(own, members, context, stop), stop);
     }
 
@@ -50,19 +60,41 @@ internal static class StartCheck
     /// ignored.
     /// </summary>
     /// <exception cref="SessionException">The node is running elsewhere, so this machine is a clone.</exception>
-    public static async Task RequireAloneAsync(SessionContext context, Epoch epoch, IEnumerable<string> addresses, CancellationToken stop)
+    public static async Task RequireAloneAsync(
+        SessionContext context,
+        Epoch epoch,
+        IEnumerable<string> addresses,
+        CancellationToken stop
+    )
     {
         using var channels = CreateChannels(context);
-        var question = PeerProtocol.StartOf(new LogIdentity(Guid.ParseExact(context.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch), context.RunId, context.Own.Current);
+        var question = PeerProtocol.StartOf(
+            new LogIdentity(Guid.ParseExact(context.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch),
+            context.RunId,
+            context.Own.Current
+        );
         var otherAddresses = addresses.Distinct().Where(address => address != context.Own.Current).ToList();
-        var answers = await Task.WhenAll(otherAddresses.Select(peerAddress => QueryPeerAsync(channels, question, context.Identity.Cluster.NodeId, peerAddress, stop)));
-        if (answers.FirstOrDefault(answer => answer?.Start is { Run.Length: > 0 } start && start.Run != context.RunId && start.Epoch >= epoch.Value) is { } other)
+        var answers = await Task.WhenAll(
+            otherAddresses.Select(peerAddress =>
+                QueryPeerAsync(channels, question, context.Identity.Cluster.NodeId, peerAddress, stop)
+            )
+        );
+        if (
+            answers.FirstOrDefault(answer =>
+                answer?.Start is { Run.Length: > 0 } start && start.Run != context.RunId && start.Epoch >= epoch.Value
+            ) is
+            { } other
+        )
         {
             var peerAddress = otherAddresses[Array.IndexOf(answers, other)];
             throw new SessionException(
                 $"this machine is a copy of node {context.Identity.Cluster.NodeName}, which runs at {peerAddress}. Nothing is started here, and the disk stays as it is. "
-                + "To turn this machine into a new node, run 'pryvd leave --force' here, give it another host name, and join with a new token. "
-                + "To replace the other machine instead, shut it down permanently, and then restart pryvd here.") { RunsAt = peerAddress };
+                    + "To turn this machine into a new node, run 'pryvd leave --force' here, give it another host name, and join with a new token. "
+                    + "To replace the other machine instead, shut it down permanently, and then restart pryvd here."
+            )
+            {
+                RunsAt = peerAddress,
+            };
         }
     }
 
@@ -88,7 +120,12 @@ internal static class StartCheck
         }
     }
 
-    private static async Task<LogIndex> CheckWithPeersAsync(LogIdentity own, IReadOnlyList<Member> members, SessionContext context, CancellationToken stop)
+    private static async Task<LogIndex> CheckWithPeersAsync(
+        LogIdentity own,
+        IReadOnlyList<Member> members,
+        SessionContext context,
+        CancellationToken stop
+    )
     {
         var self = context.Identity.Cluster.NodeId;
         using var channels = CreateChannels(context);
@@ -98,43 +135,77 @@ internal static class StartCheck
         }
 
         var question = PeerProtocol.StartOf(own, context.RunId, context.Own.Current);
-        var answers = (await Task.WhenAll(members.Where(member => member.Node != self).Select(member => QueryPeerAsync(channels, question, member.Node, member.Address, stop))))
-            .OfType<LinkAnswer>().ToList();
+        var answers = (
+            await Task.WhenAll(
+                members
+                    .Where(member => member.Node != self)
+                    .Select(member => QueryPeerAsync(channels, question, member.Node, member.Address, stop))
+            )
+        )
+            .OfType<LinkAnswer>()
+            .ToList();
 
         // Check for a clone first: following the advice of the other errors would make this machine displace the original.
-        await RequireAloneAsync(context, own.Epoch, members.Where(member => member.Node == self).Select(member => member.Address).Concat(answers.SelectMany(answer => answer.Start?.Addresses ?? [])), stop);
+        await RequireAloneAsync(
+            context,
+            own.Epoch,
+            members
+                .Where(member => member.Node == self)
+                .Select(member => member.Address)
+                .Concat(answers.SelectMany(answer => answer.Start?.Addresses ?? [])),
+            stop
+        );
         var newest = new Epoch(answers.Select(answer => answer.NewerEpoch).Append(own.Epoch.Value).Max());
         if (newest > own.Epoch && !own.Member.IsNone)
         {
             throw new SessionException(OldEpochMessage(own.Epoch, newest, context));
         }
 
-        return answers.Exists(answer => answer.Start?.Starts > context.Counters.Starts || answer.Start?.Hours > context.Counters.Hours) ? new LogIndex(long.MaxValue) : new LogIndex(answers.Select(answer => answer.Start?.Acknowledged ?? 0).Append(0).Max());
+        return answers.Exists(answer =>
+            answer.Start?.Starts > context.Counters.Starts || answer.Start?.Hours > context.Counters.Hours
+        )
+            ? new LogIndex(long.MaxValue)
+            : new LogIndex(answers.Select(answer => answer.Start?.Acknowledged ?? 0).Append(0).Max());
     }
 
     /// <summary>Checks the versions of the peers.</summary>
     /// <exception cref="SessionException">A node runs a release that is too old to work with this one.</exception>
     private static async Task RequireCompatibleAsync(PeerChannels channels, IEnumerable<Member> others, CancellationToken stop)
     {
-        var answers = await Task.WhenAll(others.Select(async member =>
-        {
-            try
+        var answers = await Task.WhenAll(
+            others.Select(async member =>
             {
-                return await channels.Client(member.Node, member.Address)
-                    .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + VersionCheckTimeout, cancellationToken: stop).ResponseAsync;
-            }
-            catch (RpcException)
-            {
-                // The peer is not running, or has not started yet.
-                return null;
-            }
-        }));
+                try
+                {
+                    return await channels
+                        .Client(member.Node, member.Address)
+                        .HelloAsync(
+                            new HelloRequest { ProtocolVersion = PeerProtocol.Version },
+                            deadline: DateTime.UtcNow + VersionCheckTimeout,
+                            cancellationToken: stop
+                        )
+                        .ResponseAsync;
+                }
+                catch (RpcException)
+                {
+                    // The peer is not running, or has not started yet.
+                    return null;
+                }
+            })
+        );
         if (answers.FirstOrDefault(answer => answer?.CommandVersion < CommandVersions.MinCompatible) is { } older)
         {
-            var (oldest, present) = (CommandVersions.ReleaseOf(CommandVersions.MinCompatible), CommandVersions.ReleaseOf(CommandVersions.Known));
+            var (oldest, present) = (
+                CommandVersions.ReleaseOf(CommandVersions.MinCompatible),
+                CommandVersions.ReleaseOf(CommandVersions.Known)
+            );
             throw new SessionException(
                 $"node {older.Node} runs pryvd {CommandVersions.ReleaseOf(older.CommandVersion)}, which is not compatible with {present}. Nothing was changed. "
-                + $"Install {oldest} here and on all other nodes; when all of them run it, upgrade them to {present}.") { IsTemporary = true };
+                    + $"Install {oldest} here and on all other nodes; when all of them run it, upgrade them to {present}."
+            )
+            {
+                IsTemporary = true,
+            };
         }
     }
 
@@ -146,7 +217,13 @@ internal static class StartCheck
 
     /// <summary>Returns null if the peer does not answer, which does not prevent the start.</summary>
     public static async Task<LinkAnswer?> QueryPeerAsync(
-        PeerChannels channels, LinkOpening question, string node, string address, CancellationToken stop, TimeSpan? timeout = null)
+        PeerChannels channels,
+        LinkOpening question,
+        string node,
+        string address,
+        CancellationToken stop,
+        TimeSpan? timeout = null
+    )
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
         patience.CancelAfter(timeout ?? QueryTimeout);

@@ -32,7 +32,13 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     /// <param name="folder">Directory for snapshots in transit. Leftovers of an earlier run are deleted.</param>
     /// <param name="snapshotFailed">Called when a snapshot could not be created.</param>
     /// <param name="commandFailed">Called when an internal error caused a command to be rejected.</param>
-    public StoreStateMachine(StateStore store, AppliedTail tail, string folder, Action<Exception> snapshotFailed, Action<Exception> commandFailed)
+    public StoreStateMachine(
+        StateStore store,
+        AppliedTail tail,
+        string folder,
+        Action<Exception> snapshotFailed,
+        Action<Exception> commandFailed
+    )
     {
         (_store, Tail, _folder, _snapshotFailed, _commandFailed) = (store, tail, folder, snapshotFailed, commandFailed);
         DurableFile.CreateFolder(folder);
@@ -42,7 +48,12 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     /// <summary>
     /// Deletes the temporary snapshots of an earlier run. Snapshots that users saved in the directory are kept.
     /// </summary>
-    internal static void DeleteLeftovers(string folder) => Directory.GetFiles(folder).Where(file => TemporarySnapshotName().IsMatch(Path.GetFileName(file))).ToList().ForEach(File.Delete);
+    internal static void DeleteLeftovers(string folder) =>
+        Directory
+            .GetFiles(folder)
+            .Where(file => TemporarySnapshotName().IsMatch(Path.GetFileName(file)))
+            .ToList()
+            .ForEach(File.Delete);
 
     public LogIndex Applied => _store.Applied;
 
@@ -100,7 +111,9 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
         if (_incoming is null || key != _incomingKey)
         {
             CloseIncoming();
-            DiskReserve.RetryIfFull(() => _incoming = new FileStream(IncomingPath, FileMode.Create, FileAccess.ReadWrite, FileShare.None, bufferSize: 0));
+            DiskReserve.RetryIfFull(() =>
+                _incoming = new FileStream(IncomingPath, FileMode.Create, FileAccess.ReadWrite, FileShare.None, bufferSize: 0)
+            );
             _incomingKey = key;
         }
 
@@ -190,7 +203,5 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
 internal sealed class NewerCommandException(string message) : Exception(message)
 {
     public NewerCommandException(NewerCommand newer, ClusterState state)
-        : this($"This node {newer.Describe(state)}")
-    {
-    }
+        : this($"This node {newer.Describe(state)}") { }
 }

@@ -15,7 +15,11 @@ internal sealed class TimingFollower(Settings initial, Func<Settings> read, Acti
     private Settings _current = initial;
 
     public static TimingFollower Create(MemberSession session) =>
-        new(session.InitialSettings, () => session.Store.Read().State.Settings, options => session.Runner.SetTiming(options.Raft));
+        new(
+            session.InitialSettings,
+            () => session.Store.Read().State.Settings,
+            options => session.Runner.SetTiming(options.Raft)
+        );
 
     public PeriodicTask Periodic => new("applying the election timing", PollInterval, () => Follow(read()));
 

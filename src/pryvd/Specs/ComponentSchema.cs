@@ -1,13 +1,17 @@
-using Pryvd.Model.Schema;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs;
 
 /// <summary>Generates the JSON Schema of component files, for editors.</summary>
 public static class ComponentSchema
 {
-    private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Indented = new()
+    {
+        WriteIndented = true,
+        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     /// <summary>Returns the content of docs/component.schema.json, including the final newline.</summary>
     public static string Text()

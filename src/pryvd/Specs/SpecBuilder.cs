@@ -18,14 +18,26 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
     private IReadOnlyList<PortSpec> PortsOfPart { get; init; } = [];
 
     public IReadOnlyList<SpecBuilder> Parts() =>
-        [.. Entries("parts").Select(entry => new SpecBuilder(entry.Value as YamlMap ?? YamlNodes.EmptyMap, templates) { Part = entry.Key.Value, PortsOfPart = [.. Ports().Where(port => port.Part == entry.Key.Value)] })];
+        [
+            .. Entries("parts")
+                .Select(entry => new SpecBuilder(entry.Value as YamlMap ?? YamlNodes.EmptyMap, templates)
+                {
+                    Part = entry.Key.Value,
+                    PortsOfPart = [.. Ports().Where(port => port.Part == entry.Key.Value)],
+                }),
+        ];
 
     /// <summary>Builds the spec.</summary>
     /// <param name="artifact">The document's artifact, or null if it has none.</param>
     /// <param name="image">Id of the image in the artifact, or null if the artifact is not an image.</param>
     /// <param name="stopSignal">The image's stop signal; empty for the default.</param>
     /// <param name="parts">The specs built from <see cref="Parts"/>.</param>
-    public ComponentSpec Build(ArtifactRef? artifact, string? image = null, string stopSignal = "", params IReadOnlyList<ComponentSpec> parts)
+    public ComponentSpec Build(
+        ArtifactRef? artifact,
+        string? image = null,
+        string stopSignal = "",
+        params IReadOnlyList<ComponentSpec> parts
+    )
     {
         var isPart = Part.Length > 0;
         var defaults = SpecFields.Defaults(image is not null, document.Find("schedule") is not null) with
@@ -33,56 +45,99 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
             Name = Part,
             Artifact = artifact,
             Image = image is null ? null : new ImageSpec(ImageName ?? "", image, isPart ? [] : [ImageSpec.DefaultData]),
-            Stop = StopPolicy.Default with { Signal = SpecRules.IsStopSignal(stopSignal) ? stopSignal : StopPolicy.Default.Signal },
+            Stop = StopPolicy.Default with
+            {
+                Signal = SpecRules.IsStopSignal(stopSignal) ? stopSignal : StopPolicy.Default.Signal,
+            },
             Resources = Resources.Sum(parts),
             Hooks = HooksOf(parts),
             Parts = [.. parts.Select(part => part with { Hooks = HooksOf([]) })],
         };
         var spec = SpecFields.Table.Read(WithTemplates(), defaults);
-        return WithDefaultPort((isPart ? PortsOfPart : spec.Ports) is [var only] ? only.Name : "", isPart || spec.Image is not null ? spec : spec with { Folders = defaults.Folders });
+        return WithDefaultPort(
+            (isPart ? PortsOfPart : spec.Ports) is [var only] ? only.Name : "",
+            isPart || spec.Image is not null ? spec : spec with { Folders = defaults.Folders }
+        );
     }
 
     /// <summary>Fills in the port of checks and routes. A spec with a single port does not have to name it.</summary>
-    private static ComponentSpec WithDefaultPort(string port, ComponentSpec spec) => spec with
-    {
-        Checks = [.. spec.Checks.Select(check => CheckCodecs.WithPort(check, port))],
-        Update = spec.Update is { Verify: { } verify } update ? update with { Verify = CheckCodecs.WithPort(verify, port) } : spec.Update,
-        Routes = [.. spec.Routes.Select(route => route.Port.Length == 0 ? route with { Port = port } : route)],
-    };
+    private static ComponentSpec WithDefaultPort(string port, ComponentSpec spec) =>
+        spec with
+        {
+            Checks = [.. spec.Checks.Select(check => CheckCodecs.WithPort(check, port))],
+            Update = spec.Update is { Verify: { } verify } update
+                ? update with
+                {
+                    Verify = CheckCodecs.WithPort(verify, port),
+                }
+                : spec.Update,
+            Routes = [.. spec.Routes.Select(route => route.Port.Length == 0 ? route with { Port = port } : route)],
+        };
 
     /// <summary>Merges the hooks of all parts. A component has each hook only once, and each hook records its part.</summary>
-    private static SortedDictionary<string, HookSpec> HooksOf(IReadOnlyList<ComponentSpec> parts) => new(
-        parts.SelectMany(part => part.Hooks.Select(hook => KeyValuePair.Create(hook.Key, hook.Value with { Part = part.Name }))).DistinctBy(hook => hook.Key).ToDictionary(), StringComparer.Ordinal);
+    private static SortedDictionary<string, HookSpec> HooksOf(IReadOnlyList<ComponentSpec> parts) =>
+        new(
+            parts
+                .SelectMany(part =>
+                    part.Hooks.Select(hook => KeyValuePair.Create(hook.Key, hook.Value with { Part = part.Name }))
+                )
+                .DistinctBy(hook => hook.Key)
+                .ToDictionary(),
+            StringComparer.Ordinal
+        );
 
     private IReadOnlyList<PortSpec> Ports() => document.Find("ports") is { } ports ? PlacementCodecs.Ports.Read(ports) : [];
 
     /// <summary>Returns the document with the external template files inlined.</summary>
-    private YamlMap WithTemplates() => With(document, "files", files => files is YamlList list ? list with { Items = [.. list.Items.Select(WithText)] } : files);
+    private YamlMap WithTemplates() =>
+        With(document, "files", files => files is YamlList list ? list with { Items = [.. list.Items.Select(WithText)] } : files);
 
-    private YamlNode WithText(YamlNode file) => file is not YamlMap map ? file : FileContentKeys.Aggregate(
-        map, (text, key) => With(text, key, node => node is YamlMap outside ? YamlNodes.From(templates.GetValueOrDefault(outside.Text("file"), "")) : node));
+    private YamlNode WithText(YamlNode file) =>
+        file is not YamlMap map
+            ? file
+            : FileContentKeys.Aggregate(map, (text, key) =>
+                With(text, key, node =>
+                    node is YamlMap outside ? YamlNodes.From(templates.GetValueOrDefault(outside.Text("file"), "")) : node
+                )
+            );
 
     private static YamlMap With(YamlMap map, string key, Func<YamlNode, YamlNode> change) =>
-        map with { Entries = [.. map.Entries.Select(entry => entry.Key.Value == key ? KeyValuePair.Create(entry.Key, change(entry.Value)) : entry)] };
+        map with
+        {
+            Entries =
+            [
+                .. map.Entries.Select(entry =>
+                    entry.Key.Value == key ? KeyValuePair.Create(entry.Key, change(entry.Value)) : entry
+                ),
+            ],
+        };
 
     /// <summary>
     /// Returns the paths of the external text and template files, each with the document key that references it.
     /// </summary>
-    public IEnumerable<(string Path, string At)> Templates() => ((document.Find("files") as YamlList)?.Items ?? [])
-        .SelectMany((item, position) => FileContentKeys.Select(key => (Outside: (item as YamlMap)?.Find(key) as YamlMap, At: $"files[{position}].{key}")))
-        .Where(item => item.Outside?.Find("file") is YamlText)
-        .Select(item => (item.Outside!.Text("file"), item.At))
-        .Concat(Parts().SelectMany(part => part.Templates().Select(item => (item.Path, $"parts.{part.Part}.{item.At}"))));
+    public IEnumerable<(string Path, string At)> Templates() =>
+        ((document.Find("files") as YamlList)?.Items ?? [])
+            .SelectMany(
+                (item, position) =>
+                    FileContentKeys.Select(key =>
+                        (Outside: (item as YamlMap)?.Find(key) as YamlMap, At: $"files[{position}].{key}")
+                    )
+            )
+            .Where(item => item.Outside?.Find("file") is YamlText)
+            .Select(item => (item.Outside!.Text("file"), item.At))
+            .Concat(Parts().SelectMany(part => part.Templates().Select(item => (item.Path, $"parts.{part.Part}.{item.At}"))));
 
     /// <summary>The SHA-256 hash by which the document refers to content that the cluster already has, or empty.</summary>
-    public string Sha256 => (document.Find("image") ?? document.Find("artifact")) is YamlMap described ? described.Text("sha256") : "";
+    public string Sha256 =>
+        (document.Find("image") ?? document.Find("artifact")) is YamlMap described ? described.Text("sha256") : "";
 
-    private string? ImageName => document.Find("image") switch
-    {
-        YamlText text => text.Value,
-        YamlMap map => (map.Find("name") as YamlText)?.Value,
-        _ => null,
-    };
+    private string? ImageName =>
+        document.Find("image") switch
+        {
+            YamlText text => text.Value,
+            YamlMap map => (map.Find("name") as YamlText)?.Value,
+            _ => null,
+        };
 
     /// <summary>Returns the path and format of the document's artifact, or null if there is none.</summary>
     public (string Path, ArtifactFormat Format)? Artifact()
@@ -99,12 +154,22 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
             YamlMap map => map.Text("file"),
             _ => null,
         };
-        return path is null ? null : (path, node is YamlMap described && described.Find("format") is YamlText format ? ContentCodecs.FormatOf(format.Value) : ContentCodecs.FormatOfName(path));
+        return path is null
+            ? null
+            : (
+                path,
+                node is YamlMap described && described.Find("format") is YamlText format
+                    ? ContentCodecs.FormatOf(format.Value)
+                    : ContentCodecs.FormatOfName(path)
+            );
     }
 
     /// <summary>Whether the image is given as a file next to the component file, rather than as an image name.</summary>
     public static bool IsImageFile(string image) =>
-        image.StartsWith('.') || image.StartsWith('/') || image.EndsWith(".tar", StringComparison.Ordinal) || ContentCodecs.FormatOfName(image) == ArtifactFormat.TarGz;
+        image.StartsWith('.')
+        || image.StartsWith('/')
+        || image.EndsWith(".tar", StringComparison.Ordinal)
+        || ContentCodecs.FormatOfName(image) == ArtifactFormat.TarGz;
 
     private IReadOnlyList<KeyValuePair<YamlText, YamlNode>> Entries(string key) => (document.Find(key) as YamlMap)?.Entries ?? [];
 }

@@ -18,7 +18,10 @@ internal static class SpecChanges
     /// <summary>Compares two specs.</summary>
     /// <param name="before">Null for a new component.</param>
     public static IReadOnlyList<FieldChange> Compare(ComponentSpec? before, ComponentSpec after) =>
-        [.. Between("", before is null ? null : SpecYamlWriter.ToYaml(before), SpecYamlWriter.ToYaml(after)).Where(change => change.Path != "component")];
+        [
+            .. Between("", before is null ? null : SpecYamlWriter.ToYaml(before), SpecYamlWriter.ToYaml(after))
+                .Where(change => change.Path != "component"),
+        ];
 
     private static IEnumerable<FieldChange> Between(string path, YamlNode? before, YamlNode? after, bool isEntry = false)
     {
@@ -28,12 +31,20 @@ internal static class SpecChanges
             return [];
         }
 
-        if (AreBothNullOr<YamlMap>(before, after) && !(isEntry && (before is null || after is null)) && (old, now) is not (("", "{}") or ("{}", "")))
+        if (
+            AreBothNullOr<YamlMap>(before, after)
+            && !(isEntry && (before is null || after is null))
+            && (old, now) is not (("", "{}") or ("{}", ""))
+        )
         {
             return CompareMaps(path, before as YamlMap, after as YamlMap);
         }
 
-        if (AreBothNullOr<YamlList>(before, after) && Items(before).Concat(Items(after)).ToList() is { Count: > 0 } items && items.TrueForAll(item => item is YamlMap))
+        if (
+            AreBothNullOr<YamlList>(before, after)
+            && Items(before).Concat(Items(after)).ToList() is { Count: > 0 } items
+            && items.TrueForAll(item => item is YamlMap)
+        )
         {
             return CompareLists(path, Items(before), Items(after));
         }
@@ -41,24 +52,37 @@ internal static class SpecChanges
         return [new FieldChange(path, old, now)];
     }
 
-    private static IEnumerable<FieldChange> CompareMaps(string path, YamlMap? before, YamlMap? after) => Keys(before).Union(Keys(after), StringComparer.Ordinal)
-        .SelectMany(key => Between(path.Length == 0 ? key : $"{path}.{key}", before?.Find(key), after?.Find(key)));
+    private static IEnumerable<FieldChange> CompareMaps(string path, YamlMap? before, YamlMap? after) =>
+        Keys(before)
+            .Union(Keys(after), StringComparer.Ordinal)
+            .SelectMany(key => Between(path.Length == 0 ? key : $"{path}.{key}", before?.Find(key), after?.Find(key)));
 
-    private static IEnumerable<FieldChange> CompareLists(string path, IReadOnlyList<YamlNode> before, IReadOnlyList<YamlNode> after)
+    private static IEnumerable<FieldChange> CompareLists(
+        string path,
+        IReadOnlyList<YamlNode> before,
+        IReadOnlyList<YamlNode> after
+    )
     {
         var (old, now) = (ByName(before), ByName(after));
-        return old.Keys.Union(now.Keys, StringComparer.Ordinal).SelectMany(name => Between($"{path}{name}", old.GetValueOrDefault(name), now.GetValueOrDefault(name), isEntry: true));
+        return old
+            .Keys.Union(now.Keys, StringComparer.Ordinal)
+            .SelectMany(name =>
+                Between($"{path}{name}", old.GetValueOrDefault(name), now.GetValueOrDefault(name), isEntry: true)
+            );
     }
 
     /// <summary>Indexes list entries by name. Entries that share a name are indexed by position.</summary>
     private static Dictionary<string, YamlNode> ByName(IReadOnlyList<YamlNode> items)
     {
         var names = items.Select(item => NameOf((YamlMap)item)).ToList();
-        return items.Select((item, i) => (Name: names.Count(name => name == names[i]) == 1 ? $".{names[i]}" : $"[{i}]", item)).ToDictionary(entry => entry.Name, entry => entry.item, StringComparer.Ordinal);
+        return items
+            .Select((item, i) => (Name: names.Count(name => name == names[i]) == 1 ? $".{names[i]}" : $"[{i}]", item))
+            .ToDictionary(entry => entry.Name, entry => entry.item, StringComparer.Ordinal);
     }
 
     /// <summary>A check without a name is identified by its kind, which is its first key.</summary>
-    private static string NameOf(YamlMap item) => NameKeys.Select(item.Find).OfType<YamlText>().FirstOrDefault()?.Value ?? item.Entries[0].Key.Value;
+    private static string NameOf(YamlMap item) =>
+        NameKeys.Select(item.Find).OfType<YamlText>().FirstOrDefault()?.Value ?? item.Entries[0].Key.Value;
 
     private static IReadOnlyList<YamlNode> Items(YamlNode? node) => (node as YamlList)?.Items ?? [];
 
@@ -67,5 +91,7 @@ internal static class SpecChanges
     private static bool AreBothNullOr<T>(YamlNode? before, YamlNode? after) => before is null or T && after is null or T;
 
     private static string Format(string path, YamlNode? node) =>
-        node is YamlText hash && path.EndsWith($".{Hash}", StringComparison.Ordinal) ? Clip.To(hash.Value, HashCharacters) : SpecYaml.FormatInline(node);
+        node is YamlText hash && path.EndsWith($".{Hash}", StringComparison.Ordinal)
+            ? Clip.To(hash.Value, HashCharacters)
+            : SpecYaml.FormatInline(node);
 }

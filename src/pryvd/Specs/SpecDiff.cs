@@ -29,19 +29,38 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
         var after = Flat(SpecJson.Write(spec));
         if (current is null)
         {
-            var defaults = Flat(SpecJson.Write(new ComponentSpec { Name = spec.Name, Count = 1, Command = [] }));
-            return new SpecDiff(spec.Name, New, [.. Differing(defaults, after).Select(field => field with { Old = "" })]) { DisplayFields = SpecChanges.Compare(null, spec) };
+            var defaults = Flat(
+                SpecJson.Write(
+                    new ComponentSpec
+                    {
+                        Name = spec.Name,
+                        Count = 1,
+                        Command = [],
+                    }
+                )
+            );
+            return new SpecDiff(spec.Name, New, [.. Differing(defaults, after).Select(field => field with { Old = "" })])
+            {
+                DisplayFields = SpecChanges.Compare(null, spec),
+            };
         }
 
         var fields = Differing(Flat(current), after).ToList();
-        return new SpecDiff(spec.Name, current == SpecJson.Write(spec) ? Unchanged : Changed, fields) { DisplayFields = SpecChanges.Compare(SpecJson.Read(current), spec) };
+        return new SpecDiff(spec.Name, current == SpecJson.Write(spec) ? Unchanged : Changed, fields)
+        {
+            DisplayFields = SpecChanges.Compare(SpecJson.Read(current), spec),
+        };
     }
 
-    private static IEnumerable<FieldChange> Differing(SortedDictionary<string, string> before, SortedDictionary<string, string> after) => before.Keys
-        .Union(after.Keys, StringComparer.Ordinal)
-        .Order(StringComparer.Ordinal)
-        .Select(path => new FieldChange(path, before.GetValueOrDefault(path, ""), after.GetValueOrDefault(path, "")))
-        .Where(field => field.Old != field.New && !IsListAppearing(field));
+    private static IEnumerable<FieldChange> Differing(
+        SortedDictionary<string, string> before,
+        SortedDictionary<string, string> after
+    ) =>
+        before
+            .Keys.Union(after.Keys, StringComparer.Ordinal)
+            .Order(StringComparer.Ordinal)
+            .Select(path => new FieldChange(path, before.GetValueOrDefault(path, ""), after.GetValueOrDefault(path, "")))
+            .Where(field => field.Old != field.New && !IsListAppearing(field));
 
     /// <summary>Whether a list of named entries appears or disappears. The changes of its entries already show this.</summary>
     private static bool IsListAppearing(FieldChange field) => (field.Old, field.New) is ("[]", "") or ("", "[]");
@@ -59,7 +78,9 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
     /// <summary>Shows the spec's run-once check as `run: once`, the way it is written in the file.</summary>
     private static void ShowRun(SortedDictionary<string, string> fields)
     {
-        var checkPaths = fields.Keys.Where(path => path.StartsWith($"checks.{RunOnce.Check.Name}.", StringComparison.Ordinal)).ToList();
+        var checkPaths = fields
+            .Keys.Where(path => path.StartsWith($"checks.{RunOnce.Check.Name}.", StringComparison.Ordinal))
+            .ToList();
         checkPaths.ForEach(path => fields.Remove(path));
         if (checkPaths.Count > 0)
         {
@@ -72,7 +93,10 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
     {
         if (fields.ContainsKey("image.id"))
         {
-            fields.Keys.Where(path => path.StartsWith("artifact", StringComparison.Ordinal)).ToList().ForEach(path => fields.Remove(path));
+            fields
+                .Keys.Where(path => path.StartsWith("artifact", StringComparison.Ordinal))
+                .ToList()
+                .ForEach(path => fields.Remove(path));
         }
     }
 
@@ -85,7 +109,10 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
                 Flatten(path.Length == 0 ? field.Name : $"{path}.{field.Name}", field.Value, fields);
             }
         }
-        else if (value.ValueKind == JsonValueKind.Array && value.EnumerateArray().Any(item => item.ValueKind == JsonValueKind.Object))
+        else if (
+            value.ValueKind == JsonValueKind.Array
+            && value.EnumerateArray().Any(item => item.ValueKind == JsonValueKind.Object)
+        )
         {
             FlattenList(path, [.. value.EnumerateArray()], fields);
         }
@@ -107,7 +134,9 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
 
     /// <summary>Returns the name that identifies a list entry for the user.</summary>
     private static string? NameOf(JsonElement item) =>
-        new[] { "name", "host", "key", "path" }.Select(key => item.TryGetProperty(key, out var name) ? name.GetString() : null).FirstOrDefault(name => name is not null);
+        new[] { "name", "host", "key", "path" }
+            .Select(key => item.TryGetProperty(key, out var name) ? name.GetString() : null)
+            .FirstOrDefault(name => name is not null);
 }
 
 /// <summary>One changed field.</summary>

@@ -25,7 +25,10 @@ public static class SpecFiles
     {
         if (files.Count is 0 or > MaxFiles)
         {
-            return ([], [new SpecFault("", 1, 1, $"{files.Count} files were given; the number must be between 1 and {MaxFiles}")]);
+            return (
+                [],
+                [new SpecFault("", 1, 1, $"{files.Count} files were given; the number must be between 1 and {MaxFiles}")]
+            );
         }
 
         var specs = new List<ComponentSpec>();
@@ -48,24 +51,36 @@ public static class SpecFiles
     /// <see cref="Read(IReadOnlyList{SpecFile})"/> reports the errors.
     /// </summary>
     public static IReadOnlyList<ContentReference> Contents(string yaml) =>
-    [
-        .. YamlTreeReader.Read("", yaml).Documents.OfType<YamlMap>()
-            .Select(document => new SpecBuilder(document, NoTemplates))
-            .SelectMany(builder => builder.Parts().Prepend(builder))
-            .Select(builder => builder.Artifact() is var (path, format)
-                ? new ContentReference(path, format == ArtifactFormat.Image, format != ArtifactFormat.Image || SpecBuilder.IsImageFile(path), builder.Sha256) : null)
-            .OfType<ContentReference>()
-            .Distinct(),
-    ];
+        [
+            .. YamlTreeReader
+                .Read("", yaml)
+                .Documents.OfType<YamlMap>()
+                .Select(document => new SpecBuilder(document, NoTemplates))
+                .SelectMany(builder => builder.Parts().Prepend(builder))
+                .Select(builder =>
+                    builder.Artifact() is var (path, format)
+                        ? new ContentReference(
+                            path,
+                            format == ArtifactFormat.Image,
+                            format != ArtifactFormat.Image || SpecBuilder.IsImageFile(path),
+                            builder.Sha256
+                        )
+                        : null
+                )
+                .OfType<ContentReference>()
+                .Distinct(),
+        ];
 
     /// <summary>Lists the external templates that a file references, as far as it can be parsed.</summary>
     public static IReadOnlyList<string> TemplatePaths(string yaml) =>
-    [
-        .. YamlTreeReader.Read("", yaml).Documents.OfType<YamlMap>()
-            .SelectMany(document => new SpecBuilder(document, NoTemplates).Templates())
-            .Select(template => template.Path)
-            .Distinct(StringComparer.Ordinal),
-    ];
+        [
+            .. YamlTreeReader
+                .Read("", yaml)
+                .Documents.OfType<YamlMap>()
+                .SelectMany(document => new SpecBuilder(document, NoTemplates).Templates())
+                .Select(template => template.Path)
+                .Distinct(StringComparer.Ordinal),
+        ];
 
     private static readonly Dictionary<string, string> NoTemplates = [];
 
@@ -83,7 +98,14 @@ public static class SpecFiles
 
         if (other is not null)
         {
-            faults.Add(new SpecFault(file.Name, 1, 1, $"this is {other}; 'pryvd component import {file.Name}' converts it to component files"));
+            faults.Add(
+                new SpecFault(
+                    file.Name,
+                    1,
+                    1,
+                    $"this is {other}; 'pryvd component import {file.Name}' converts it to component files"
+                )
+            );
             return;
         }
 
@@ -102,7 +124,13 @@ public static class SpecFiles
 
             if (specs.Any(other => other.Name == spec.Name))
             {
-                faults.Add(Fault(file, new PositionIndex(document).Find("component"), $"component '{spec.Name}' is defined twice; give each component a unique name"));
+                faults.Add(
+                    Fault(
+                        file,
+                        new PositionIndex(document).Find("component"),
+                        $"component '{spec.Name}' is defined twice; give each component a unique name"
+                    )
+                );
             }
 
             specs.Add(spec);
@@ -113,7 +141,13 @@ public static class SpecFiles
     {
         if (document is YamlMap other && other.Find("component") is null && other.Find("services") is YamlMap services)
         {
-            faults.Add(Fault(file, services.At, $"this is a compose file; 'pryvd component import {file.Name}' converts it to component files"));
+            faults.Add(
+                Fault(
+                    file,
+                    services.At,
+                    $"this is a compose file; 'pryvd component import {file.Name}' converts it to component files"
+                )
+            );
             return null;
         }
 
@@ -128,22 +162,40 @@ public static class SpecFiles
         var positions = new PositionIndex(document);
         if (FindMisplacedKey((YamlMap)document) is { } key)
         {
-            faults.Add(Fault(file, key.At, $"'{key.Value}' applies to a single program; move it into the part that it belongs to"));
+            faults.Add(
+                Fault(file, key.At, $"'{key.Value}' applies to a single program; move it into the part that it belongs to")
+            );
             return null;
         }
 
         var parts = builder.Parts().Select(part => Build(file, part, positions, $"parts.{part.Part}.", faults)).ToList();
         var spec = Build(file, builder, positions, "", faults, parts);
-        List<SpecError> errors = [.. FindDuplicateHooks(parts), .. builder.Templates().Where(template => !file.Templates.ContainsKey(template.Path)).Select(MissingTemplateError), .. SpecRules.Validate(spec), .. ValidateSchedule(spec), .. ValidateTemplates(spec)];
+        List<SpecError> errors =
+        [
+            .. FindDuplicateHooks(parts),
+            .. builder.Templates().Where(template => !file.Templates.ContainsKey(template.Path)).Select(MissingTemplateError),
+            .. SpecRules.Validate(spec),
+            .. ValidateSchedule(spec),
+            .. ValidateTemplates(spec),
+        ];
         faults.AddRange(errors.Select(error => Fault(file, positions.Find(error.Path), error.Message)));
         return errors.Count == 0 ? spec : null;
     }
 
-    private static ComponentSpec Build(SpecFile file, SpecBuilder builder, PositionIndex positions, string path, List<SpecFault> faults, params IReadOnlyList<ComponentSpec> parts)
+    private static ComponentSpec Build(
+        SpecFile file,
+        SpecBuilder builder,
+        PositionIndex positions,
+        string path,
+        List<SpecFault> faults,
+        params IReadOnlyList<ComponentSpec> parts
+    )
     {
         if (!TryArtifact(file, builder, out var artifact, out var image, out var stopSignal, out var missing))
         {
-            faults.Add(Fault(file, positions.Find(path + (artifact!.Format == ArtifactFormat.Image ? "image" : "artifact")), missing));
+            faults.Add(
+                Fault(file, positions.Find(path + (artifact!.Format == ArtifactFormat.Image ? "image" : "artifact")), missing)
+            );
         }
 
         return builder.Build(artifact, image, stopSignal, parts);
@@ -151,25 +203,49 @@ public static class SpecFiles
 
     /// <summary>Returns the first top-level key that belongs inside a part, if the document has parts.</summary>
     private static YamlText? FindMisplacedKey(YamlMap document) =>
-        document.Find("parts") is null ? null : document.Entries.Select(entry => entry.Key).FirstOrDefault(key => SpecFields.ProcessKeys.Contains(key.Value) || key.Value == "traffic");
+        document.Find("parts") is null
+            ? null
+            : document
+                .Entries.Select(entry => entry.Key)
+                .FirstOrDefault(key => SpecFields.ProcessKeys.Contains(key.Value) || key.Value == "traffic");
 
-    private static IEnumerable<SpecError> FindDuplicateHooks(IReadOnlyList<ComponentSpec> parts) => parts
-        .SelectMany(part => part.Hooks.Keys.Select(hook => (part.Name, Hook: hook)))
-        .GroupBy(item => item.Hook, StringComparer.Ordinal)
-        .Where(hook => hook.Count() > 1)
-        .Select(hook => new SpecError($"parts.{hook.Last().Name}.hooks.{hook.Key}", $"{string.Join(" and ", hook.Select(item => item.Name))} both have this hook; a component can have each hook only once"));
+    private static IEnumerable<SpecError> FindDuplicateHooks(IReadOnlyList<ComponentSpec> parts) =>
+        parts
+            .SelectMany(part => part.Hooks.Keys.Select(hook => (part.Name, Hook: hook)))
+            .GroupBy(item => item.Hook, StringComparer.Ordinal)
+            .Where(hook => hook.Count() > 1)
+            .Select(hook => new SpecError(
+                $"parts.{hook.Last().Name}.hooks.{hook.Key}",
+                $"{string.Join(" and ", hook.Select(item => item.Name))} both have this hook; a component can have each hook only once"
+            ));
 
     private static SpecError MissingTemplateError((string Path, string At) template) =>
         new(template.At, $"the template '{Clip.To(template.Path, 128)}' was not provided; put it next to the component file");
 
-    private static IEnumerable<SpecError> ValidateSchedule(ComponentSpec spec) => spec.Schedule is { } schedule && CronSchedule.Validate(schedule) is { } error ? [new SpecError("schedule", error)] : [];
+    private static IEnumerable<SpecError> ValidateSchedule(ComponentSpec spec) =>
+        spec.Schedule is { } schedule && CronSchedule.Validate(schedule) is { } error ? [new SpecError("schedule", error)] : [];
 
-    private static IEnumerable<SpecError> ValidateTemplates(ComponentSpec spec) => spec.Files
-        .Select((file, position) => new SpecError($"files[{position}].template", file.IsText ? "" : Template.FindError(file.Template)))
-        .Concat(spec.Parts.SelectMany(part => ValidateTemplates(part).Select(error => error with { Path = $"parts.{part.Name}.{error.Path}" })))
-        .Where(error => error.Message.Length > 0);
+    private static IEnumerable<SpecError> ValidateTemplates(ComponentSpec spec) =>
+        spec
+            .Files.Select(
+                (file, position) =>
+                    new SpecError($"files[{position}].template", file.IsText ? "" : Template.FindError(file.Template))
+            )
+            .Concat(
+                spec.Parts.SelectMany(part =>
+                    ValidateTemplates(part).Select(error => error with { Path = $"parts.{part.Name}.{error.Path}" })
+                )
+            )
+            .Where(error => error.Message.Length > 0);
 
-    private static bool TryArtifact(SpecFile file, SpecBuilder builder, out ArtifactRef? artifact, out string? image, out string stopSignal, out string missing)
+    private static bool TryArtifact(
+        SpecFile file,
+        SpecBuilder builder,
+        out ArtifactRef? artifact,
+        out string? image,
+        out string stopSignal,
+        out string missing
+    )
     {
         (artifact, image) = (null, null);
         (stopSignal, missing) = ("", "");
@@ -180,18 +256,27 @@ public static class SpecFiles
 
         // A missing artifact is reported once, and the other rules are still checked.
         var pinned = builder.Sha256;
-        var isProvided = file.ClusterArtifacts.TryGetValue(pinned, out var info) || (file.Artifacts.TryGetValue(path, out info) && (pinned.Length == 0 || pinned == info.Sha256));
+        var isProvided =
+            file.ClusterArtifacts.TryGetValue(pinned, out var info)
+            || (file.Artifacts.TryGetValue(path, out info) && (pinned.Length == 0 || pinned == info.Sha256));
         var isImage = format == ArtifactFormat.Image;
         image = isImage ? info?.ImageId ?? $"sha256:{new string('0', 64)}" : null;
-        artifact = new ArtifactRef(info?.Sha256 ?? new string('0', 64), info?.Size ?? 0, format, isImage ? ImageFile : path[(path.LastIndexOf('/') + 1)..]);
+        artifact = new ArtifactRef(
+            info?.Sha256 ?? new string('0', 64),
+            info?.Size ?? 0,
+            format,
+            isImage ? ImageFile : path[(path.LastIndexOf('/') + 1)..]
+        );
         stopSignal = info?.StopSignal ?? "";
-        missing = pinned.Length == 0
-            ? $"the {(isImage ? "image" : "artifact")} '{Clip.To(path, 128)}' was not provided; put it next to the component file"
-            : $"no component of the cluster currently has '{Clip.To(path, 128)}' with this sha256; omit sha256 to use {(isImage ? "the current image" : "the file next to the component file")}";
+        missing =
+            pinned.Length == 0
+                ? $"the {(isImage ? "image" : "artifact")} '{Clip.To(path, 128)}' was not provided; put it next to the component file"
+                : $"no component of the cluster currently has '{Clip.To(path, 128)}' with this sha256; omit sha256 to use {(isImage ? "the current image" : "the file next to the component file")}";
         return isProvided;
     }
 
-    private static SpecFault Fault(SpecFile file, SourcePosition at, string message) => new(file.Name, at.Line, at.Column, message);
+    private static SpecFault Fault(SpecFile file, SourcePosition at, string message) =>
+        new(file.Name, at.Line, at.Column, message);
 }
 
 /// <summary>A component file as the client sent it.</summary>
@@ -221,5 +306,6 @@ public sealed record ContentReference(string Name, bool IsImage, bool IsFile, st
 /// <summary>An error in a component file: what is wrong, where, and what to do. Line and column are 1-based.</summary>
 public sealed record SpecFault(string File, int Line, int Column, string Message)
 {
-    public override string ToString() => string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}: {Message}");
+    public override string ToString() =>
+        string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}: {Message}");
 }

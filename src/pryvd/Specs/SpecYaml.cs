@@ -1,6 +1,6 @@
 using Pryvd.Model.Components;
-using Pryvd.Specs.Compose;
 using Pryvd.Model.Schema;
+using Pryvd.Specs.Compose;
 using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs;
@@ -19,17 +19,20 @@ internal static class SpecYaml
     }
 
     /// <summary>Formats a value in YAML flow style: <c>{http: /health, every: 5s}</c>.</summary>
-    public static string FormatInline(YamlNode? value) => value switch
-    {
-        null => "",
-        YamlText { IsPlain: true } plain => plain.Value,
-        YamlText text => YamlQuoting.Format(text.Value),
-        YamlList list => $"[{string.Join(", ", list.Items.Select(FormatInline))}]",
-        YamlMap map => $"{{{string.Join(", ", map.Entries.Select(entry => $"{FormatInline(entry.Key)}: {FormatInline(entry.Value)}"))}}}",
-        _ => throw new ArgumentOutOfRangeException(nameof(value)),
-    };
+    public static string FormatInline(YamlNode? value) =>
+        value switch
+        {
+            null => "",
+            YamlText { IsPlain: true } plain => plain.Value,
+            YamlText text => YamlQuoting.Format(text.Value),
+            YamlList list => $"[{string.Join(", ", list.Items.Select(FormatInline))}]",
+            YamlMap map =>
+                $"{{{string.Join(", ", map.Entries.Select(entry => $"{FormatInline(entry.Key)}: {FormatInline(entry.Value)}"))}}}",
+            _ => throw new ArgumentOutOfRangeException(nameof(value)),
+        };
 
-    private static void Write(ComponentFileWriter file, YamlMap map) => map.Entries.ToList().ForEach(entry => Write(file, entry.Key.Value, entry.Value));
+    private static void Write(ComponentFileWriter file, YamlMap map) =>
+        map.Entries.ToList().ForEach(entry => Write(file, entry.Key.Value, entry.Value));
 
     private static void Write(ComponentFileWriter file, string key, YamlNode value)
     {

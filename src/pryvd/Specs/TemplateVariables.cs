@@ -14,10 +14,14 @@ public static class TemplateVariables
     /// <c>limits</c>.
     /// </summary>
     public static IReadOnlyList<string> RequiredBy(ComponentSpec spec) =>
-    [
-        .. spec.Parts.Append(spec).SelectMany(part => part.Files).Where(file => !file.IsText && file.Template.Contains("var", StringComparison.Ordinal))
-            .SelectMany(file => KeysIn(file.Template)).Distinct(StringComparer.Ordinal),
-    ];
+        [
+            .. spec
+                .Parts.Append(spec)
+                .SelectMany(part => part.Files)
+                .Where(file => !file.IsText && file.Template.Contains("var", StringComparison.Ordinal))
+                .SelectMany(file => KeysIn(file.Template))
+                .Distinct(StringComparer.Ordinal),
+        ];
 
     /// <summary>
     /// Returns the key and its dot-separated prefixes. Templates access map entries with the same dots that keys contain.
@@ -29,6 +33,7 @@ public static class TemplateVariables
             yield return key[..dot];
         }
     }
+
     private static HashSet<string> KeysIn(string text)
     {
         var found = new Finder();
@@ -67,11 +72,12 @@ public static class TemplateVariables
             return base.VisitContainsBinaryExpression(containsBinaryExpression);
         }
 
-        private static string? NameOf(MemberSegment segment) => segment switch
-        {
-            IdentifierSegment { Identifier: var name } => name,
-            IndexerSegment { Expression: LiteralExpression { Value: StringValue name } } => name.ToStringValue(Empty),
-            _ => null,
-        };
+        private static string? NameOf(MemberSegment segment) =>
+            segment switch
+            {
+                IdentifierSegment { Identifier: var name } => name,
+                IndexerSegment { Expression: LiteralExpression { Value: StringValue name } } => name.ToStringValue(Empty),
+                _ => null,
+            };
     }
 }

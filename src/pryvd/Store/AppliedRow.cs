@@ -14,11 +14,13 @@ internal sealed record AppliedRow(StoreProgress StoreProgress, MultisetHash Dige
 
     public static void Create(Database database)
     {
-        database.Execute("""
+        database.Execute(
+            """
             CREATE TABLE applied (id INTEGER PRIMARY KEY CHECK (id = 1), log_index INTEGER NOT NULL, term INTEGER NOT NULL, time_ms INTEGER NOT NULL,
               digest TEXT NOT NULL, events_pruned_to TEXT NOT NULL, event_count INTEGER NOT NULL, configuration BLOB NOT NULL);
             INSERT INTO applied VALUES (1, 0, 0, 0, '', '', 0, x'')
-            """);
+            """
+        );
         using var statement = database.PrepareOnce(Update);
         new AppliedRow(StoreProgress.None, default).Write(statement);
     }
@@ -27,22 +29,31 @@ internal sealed record AppliedRow(StoreProgress StoreProgress, MultisetHash Dige
 
     public static AppliedRow Read(Database database)
     {
-        using var row = database.PrepareOnce("SELECT log_index, term, time_ms, digest, events_pruned_to, event_count, configuration FROM applied");
-        return row.Step() && row.Number(0) >= 0 && row.Number(1) >= 0 && row.Number(2) is >= 0 and <= Limits.MaxTimeMs && row.Number(5) >= 0
-            && MultisetHash.TryParse(row.Text(3), out var digest) && EventPosition.TryParse(row.Text(4), out var pruned)
-                ? new AppliedRow(new StoreProgress(Position(row), row.Number(2), pruned, row.Number(5), row.Blob(6)), digest)
-                : throw new Model.Rows.RowDamageException("table applied has no valid log position");
+        using var row = database.PrepareOnce(
+            "SELECT log_index, term, time_ms, digest, events_pruned_to, event_count, configuration FROM applied"
+        );
+        return
+            row.Step()
+            && row.Number(0) >= 0
+            && row.Number(1) >= 0
+            && row.Number(2) is >= 0 and <= Limits.MaxTimeMs
+            && row.Number(5) >= 0
+            && MultisetHash.TryParse(row.Text(3), out var digest)
+            && EventPosition.TryParse(row.Text(4), out var pruned)
+            ? new AppliedRow(new StoreProgress(Position(row), row.Number(2), pruned, row.Number(5), row.Blob(6)), digest)
+            : throw new Model.Rows.RowDamageException("table applied has no valid log position");
     }
 
-    public void Write(Statement update) => update
-        .Bind(1, StoreProgress.Position.Index.Value)
-        .Bind(2, StoreProgress.Position.Term.Value)
-        .Bind(3, StoreProgress.TimeMs)
-        .Bind(4, Digest.ToString())
-        .Bind(5, StoreProgress.EventsPrunedTo.ToString())
-        .Bind(6, StoreProgress.EventCount)
-        .BindBlob(7, StoreProgress.Configuration.Span)
-        .Run();
+    public void Write(Statement update) =>
+        update
+            .Bind(1, StoreProgress.Position.Index.Value)
+            .Bind(2, StoreProgress.Position.Term.Value)
+            .Bind(3, StoreProgress.TimeMs)
+            .Bind(4, Digest.ToString())
+            .Bind(5, StoreProgress.EventsPrunedTo.ToString())
+            .Bind(6, StoreProgress.EventCount)
+            .BindBlob(7, StoreProgress.Configuration.Span)
+            .Run();
 
     private static LogPosition Position(Statement row) => new(new LogIndex(row.Number(0)), new Term(row.Number(1)));
 }

@@ -26,17 +26,19 @@ internal sealed class Database : IDisposable
     public static Database Open(string path, DatabaseMode mode)
     {
         SqliteLibrary.Load();
-        var connection = new SqliteConnection(new SqliteConnectionStringBuilder
-        {
-            DataSource = mode == DatabaseMode.Frozen ? new Uri(path).AbsoluteUri + "?immutable=1" : path,
-            Mode = mode switch
+        var connection = new SqliteConnection(
+            new SqliteConnectionStringBuilder
             {
-                DatabaseMode.Create => SqliteOpenMode.ReadWriteCreate,
-                DatabaseMode.ReadWrite => SqliteOpenMode.ReadWrite,
-                _ => SqliteOpenMode.ReadOnly,
-            },
-            Pooling = false,
-        }.ToString());
+                DataSource = mode == DatabaseMode.Frozen ? new Uri(path).AbsoluteUri + "?immutable=1" : path,
+                Mode = mode switch
+                {
+                    DatabaseMode.Create => SqliteOpenMode.ReadWriteCreate,
+                    DatabaseMode.ReadWrite => SqliteOpenMode.ReadWrite,
+                    _ => SqliteOpenMode.ReadOnly,
+                },
+                Pooling = false,
+            }.ToString()
+        );
         try
         {
             connection.Open();
@@ -58,7 +60,8 @@ internal sealed class Database : IDisposable
     }
 
     /// <summary>Like <see cref="Prepare"/>, but cached by SQL text. For frequent queries.</summary>
-    public Statement PrepareCached(string sql) => _cached.TryGetValue(sql, out var statement) ? statement : _cached[sql] = Prepare(sql);
+    public Statement PrepareCached(string sql) =>
+        _cached.TryGetValue(sql, out var statement) ? statement : _cached[sql] = Prepare(sql);
 
     /// <summary>Prepares a statement that the caller must dispose.</summary>
     public Statement PrepareOnce(string sql) => new(Handle, sql);
@@ -92,7 +95,8 @@ internal sealed class Database : IDisposable
     }
 
     /// <summary>Whether a write failed because the disk is full. The transaction can be rolled back and retried later.</summary>
-    public static bool IsFull(SqliteException failure) => failure.SqliteErrorCode == raw.SQLITE_FULL || failure.SqliteExtendedErrorCode == ShmSizeError;
+    public static bool IsFull(SqliteException failure) =>
+        failure.SqliteErrorCode == raw.SQLITE_FULL || failure.SqliteExtendedErrorCode == ShmSizeError;
 
     /// <summary>Rolls back the open transaction, unless SQLite has already done so.</summary>
     public void RollBack()

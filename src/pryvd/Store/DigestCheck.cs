@@ -19,9 +19,12 @@ internal static class DigestCheck
         try
         {
             var (written, found) = (AppliedRow.Read(database).Digest, Recompute(database));
-            return written == found ? true : throw new StoreException(
-                $"{path} is damaged: its rows have digest {found}, but were written with {written}. No more requests are answered from it. "
-                + $"Check the disk, then fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(path)!)}");
+            return written == found
+                ? true
+                : throw new StoreException(
+                    $"{path} is damaged: its rows have digest {found}, but were written with {written}. No more requests are answered from it. "
+                        + $"Check the disk, then fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(path)!)}"
+                );
         }
         finally
         {

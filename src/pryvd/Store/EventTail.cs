@@ -15,7 +15,8 @@ internal readonly struct EventTail
     private readonly int _from;
     private readonly int _to;
 
-    private EventTail(LogIndex onDisk, Event[]? items, int from, int to) => (OnDisk, _items, _from, _to) = (onDisk, items, from, to);
+    private EventTail(LogIndex onDisk, Event[]? items, int from, int to) =>
+        (OnDisk, _items, _from, _to) = (onDisk, items, from, to);
 
     /// <summary>Events up to this index are on disk and not in this tail.</summary>
     public LogIndex OnDisk { get; }

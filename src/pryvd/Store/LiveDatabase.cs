@@ -18,7 +18,14 @@ internal sealed class LiveDatabase : IDisposable
     private readonly CommandApplier _applier;
     private readonly List<Exception> _faults = [];
 
-    private LiveDatabase(string path, StateWriter writer, Database reader, PublishedState published, StoreOptions options, Action<Exception> onFailure)
+    private LiveDatabase(
+        string path,
+        StateWriter writer,
+        Database reader,
+        PublishedState published,
+        StoreOptions options,
+        Action<Exception> onFailure
+    )
     {
         (Path, _writer, _reader, Published) = (path, writer, reader, published);
         _applier = new CommandApplier(options.ReplyRetentionEntries);
@@ -47,7 +54,14 @@ internal sealed class LiveDatabase : IDisposable
             checkpointer.Execute("PRAGMA busy_timeout = 100");
             var reader = Track(opened, Database.Open(path, DatabaseMode.ReadWrite));
             reader.Execute(ReadPool.Settings);
-            return new LiveDatabase(path, new StateWriter(writer, checkpointer, applied, options), reader, published, options, onFailure);
+            return new LiveDatabase(
+                path,
+                new StateWriter(writer, checkpointer, applied, options),
+                reader,
+                published,
+                options,
+                onFailure
+            );
         }
         catch
         {
@@ -150,10 +164,12 @@ internal sealed class LiveDatabase : IDisposable
     private static Database OpenForWriting(string path)
     {
         var database = Database.Open(path, DatabaseMode.Create);
-        database.Execute("""
+        database.Execute(
+            """
             PRAGMA page_size = 8192; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; PRAGMA busy_timeout = 5000;
             PRAGMA temp_store = MEMORY; PRAGMA cell_size_check = ON
-            """);
+            """
+        );
         return database;
     }
 
@@ -194,7 +210,13 @@ internal sealed class LiveDatabase : IDisposable
         }
 
         var after = outcome.After;
-        var progress = new StoreProgress(position, after.TimeMs, after.EventsPrunedTo, _records.EventCount, before.StoreProgress.Configuration);
+        var progress = new StoreProgress(
+            position,
+            after.TimeMs,
+            after.EventsPrunedTo,
+            _records.EventCount,
+            before.StoreProgress.Configuration
+        );
         _pending.Add(outcome.Changes, progress);
         replies.Add(outcome.Reply);
         return new PublishedState(after, progress, events);

@@ -35,12 +35,15 @@ public sealed class LocalStore : IDisposable
         if (isNew)
         {
             // SQLite gives its auxiliary files the same mode as this file.
-            new FileStream(path, new FileStreamOptions
-            {
-                Mode = FileMode.CreateNew,
-                Access = FileAccess.Write,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            }).Dispose();
+            new FileStream(
+                path,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.CreateNew,
+                    Access = FileAccess.Write,
+                    UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+                }
+            ).Dispose();
         }
 
         var database = Database.Open(Path.GetFullPath(path), DatabaseMode.Create);
@@ -66,24 +69,28 @@ public sealed class LocalStore : IDisposable
     }
 
     /// <summary>Returns the value, or null if the key does not exist.</summary>
-    public byte[]? Get(string key) => Guarded(() =>
-    {
-        if (!_get.Bind(1, key).Step())
+    public byte[]? Get(string key) =>
+        Guarded(() =>
         {
-            return null;
-        }
+            if (!_get.Bind(1, key).Step())
+            {
+                return null;
+            }
 
-        var value = _get.Blob(0);
-        _get.Reset();
-        return value;
-    });
+            var value = _get.Blob(0);
+            _get.Reset();
+            return value;
+        });
 
     /// <summary>Sets a value. It is durable when this method returns.</summary>
     public void Put(string key, ReadOnlyMemory<byte> value)
     {
         if (value.Length > MaxValueBytes)
         {
-            throw new ArgumentException($"{key} would have {value.Length} bytes, but the limit is {MaxValueBytes}", nameof(value));
+            throw new ArgumentException(
+                $"{key} would have {value.Length} bytes, but the limit is {MaxValueBytes}",
+                nameof(value)
+            );
         }
 
         Guarded(() =>
@@ -93,11 +100,12 @@ public sealed class LocalStore : IDisposable
         });
     }
 
-    public void Delete(string key) => Guarded(() =>
-    {
-        _delete.Bind(1, key).Run();
-        return true;
-    });
+    public void Delete(string key) =>
+        Guarded(() =>
+        {
+            _delete.Bind(1, key).Run();
+            return true;
+        });
 
     public void Dispose()
     {
@@ -110,17 +118,26 @@ public sealed class LocalStore : IDisposable
     /// <summary>Uses WAL mode, in which a write needs one disk flush instead of four.</summary>
     private static void Prepare(Database database)
     {
-        database.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA busy_timeout = 5000; PRAGMA cell_size_check = ON");
+        database.Execute(
+            "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA busy_timeout = 5000; PRAGMA cell_size_check = ON"
+        );
         if (database.ReadNumber("PRAGMA application_id") is var found && found != 0 && found != ApplicationId)
         {
-            throw new StoreException($"{database.Path} is not the local database of a node (its application id is {found}); put the right file there");
+            throw new StoreException(
+                $"{database.Path} is not the local database of a node (its application id is {found}); put the right file there"
+            );
         }
 
-        database.Execute($"PRAGMA application_id = {ApplicationId}; PRAGMA user_version = 1; CREATE TABLE IF NOT EXISTS items (key TEXT NOT NULL PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID");
+        database.Execute(
+            $"PRAGMA application_id = {ApplicationId}; PRAGMA user_version = 1; CREATE TABLE IF NOT EXISTS items (key TEXT NOT NULL PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID"
+        );
     }
 
-    private static StoreException Failed(string path, SqliteException failure) => new(
-        $"{path}: reading or writing failed ({failure.Message}). {(Database.IsFull(failure) ? "Nothing is lost: free some space on that disk, and the node continues automatically." : "The latest assignments that this node carried out may not be recorded. Repair the disk and start pryvd again.")}", failure);
+    private static StoreException Failed(string path, SqliteException failure) =>
+        new(
+            $"{path}: reading or writing failed ({failure.Message}). {(Database.IsFull(failure) ? "Nothing is lost: free some space on that disk, and the node continues automatically." : "The latest assignments that this node carried out may not be recorded. Repair the disk and start pryvd again.")}",
+            failure
+        );
 
     private T Guarded<T>(Func<T> action)
     {
@@ -142,7 +159,10 @@ public sealed class LocalStore : IDisposable
             {
                 return action();
             }
-            catch (SqliteException failure) when (failure.SqliteErrorCode != raw.SQLITE_CANTOPEN || DiskReserve.Current?.TryRelease(DiskReserve.Urgency.Now) != true)
+            catch (SqliteException failure)
+                when (failure.SqliteErrorCode != raw.SQLITE_CANTOPEN
+                    || DiskReserve.Current?.TryRelease(DiskReserve.Urgency.Now) != true
+                )
             {
                 throw Failed(path, failure);
             }

@@ -16,7 +16,9 @@ internal readonly record struct MultisetHash(UInt128 Sum)
 
     public static bool TryParse(string hex, out MultisetHash hash)
     {
-        var isRead = UInt128.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var sum) && hex.Length == Digits;
+        var isRead =
+            UInt128.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var sum)
+            && hex.Length == Digits;
         hash = isRead ? new MultisetHash(sum) : default;
         return isRead;
     }

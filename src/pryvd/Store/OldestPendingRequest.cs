@@ -26,7 +26,9 @@ internal sealed class OldestPendingRequest
             (_earlier, _later) = (_later, default);
         }
 
-        return _earlier.Oldest is { } earlier && _later.Oldest is { } later && later.CompareTo(earlier) < 0 ? later : _earlier.Oldest;
+        return _earlier.Oldest is { } earlier && _later.Oldest is { } later && later.CompareTo(earlier) < 0
+            ? later
+            : _earlier.Oldest;
     }
 
     private readonly record struct Batch(RequestId? Oldest, LogIndex UpTo);

@@ -10,7 +10,8 @@ namespace Pryvd.Store;
 /// has closed the gap before them, no more reads are needed.</param>
 /// <param name="readPage">Returns up to <see cref="PageSize"/> rows, in order, after the given one. The default value sorts before
 /// all rows.</param>
-internal sealed class OldestRowCache<T>(int maxCached, bool isAppendOnly, Func<T, List<T>> readPage) where T : struct, IComparable<T>
+internal sealed class OldestRowCache<T>(int maxCached, bool isAppendOnly, Func<T, List<T>> readPage)
+    where T : struct, IComparable<T>
 {
     /// <summary>
     /// Kept small because reading a page blocks commands on all nodes at the same time. Reading 4,000 events took 10 ms.

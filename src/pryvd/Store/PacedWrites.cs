@@ -69,7 +69,8 @@ internal static unsafe class PacedWrites
             return;
         }
 
-        var find = (delegate* unmanaged[Cdecl]<byte*, FileSystem*>)NativeLibrary.GetExport(SqliteLibrary.Handle, "sqlite3_vfs_find");
+        var find = (delegate* unmanaged[Cdecl]<byte*, FileSystem*>)
+            NativeLibrary.GetExport(SqliteLibrary.Handle, "sqlite3_vfs_find");
         var system = find(null);
         if (system->Version >= FileSystem.Replaceable && !TryReplace(system, "pwrite64"u8))
         {
@@ -153,7 +154,8 @@ internal static unsafe class PacedWrites
         var (from, length) = (_from, _to - _from);
         _file = -1;
         Interlocked.Increment(ref _steps);
-        return SyncRange(file, from, length, WaitBefore | StartWriting | WaitAfter) == 0 || Marshal.GetLastSystemError() == ErrnoNoSys;
+        return SyncRange(file, from, length, WaitBefore | StartWriting | WaitAfter) == 0
+            || Marshal.GetLastSystemError() == ErrnoNoSys;
     }
 
     [DllImport("libc", EntryPoint = "sync_file_range")]

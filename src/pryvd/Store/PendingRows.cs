@@ -10,7 +10,10 @@ internal sealed class PendingRows
     /// <summary>Memory overhead of a row's two arrays, in bytes.</summary>
     private const int RowOverhead = 48;
 
-    private readonly Dictionary<byte[], RowChange>[] _tables = [.. Tables.All.Select(_ => new Dictionary<byte[], RowChange>(RowKeyComparer.Instance))];
+    private readonly Dictionary<byte[], RowChange>[] _tables =
+    [
+        .. Tables.All.Select(_ => new Dictionary<byte[], RowChange>(RowKeyComparer.Instance)),
+    ];
 
     /// <summary>The progress of the state including these rows; null until an entry is added.</summary>
     public StoreProgress? StoreProgress { get; private set; }

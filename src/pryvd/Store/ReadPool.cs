@@ -6,7 +6,8 @@ namespace Pryvd.Store;
 internal sealed class ReadPool(string firstPath) : IDisposable
 {
     /// <summary>The settings of every read-only connection.</summary>
-    public const string Settings = "PRAGMA query_only = ON; PRAGMA busy_timeout = 5000; PRAGMA cell_size_check = ON; PRAGMA wal_autocheckpoint = 0";
+    public const string Settings =
+        "PRAGMA query_only = ON; PRAGMA busy_timeout = 5000; PRAGMA cell_size_check = ON; PRAGMA wal_autocheckpoint = 0";
 
     private const int Size = 8;
 
@@ -25,7 +26,9 @@ internal sealed class ReadPool(string firstPath) : IDisposable
     {
         if (!_slots.Wait(AcquireTimeout))
         {
-            throw new TimeoutException($"all {Size} connections to {_path} were busy for {AcquireTimeout.TotalSeconds:0} s; try again later");
+            throw new TimeoutException(
+                $"all {Size} connections to {_path} were busy for {AcquireTimeout.TotalSeconds:0} s; try again later"
+            );
         }
 
         try

@@ -43,7 +43,8 @@ public sealed class ReadView
     /// Like <see cref="HasGapAfter"/>, but also checks the disk, where more events may have been pruned since. Call this after
     /// reading the events.
     /// </summary>
-    public bool HasLostAfter(EventPosition position) => HasGapAfter(position) || position < _store.ReadRows(AppliedRow.Read).StoreProgress.EventsPrunedTo;
+    public bool HasLostAfter(EventPosition position) =>
+        HasGapAfter(position) || position < _store.ReadRows(AppliedRow.Read).StoreProgress.EventsPrunedTo;
 
     public bool IsRevoked(string serial) => State.Revoked.ContainsKey(serial.ToLowerInvariant());
 
@@ -62,7 +63,8 @@ public sealed class ReadView
     /// <summary>
     /// Whether a variable is a secret, or was one when it was deleted. Such a variable stays secret when it is set again.
     /// </summary>
-    public bool IsSecret(VarName name) => State.Vars.FindAny(name) is { } now && (now.IsSecret || (now.Deleted && WasSecret(now)));
+    public bool IsSecret(VarName name) =>
+        State.Vars.FindAny(name) is { } now && (now.IsSecret || (now.Deleted && WasSecret(now)));
 
     /// <summary>
     /// Returns the retained versions of a variable, newest first. Versions older than a secret version are masked.
@@ -85,7 +87,10 @@ public sealed class ReadView
             for (var version = newest.Version; version >= newest.OldestVersion; version--)
             {
                 // The variable may have been pruned and created again since this view, with versions starting at 1.
-                if (Find(history, VarRow.HistoryKey(name, version, buffer).ToString()) is { } item && item.Index <= Position.Index)
+                if (
+                    Find(history, VarRow.HistoryKey(name, version, buffer).ToString()) is { } item
+                    && item.Index <= Position.Index
+                )
                 {
                     found.Add(isSecret && !revealSecrets ? item.Concealed : item);
                     isSecret |= item.IsSecret;
@@ -160,8 +165,15 @@ public sealed class ReadView
 
     /// <summary>Masks the values in an event if its variable has since become a secret, or was one when it was deleted.</summary>
     private Event Concealed(Event item) =>
-        item.About.Variable is { } name && State.Vars.FindAny(name) is { } now && now.Index >= item.Position.Index && IsSecret(name)
-            ? item with { OldValue = Mask(item.OldValue), NewValue = Mask(item.NewValue) }
+        item.About.Variable is { } name
+        && State.Vars.FindAny(name) is { } now
+        && now.Index >= item.Position.Index
+        && IsSecret(name)
+            ? item with
+            {
+                OldValue = Mask(item.OldValue),
+                NewValue = Mask(item.NewValue),
+            }
             : item;
 
     private static Utf8Text Mask(Utf8Text value) => value.Bytes.Length == 0 ? value : ExtraVar.MaskText;
@@ -181,19 +193,26 @@ public sealed class ReadView
         item.Position > State.EventsPrunedTo && item.About.StartsWith(subjectPrefix);
 
     /// <summary>Reads the events of this state that precede those in memory.</summary>
-    private List<Event> EventsOnDisk(string direction, EventPosition after, string subjectPrefix, int limit) => _store.ReadRows(database =>
-    {
-        using var rows = database.PrepareOnce(string.Create(
-            CultureInfo.InvariantCulture,
-            $"SELECT key, value FROM events WHERE key > ?1 AND key < ?2 AND (?3 = '' OR substr({Schema.EventSubject}, 1, length(?3)) = ?3) ORDER BY key {direction} LIMIT {limit}"));
-        var end = _published.Events.Items is [var first, ..] ? first.Position : Now;
-        using var history = database.PrepareOnce(Version);
-        return ReadAll(
-            rows.Bind(1, Max(after, State.EventsPrunedTo).SortKey()).Bind(2, end.SortKey()).Bind(3, subjectPrefix),
-            (key, json) => EventRow.Read(key, json, (version, at) => EventValue.OfVersion(version, at, sought => Find(history, sought))));
-    });
+    private List<Event> EventsOnDisk(string direction, EventPosition after, string subjectPrefix, int limit) =>
+        _store.ReadRows(database =>
+        {
+            using var rows = database.PrepareOnce(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"SELECT key, value FROM events WHERE key > ?1 AND key < ?2 AND (?3 = '' OR substr({Schema.EventSubject}, 1, length(?3)) = ?3) ORDER BY key {direction} LIMIT {limit}"
+                )
+            );
+            var end = _published.Events.Items is [var first, ..] ? first.Position : Now;
+            using var history = database.PrepareOnce(Version);
+            return ReadAll(
+                rows.Bind(1, Max(after, State.EventsPrunedTo).SortKey()).Bind(2, end.SortKey()).Bind(3, subjectPrefix),
+                (key, json) =>
+                    EventRow.Read(key, json, (version, at) => EventValue.OfVersion(version, at, sought => Find(history, sought)))
+            );
+        });
 
-    private static ExtraVar? Find(Statement history, string key) => ReadAll(history.Bind(1, key), VarRow.ReadVersion).FirstOrDefault();
+    private static ExtraVar? Find(Statement history, string key) =>
+        ReadAll(history.Bind(1, key), VarRow.ReadVersion).FirstOrDefault();
 
     private List<NodeTransition> NodeHistoryOnDisk(NodeId node)
     {
@@ -201,7 +220,9 @@ public sealed class ReadView
         return _store.ReadRows(database =>
         {
             // Keys are the node id, a colon and a number. The semicolon follows the colon in ASCII, so it bounds the range.
-            using var rows = database.PrepareOnce("SELECT key, value FROM node_history WHERE key > ?1 AND key < ?2 ORDER BY key DESC");
+            using var rows = database.PrepareOnce(
+                "SELECT key, value FROM node_history WHERE key > ?1 AND key < ?2 ORDER BY key DESC"
+            );
             return ReadAll(rows.Bind(1, node.Value + ":").Bind(2, node.Value + ";"), NodeHistoryRow.Read);
         });
     }

@@ -10,7 +10,10 @@ namespace Pryvd.Store;
 internal static class RowHash
 {
     /// <summary>Derived from the table names, so that adding tables does not change existing hashes.</summary>
-    private static readonly long[] Seeds = [.. Tables.All.Select(table => (long)XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(table.Name)))];
+    private static readonly long[] Seeds =
+    [
+        .. Tables.All.Select(table => (long)XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(table.Name))),
+    ];
 
     public static UInt128 Compute(Table table, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         XxHash128.HashToUInt128(value, (long)XxHash3.HashToUInt64(key, Seeds[table.Number]));

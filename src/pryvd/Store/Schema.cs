@@ -63,7 +63,8 @@ internal static class Schema
     /// Rows are stored in key order, except in the history tables. There, rows written together would land on different pages, so
     /// they are stored in insertion order with an index on the key.
     /// </summary>
-    private static string TableOptions(Table table) => table == Tables.VarHistory || table == Tables.NodeHistory ? "" : "WITHOUT ROWID";
+    private static string TableOptions(Table table) =>
+        table == Tables.VarHistory || table == Tables.NodeHistory ? "" : "WITHOUT ROWID";
 
     public static void Create(Database database)
     {
@@ -80,13 +81,17 @@ internal static class Schema
     {
         foreach (var table in Tables.All)
         {
-            database.Execute($"CREATE TABLE IF NOT EXISTS {table.Name} (key TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL) {TableOptions(table)}");
+            database.Execute(
+                $"CREATE TABLE IF NOT EXISTS {table.Name} (key TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL) {TableOptions(table)}"
+            );
         }
     }
 
     /// <summary>Returns the tables that exist in the database. A snapshot from an earlier release has fewer.</summary>
     public static IEnumerable<Table> TablesIn(Database database) =>
-        Tables.All.Where(table => database.ReadNumber($"SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name = '{table.Name}'") > 0);
+        Tables.All.Where(table =>
+            database.ReadNumber($"SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name = '{table.Name}'") > 0
+        );
 
     /// <summary>Rejects a file that is not a pryvd state database, or that a newer version wrote.</summary>
     public static void Check(Database database)
@@ -94,7 +99,9 @@ internal static class Schema
         var application = database.ReadNumber("PRAGMA application_id");
         if (application != ApplicationId)
         {
-            throw new StoreException($"{database.Path} is not a state database of pryvd (its application id is {application}); put the right file there, or fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}");
+            throw new StoreException(
+                $"{database.Path} is not a state database of pryvd (its application id is {application}); put the right file there, or fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}"
+            );
         }
 
         var version = database.ReadNumber("PRAGMA user_version");
@@ -105,7 +112,9 @@ internal static class Schema
 
         if (version < Version)
         {
-            throw new StoreException($"{database.Path} was written by a build from before the first release: its schema is {version}, this build knows {Version}. Nothing was changed; install the build that wrote it, or fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}");
+            throw new StoreException(
+                $"{database.Path} was written by a build from before the first release: its schema is {version}, this build knows {Version}. Nothing was changed; install the build that wrote it, or fetch the state again: {ResyncAdvice.HowTo(Path.GetDirectoryName(database.Path)!)}"
+            );
         }
 
         CheckClusterVersion(database);
@@ -126,7 +135,11 @@ internal static class Schema
     /// </summary>
     private static StoreException NewerVersionError(Database database, string reason)
     {
-        var release = database.ReadText("SELECT json_extract(value, '$.version') FROM nodes ORDER BY json_extract(value, '$.command_version') DESC LIMIT 1");
-        return new StoreException($"{database.Path} was written by a newer version of pryvd: {reason}. Nothing was changed; install pryvd {(release.Length > 0 ? release : "in the version of the other nodes")} or a newer one, and start again.");
+        var release = database.ReadText(
+            "SELECT json_extract(value, '$.version') FROM nodes ORDER BY json_extract(value, '$.command_version') DESC LIMIT 1"
+        );
+        return new StoreException(
+            $"{database.Path} was written by a newer version of pryvd: {reason}. Nothing was changed; install pryvd {(release.Length > 0 ? release : "in the version of the other nodes")} or a newer one, and start again."
+        );
     }
 }

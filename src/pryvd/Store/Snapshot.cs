@@ -32,7 +32,10 @@ internal static class Snapshot
         }
         catch (Exception failure) when (IsTargetFailure(failure))
         {
-            throw new SnapshotException($"{path}: the snapshot could not be written ({failure.Message}); free some space or choose another location", failure);
+            throw new SnapshotException(
+                $"{path}: the snapshot could not be written ({failure.Message}); free some space or choose another location",
+                failure
+            );
         }
         finally
         {
@@ -47,24 +50,27 @@ internal static class Snapshot
 
     /// <summary>Like <see cref="Inspect"/>, but also checks every page and row.</summary>
     public static SnapshotInfo Verify(string path) => Open(path, database =>
-    {
-        var info = Read(database, path);
-        var integrity = database.ReadText("PRAGMA integrity_check(1)");
-        if (integrity != "ok")
         {
-            throw new SnapshotException($"{path} is damaged: {integrity}. {Advice}.");
-        }
+            var info = Read(database, path);
+            var integrity = database.ReadText("PRAGMA integrity_check(1)");
+            if (integrity != "ok")
+            {
+                throw new SnapshotException($"{path} is damaged: {integrity}. {Advice}.");
+            }
 
-        var digest = DigestCheck.Recompute(database).ToString();
-        return digest == info.Digest
-            ? info
-            : throw new SnapshotException($"{path} is damaged: its rows have digest {digest}, but it was written with {info.Digest}. {Advice}.");
-    });
+            var digest = DigestCheck.Recompute(database).ToString();
+            return digest == info.Digest
+                ? info
+                : throw new SnapshotException(
+                    $"{path} is damaged: its rows have digest {digest}, but it was written with {info.Digest}. {Advice}."
+                );
+        });
 
     /// <summary>
     /// Whether the failure concerns writing the new file. Corruption errors concern the live state and are handled separately.
     /// </summary>
-    private static bool IsTargetFailure(Exception failure) => failure is StoreException or IOException or UnauthorizedAccessException
+    private static bool IsTargetFailure(Exception failure) =>
+        failure is StoreException or IOException or UnauthorizedAccessException
         || (failure is SqliteException sqlite && sqlite.SqliteErrorCode is not (raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB));
 
     private static void Copy(string database, string target, CancellationToken cancel)
@@ -82,7 +88,9 @@ internal static class Snapshot
     {
         if (!File.Exists(path))
         {
-            throw new SnapshotException($"{path} {(Directory.Exists(path) ? "is a directory" : "does not exist")}; give the path of a snapshot file");
+            throw new SnapshotException(
+                $"{path} {(Directory.Exists(path) ? "is a directory" : "does not exist")}; give the path of a snapshot file"
+            );
         }
 
         try
@@ -115,7 +123,8 @@ internal static class Snapshot
             database.ReadNumber("PRAGMA user_version"),
             applied.Digest.ToString(),
             applied.StoreProgress.Configuration,
-            new FileInfo(path).Length);
+            new FileInfo(path).Length
+        );
     }
 }
 
@@ -131,18 +140,15 @@ public sealed record SnapshotInfo(
     long SchemaVersion,
     string Digest,
     ReadOnlyMemory<byte> Configuration,
-    long Bytes);
+    long Bytes
+);
 
 /// <summary>A snapshot could not be written or is invalid. The store itself is unchanged.</summary>
 public sealed class SnapshotException : Exception
 {
     public SnapshotException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     public SnapshotException(string message, Exception inner)
-        : base(message, inner)
-    {
-    }
+        : base(message, inner) { }
 }

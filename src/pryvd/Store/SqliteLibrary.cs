@@ -34,7 +34,9 @@ internal static class SqliteLibrary
     {
         if (code != raw.SQLITE_OK)
         {
-            throw new StoreException($"SQLite rejected its configuration (code {code}); something else in this process is already using it");
+            throw new StoreException(
+                $"SQLite rejected its configuration (code {code}); something else in this process is already using it"
+            );
         }
     }
 
@@ -49,6 +51,7 @@ internal static class SqliteLibrary
         }
 
         throw new StoreException(
-            $"no SQLite library was found (looked for {string.Join(", ", SystemNames)}); install it, on Debian with: apt-get install libsqlite3-0");
+            $"no SQLite library was found (looked for {string.Join(", ", SystemNames)}); install it, on Debian with: apt-get install libsqlite3-0"
+        );
     }
 }

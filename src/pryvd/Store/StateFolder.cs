@@ -46,8 +46,12 @@ internal sealed partial class StateFolder(string folder)
     public void RemoveOthers(string live)
     {
         var mine = new[] { live, live + "-wal", live + "-shm" };
-        var others = Directory.GetFiles(folder, "state-*").Where(file => StateFileName().IsMatch(Path.GetFileName(file))).Append(Path.Combine(folder, CurrentName + ".tmp"))
-            .Where(file => File.Exists(file) && !mine.Contains(file)).ToList();
+        var others = Directory
+            .GetFiles(folder, "state-*")
+            .Where(file => StateFileName().IsMatch(Path.GetFileName(file)))
+            .Append(Path.Combine(folder, CurrentName + ".tmp"))
+            .Where(file => File.Exists(file) && !mine.Contains(file))
+            .ToList();
         others.ForEach(File.Delete);
         if (others.Count > 0)
         {
@@ -71,7 +75,9 @@ internal sealed partial class StateFolder(string folder)
         var path = Path.Combine(folder, name);
         return name.Length > 0 && name == Path.GetFileName(name) && File.Exists(path)
             ? path
-            : throw new StoreException($"{pointer} names '{name}', which does not exist. Put the file back, or fetch the state again: {ResyncAdvice.HowTo(folder)}");
+            : throw new StoreException(
+                $"{pointer} names '{name}', which does not exist. Put the file back, or fetch the state again: {ResyncAdvice.HowTo(folder)}"
+            );
     }
 
     /// <summary>
@@ -83,7 +89,9 @@ internal sealed partial class StateFolder(string folder)
         var found = Directory.GetFiles(folder, Pattern);
         if (found.Length > 1)
         {
-            throw new StoreException($"{folder} contains {found.Length} state databases, but no {CurrentName} file that names the active one. Write its name to that file, or fetch the state again: {ResyncAdvice.HowTo(folder)}");
+            throw new StoreException(
+                $"{folder} contains {found.Length} state databases, but no {CurrentName} file that names the active one. Write its name to that file, or fetch the state again: {ResyncAdvice.HowTo(folder)}"
+            );
         }
 
         if (found.Length == 1)

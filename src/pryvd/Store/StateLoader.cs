@@ -10,7 +10,13 @@ internal static class StateLoader
     public static ClusterState Load(Database database, StoreProgress progress)
     {
         var vars = LoadVars(database);
-        var empty = ClusterState.Empty with { Vars = vars, Settings = Settings.From(vars), TimeMs = progress.TimeMs, EventsPrunedTo = progress.EventsPrunedTo };
+        var empty = ClusterState.Empty with
+        {
+            Vars = vars,
+            Settings = Settings.From(vars),
+            TimeMs = progress.TimeMs,
+            EventsPrunedTo = progress.EventsPrunedTo,
+        };
         var state = Tables.All.Aggregate(empty, (state, table) => table.Load(state, Rows(database, table)));
         return state with { Running = state.Running with { Assignments = LoadAssignments(database, state.Running) } };
     }
@@ -31,12 +37,16 @@ internal static class StateLoader
 
     private static AssignmentTable LoadAssignments(Database database, ComponentTables running)
     {
-        var olderSpecs = Rows(database, Tables.Specs).ToDictionary(row => row.Key, row => SpecJson.Read(row.Value), StringComparer.Ordinal);
-        return Rows(database, Tables.Assignments).Aggregate(AssignmentTable.Empty, (all, row) => all.Put(AssignmentRow.Read(row.Key, row.Value, SpecOf)));
+        var olderSpecs = Rows(database, Tables.Specs)
+            .ToDictionary(row => row.Key, row => SpecJson.Read(row.Value), StringComparer.Ordinal);
+        return Rows(database, Tables.Assignments)
+            .Aggregate(AssignmentTable.Empty, (all, row) => all.Put(AssignmentRow.Read(row.Key, row.Value, SpecOf)));
 
         ComponentSpec SpecOf(string component, long version) =>
-            running.Components.GetValueOrDefault(component) is { } current && current.Version == version ? current.Spec
-            : olderSpecs.GetValueOrDefault(SpecRow.Key(component, version)) ?? throw new FormatException($"there is no spec {version} of {component}");
+            running.Components.GetValueOrDefault(component) is { } current && current.Version == version
+                ? current.Spec
+                : olderSpecs.GetValueOrDefault(SpecRow.Key(component, version))
+                    ?? throw new FormatException($"there is no spec {version} of {component}");
     }
 
     private static IEnumerable<KeyValuePair<string, string>> Rows(Database database, Table table)
@@ -48,5 +58,6 @@ internal static class StateLoader
         }
     }
 
-    private static Statement Select(Database database, Table table) => database.PrepareOnce($"SELECT key, value FROM {table.Name} ORDER BY key");
+    private static Statement Select(Database database, Table table) =>
+        database.PrepareOnce($"SELECT key, value FROM {table.Name} ORDER BY key");
 }

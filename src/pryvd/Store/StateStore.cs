@@ -175,7 +175,9 @@ public sealed class StateStore : IDisposable
                 var info = Snapshot.Verify(path);
                 if (info.Position.Index <= Applied)
                 {
-                    throw new SnapshotException($"{path} is at index {info.Position.Index}, but this node has already applied {Applied}; installing it would roll back acknowledged writes");
+                    throw new SnapshotException(
+                        $"{path} is at index {info.Position.Index}, but this node has already applied {Applied}; installing it would roll back acknowledged writes"
+                    );
                 }
 
                 _options.AfterStep?.Invoke(InstallStep.Verified);
@@ -262,7 +264,9 @@ public sealed class StateStore : IDisposable
         {
             if (entries[i].Index != applied + i + 1)
             {
-                throw new InvalidOperationException($"entry {entries[i].Index} cannot be applied after {applied + i}: committed entries must be contiguous (invariant 1)");
+                throw new InvalidOperationException(
+                    $"entry {entries[i].Index} cannot be applied after {applied + i}: committed entries must be contiguous (invariant 1)"
+                );
             }
         }
     }
@@ -273,7 +277,8 @@ public sealed class StateStore : IDisposable
         {
             return action();
         }
-        catch (Exception failure) when (failure is SqliteException or RowDamageException or IOException or UnauthorizedAccessException)
+        catch (Exception failure)
+            when (failure is SqliteException or RowDamageException or IOException or UnauthorizedAccessException)
         {
             throw StoreException.Failed(file, during, failure);
         }
@@ -309,13 +314,14 @@ public sealed class StateStore : IDisposable
         }
     }
 
-    private PublishedState RequireHealthy() => _fault is { } failure ? throw new StoreException(failure.Message, failure) : _published;
+    private PublishedState RequireHealthy() =>
+        _fault is { } failure ? throw new StoreException(failure.Message, failure) : _published;
 
     private void Guarded(string during, Action action) => Guarded(during, () =>
-    {
-        action();
-        return true;
-    });
+        {
+            action();
+            return true;
+        });
 
     /// <summary>
     /// Runs an action and marks the store as permanently failed if it throws, because the content of the disk is then unknown.

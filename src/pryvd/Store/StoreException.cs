@@ -10,19 +10,16 @@ namespace Pryvd.Store;
 public sealed class StoreException : Exception
 {
     public StoreException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     public StoreException(string message, Exception inner)
-        : base(message, inner)
-    {
-    }
+        : base(message, inner) { }
 
     /// <summary>
     /// Creates the exception for a SQLite error or a damaged row that makes <paramref name="file"/> unreliable.
     /// </summary>
-    public static StoreException Failed(string file, string during, Exception cause) => new($"{file}: {during} failed ({cause.Message}). {RecoveryAdvice(file, cause)}", cause);
+    public static StoreException Failed(string file, string during, Exception cause) =>
+        new($"{file}: {during} failed ({cause.Message}). {RecoveryAdvice(file, cause)}", cause);
 
     /// <summary>Returns advice for the operator. On a full disk the file is intact and must not be discarded.</summary>
     private static string RecoveryAdvice(string file, Exception cause)

@@ -9,7 +9,13 @@ namespace Pryvd.Store;
 /// <param name="EventCount">Number of retained events.</param>
 /// <param name="Configuration">The encoded Raft configuration of the last applied configuration entry; before the first one, the
 /// configuration that the log started with.</param>
-internal sealed record StoreProgress(LogPosition Position, long TimeMs, EventPosition EventsPrunedTo, long EventCount, ReadOnlyMemory<byte> Configuration)
+internal sealed record StoreProgress(
+    LogPosition Position,
+    long TimeMs,
+    EventPosition EventsPrunedTo,
+    long EventCount,
+    ReadOnlyMemory<byte> Configuration
+)
 {
     public static readonly StoreProgress None = new(LogPosition.Zero, 0, EventPosition.Zero, 0, ReadOnlyMemory<byte>.Empty);
 }

@@ -39,7 +39,12 @@ internal sealed class StoredRecords : IRecords
         List<RequestId> ReadRequests(RequestId after)
         {
             var oldestPending = _oldestPending.After(_pending.Written);
-            return Read(requests, RequestRow.Key(after), row => RequestRow.IdOf(row.Text(0)), last => oldestPending is not { } oldest || last.CompareTo(oldest) < 0);
+            return Read(
+                requests,
+                RequestRow.Key(after),
+                row => RequestRow.IdOf(row.Text(0)),
+                last => oldestPending is not { } oldest || last.CompareTo(oldest) < 0
+            );
         }
     }
 
@@ -120,9 +125,10 @@ internal sealed class StoredRecords : IRecords
         return reply;
     }
 
-    private static RetainedEvent ReadEvent(Statement row) => EventPosition.TryParse(row.Text(0), out var position)
-        ? new RetainedEvent(position, row.Number(1))
-        : throw new RowDamageException($"the key of row '{row.Text(0)}' in table events is not a valid position");
+    private static RetainedEvent ReadEvent(Statement row) =>
+        EventPosition.TryParse(row.Text(0), out var position)
+            ? new RetainedEvent(position, row.Number(1))
+            : throw new RowDamageException($"the key of row '{row.Text(0)}' in table events is not a valid position");
 
     /// <summary>
     /// Reads a page from disk. If the page is not full or a pending row belongs in it, the pending rows are written first, which

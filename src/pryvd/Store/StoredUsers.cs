@@ -13,14 +13,17 @@ public sealed class StoredUsers(StateStore store)
     /// <summary>The query for one user row.</summary>
     internal const string Find = "SELECT value FROM users WHERE key = ?1";
 
-    private const string Page = "SELECT key, value FROM users WHERE key >= ?1 AND key <> ?2 AND key < ?3 AND (?4 < 0 OR json_extract(value, '$.home') = ?4) ORDER BY key LIMIT ?5";
+    private const string Page =
+        "SELECT key, value FROM users WHERE key >= ?1 AND key <> ?2 AND key < ?3 AND (?4 < 0 OR json_extract(value, '$.home') = ?4) ORDER BY key LIMIT ?5";
 
     /// <summary>Returns null if the component has no such user.</summary>
     /// <param name="key">The key of a <see cref="UserName"/>.</param>
     public User? Get(string component, string key)
     {
         var row = UserRow.Key(component, key);
-        return store.FindRow(Tables.Users, row, database => Value(database.PrepareCached(Find), row)) is { } found ? UserRow.Read(row, found) : null;
+        return store.FindRow(Tables.Users, row, database => Value(database.PrepareCached(Find), row)) is { } found
+            ? UserRow.Read(row, found)
+            : null;
     }
 
     /// <summary>Returns a page of users, sorted by key.</summary>
@@ -35,7 +38,11 @@ public sealed class StoredUsers(StateStore store)
         return store.ReadRows(database =>
         {
             using var rows = database.PrepareOnce(Page);
-            rows.Bind(1, after.StartsWith(first, StringComparison.Ordinal) ? after : first).Bind(2, after).Bind(3, first + UserRow.End).Bind(4, home?.Ordinal ?? -1).Bind(5, Math.Clamp(limit, 1, ReadView.MaxPage + 1));
+            rows.Bind(1, after.StartsWith(first, StringComparison.Ordinal) ? after : first)
+                .Bind(2, after)
+                .Bind(3, first + UserRow.End)
+                .Bind(4, home?.Ordinal ?? -1)
+                .Bind(5, Math.Clamp(limit, 1, ReadView.MaxPage + 1));
             var found = new List<User>();
             while (rows.Step())
             {
@@ -59,7 +66,10 @@ public sealed class StoredUsers(StateStore store)
             rows.Bind(1, prefix + (after.Length > 0 ? after + UserRow.End : "")).Bind(2, prefix + UserRow.End);
 
             // Sort again: the row without a user name has the last key, but stands for the users that left first.
-            return ReadRemoved(rows).Where(user => string.CompareOrdinal(user.RemovedAt, after) > 0).OrderBy(user => user.RemovedAt, StringComparer.Ordinal).ToList();
+            return ReadRemoved(rows)
+                .Where(user => string.CompareOrdinal(user.RemovedAt, after) > 0)
+                .OrderBy(user => user.RemovedAt, StringComparer.Ordinal)
+                .ToList();
         });
     }
 
@@ -70,7 +80,9 @@ public sealed class StoredUsers(StateStore store)
         store.TryFlush();
         return store.ReadRows(database =>
         {
-            using var rows = database.PrepareOnce("SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 AND substr(key, -length(?3)) = ?3 ORDER BY key");
+            using var rows = database.PrepareOnce(
+                "SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 AND substr(key, -length(?3)) = ?3 ORDER BY key"
+            );
             rows.Bind(1, $"{component}/").Bind(2, $"{component}/{UserRow.End}").Bind(3, $"/{key}");
             return ReadRemoved(rows).Where(user => !user.IsUnnamed).ToList();
         });
@@ -85,7 +97,9 @@ public sealed class StoredUsers(StateStore store)
         store.TryFlush();
         return store.ReadRows(database =>
         {
-            using var rows = database.PrepareOnce("SELECT key FROM former_users WHERE json_extract(value, '$.time_ms') < ?1 AND json_extract(value, '$.left') IS NULL ORDER BY key LIMIT ?2");
+            using var rows = database.PrepareOnce(
+                "SELECT key FROM former_users WHERE json_extract(value, '$.time_ms') < ?1 AND json_extract(value, '$.left') IS NULL ORDER BY key LIMIT ?2"
+            );
             rows.Bind(1, timeMs).Bind(2, limit);
             var found = new List<string>();
             while (rows.Step())

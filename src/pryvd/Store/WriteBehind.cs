@@ -63,7 +63,12 @@ internal sealed class WriteBehind : IDisposable
     {
         lock (_gate)
         {
-            while (_failure is null && _inFlight is not null && _open.Bytes >= _options.MaxPendingBytes && !(_isFull && _stopWaitingForSpace))
+            while (
+                _failure is null
+                && _inFlight is not null
+                && _open.Bytes >= _options.MaxPendingBytes
+                && !(_isFull && _stopWaitingForSpace)
+            )
             {
                 Monitor.Wait(_gate);
             }
@@ -89,7 +94,9 @@ internal sealed class WriteBehind : IDisposable
     {
         if (!TryFlush(waitIfDiskFull))
         {
-            throw new TimeoutException("The disk of this node is full, and the requested data must be written to it before it can be read. Free some space, or use another node.");
+            throw new TimeoutException(
+                "The disk of this node is full, and the requested data must be written to it before it can be read. Free some space, or use another node."
+            );
         }
     }
 
@@ -123,7 +130,11 @@ internal sealed class WriteBehind : IDisposable
         lock (_gate)
         {
             return IsIn(_open.ForTable(Tables.Requests), bytes, ref found)
-                || (_inFlight is { } inFlight && id.CreatedAt <= inFlight.StoreProgress!.Position.Index && IsIn(inFlight.ForTable(Tables.Requests), bytes, ref found))
+                || (
+                    _inFlight is { } inFlight
+                    && id.CreatedAt <= inFlight.StoreProgress!.Position.Index
+                    && IsIn(inFlight.ForTable(Tables.Requests), bytes, ref found)
+                )
                 || (id.CreatedAt <= _written && IsIn(_lastRequests, bytes, ref found))
                 || id.CreatedAt > _lastFrom;
         }
@@ -137,7 +148,8 @@ internal sealed class WriteBehind : IDisposable
         var bytes = Encoding.UTF8.GetBytes(key);
         lock (_gate)
         {
-            return IsIn(_open.ForTable(table), bytes, ref found) || (_inFlight is { } inFlight && IsIn(inFlight.ForTable(table), bytes, ref found));
+            return IsIn(_open.ForTable(table), bytes, ref found)
+                || (_inFlight is { } inFlight && IsIn(inFlight.ForTable(table), bytes, ref found));
         }
     }
 
@@ -242,7 +254,10 @@ internal sealed class WriteBehind : IDisposable
             return false;
         }
 
-        var (open, quiet) = (_options.MaxWriteDelay - Stopwatch.GetElapsedTime(_openedAt), _options.IdleWriteDelay - Stopwatch.GetElapsedTime(_addedAt));
+        var (open, quiet) = (
+            _options.MaxWriteDelay - Stopwatch.GetElapsedTime(_openedAt),
+            _options.IdleWriteDelay - Stopwatch.GetElapsedTime(_addedAt)
+        );
         remaining = open < quiet ? open : quiet;
         return remaining <= TimeSpan.Zero || _open.Bytes >= _options.MaxPendingBytes || _wanted > _taken;
     }

@@ -10,7 +10,8 @@ internal sealed class DashboardFile
     private const string Prefix = "page/";
     private static readonly Assembly ResourceAssembly = typeof(DashboardFile).Assembly;
 
-    private static readonly Dictionary<string, DashboardFile> All = ResourceAssembly.GetManifestResourceNames()
+    private static readonly Dictionary<string, DashboardFile> All = ResourceAssembly
+        .GetManifestResourceNames()
         .Where(name => name.StartsWith(Prefix, StringComparison.Ordinal))
         .ToDictionary(name => "/" + name[Prefix.Length..], name => new DashboardFile(name), StringComparer.Ordinal);
 

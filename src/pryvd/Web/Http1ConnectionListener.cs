@@ -12,7 +12,10 @@ namespace Pryvd.Web;
 /// browsers do not. Without TLS, Kestrel supports only one protocol per socket, so these connections are passed to a second
 /// server that accepts them from this listener.
 /// </summary>
-internal sealed class Http1ConnectionListener : IConnectionListenerFactory, IConnectionListenerFactorySelector, IConnectionListener
+internal sealed class Http1ConnectionListener
+    : IConnectionListenerFactory,
+        IConnectionListenerFactorySelector,
+        IConnectionListener
 {
     /// <summary>
     /// Maximum number of connections queued while the second server starts. It serves no more than this at once, and further ones
@@ -30,22 +33,24 @@ internal sealed class Http1ConnectionListener : IConnectionListenerFactory, ICon
     private static ReadOnlySpan<byte> Http2Preface => "PRI"u8;
 
     /// <summary>Connection middleware for the local socket's gRPC server.</summary>
-    public ConnectionDelegate RouteByProtocol(ConnectionDelegate grpc) => async connection =>
-    {
-        switch (await IsHttp2Async(connection))
+    public ConnectionDelegate RouteByProtocol(ConnectionDelegate grpc) =>
+        async connection =>
         {
-            case true:
-                await grpc(connection);
-                break;
-            case false:
-                await HandOverAsync(connection);
-                break;
-        }
-    };
+            switch (await IsHttp2Async(connection))
+            {
+                case true:
+                    await grpc(connection);
+                    break;
+                case false:
+                    await HandOverAsync(connection);
+                    break;
+            }
+        };
 
     public bool CanBind(EndPoint endpoint) => endpoint == EndPoint;
 
-    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => ValueTask.FromResult<IConnectionListener>(this);
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
+        ValueTask.FromResult<IConnectionListener>(this);
 
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
         await _waiting.Reader.WaitToReadAsync(cancellationToken) && _waiting.Reader.TryRead(out var next) ? next : null;
@@ -78,7 +83,8 @@ internal sealed class Http1ConnectionListener : IConnectionListenerFactory, ICon
     /// <summary>Returns null if the connection closes or the server stops before the protocol is known.</summary>
     private static async Task<bool?> IsHttp2Async(ConnectionContext connection)
     {
-        var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
+        var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested
+            ?? CancellationToken.None;
         var input = connection.Transport.Input;
         try
         {
@@ -114,7 +120,8 @@ internal sealed class Http1ConnectionListener : IConnectionListenerFactory, ICon
 
         public override string ConnectionId { get; set; } = inner.ConnectionId;
 
-        public override Microsoft.AspNetCore.Http.Features.IFeatureCollection Features { get; } = new Microsoft.AspNetCore.Http.Features.FeatureCollection(inner.Features);
+        public override Microsoft.AspNetCore.Http.Features.IFeatureCollection Features { get; } =
+            new Microsoft.AspNetCore.Http.Features.FeatureCollection(inner.Features);
 
         public override IDictionary<object, object?> Items { get; set; } = new Dictionary<object, object?>();
 

@@ -25,7 +25,13 @@ internal sealed class HttpRequestRouter(JsonApi api, NodeMetrics metrics, Remote
         if (http.Request.IsHttps && !await callers!.AuthenticateAsync(http))
         {
             http.Response.Headers.WWWAuthenticate = "Basic realm=\"pryvd\"";
-            await JsonErrors.WriteAsync(http, new Status(StatusCode.Unauthenticated, "A token is required: send 'Authorization: Bearer TOKEN', or use it as the password with any user name."));
+            await JsonErrors.WriteAsync(
+                http,
+                new Status(
+                    StatusCode.Unauthenticated,
+                    "A token is required: send 'Authorization: Bearer TOKEN', or use it as the password with any user name."
+                )
+            );
         }
         else if (RequestOrigin.FindRejection(http.Request) is { } reason)
         {
@@ -51,7 +57,13 @@ internal sealed class HttpRequestRouter(JsonApi api, NodeMetrics metrics, Remote
         }
         else
         {
-            await JsonErrors.WriteAsync(http, new Status(StatusCode.NotFound, $"There is nothing at {http.Request.Path}; the dashboard is at /, the API at {ApiPath}, described in {DescriptionPath}, and metrics are at {MetricsPath}."));
+            await JsonErrors.WriteAsync(
+                http,
+                new Status(
+                    StatusCode.NotFound,
+                    $"There is nothing at {http.Request.Path}; the dashboard is at /, the API at {ApiPath}, described in {DescriptionPath}, and metrics are at {MetricsPath}."
+                )
+            );
         }
     }
 

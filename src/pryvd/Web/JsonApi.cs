@@ -24,8 +24,10 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
     public const string ContentType = "application/json";
     public const string LinesContentType = "application/x-ndjson";
     private const string LocalSocketHint = "On the node itself, use the local socket: curl --unix-socket /run/pryvd/pryvd.sock.";
-    private const string JsonRequiredMessage = "A change over the network needs the header 'Content-Type: application/json', which protects against cross-site requests.";
-    private const string SecretsLocalOnlyMessage = "Secrets are shown only on the local socket, where the kernel identifies the caller. Omit 'reveal', or use the local socket.";
+    private const string JsonRequiredMessage =
+        "A change over the network needs the header 'Content-Type: application/json', which protects against cross-site requests.";
+    private const string SecretsLocalOnlyMessage =
+        "Secrets are shown only on the local socket, where the kernel identifies the caller. Omit 'reveal', or use the local socket.";
     private static readonly JsonFormatter Formatter = new(JsonFormatter.Settings.Default.WithFormatDefaultValues(true));
 
     /// <summary>Creates the API from the public services of a gRPC server.</summary>
@@ -34,14 +36,32 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
         var services = grpc.Services;
         var stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         var methods = new Dictionary<string, JsonMethod>(StringComparer.Ordinal);
-        foreach (var type in ((IEndpointRouteBuilder)grpc).DataSources.SelectMany(source => source.Endpoints)
-            .Select(endpoint => endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()?.ServiceType).OfType<Type>().Distinct())
+        foreach (
+            var type in ((IEndpointRouteBuilder)grpc)
+                .DataSources.SelectMany(source => source.Endpoints)
+                .Select(endpoint => endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()?.ServiceType)
+                .OfType<Type>()
+                .Distinct()
+        )
         {
             var generated = type.GetCustomAttribute<BindServiceMethodAttribute>()!;
-            if (generated.BindType.GetProperty("Descriptor")?.GetValue(null) is Google.Protobuf.Reflection.ServiceDescriptor { File.Package: PublicPackage } descriptor)
+            if (
+                generated.BindType.GetProperty("Descriptor")?.GetValue(null) is Google.Protobuf.Reflection.ServiceDescriptor
+                {
+                    File.Package: PublicPackage
+                } descriptor
+            )
             {
-                var binder = new JsonServiceBinder(descriptor, methods, services.GetRequiredService<AuditLog>(), services.GetRequiredService<CallErrors>(), stopping);
-                generated.BindType.GetMethods().Single(method => method.Name == generated.BindMethodName && method.GetParameters().Length == 2)
+                var binder = new JsonServiceBinder(
+                    descriptor,
+                    methods,
+                    services.GetRequiredService<AuditLog>(),
+                    services.GetRequiredService<CallErrors>(),
+                    stopping
+                );
+                generated
+                    .BindType.GetMethods()
+                    .Single(method => method.Name == generated.BindMethodName && method.GetParameters().Length == 2)
                     .Invoke(null, [binder, services.GetRequiredService(type)]);
             }
         }
@@ -64,12 +84,17 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
             if (path.Length == 0)
             {
                 http.Response.ContentType = ContentType;
-                await http.Response.WriteAsync(List(mayChange: FindPostRejection(http) is null).ToJsonString() + "\n", http.RequestAborted);
+                await http.Response.WriteAsync(
+                    List(mayChange: FindPostRejection(http) is null).ToJsonString() + "\n",
+                    http.RequestAborted
+                );
                 return;
             }
 
             var method = methods.GetValueOrDefault(path)
-                ?? throw Errors.NotFound($"There is no method '{Clip.To(path, 80)}'; GET /v1 lists them.{SpellingSuggestion.Hint(Clip.To(path, 80), methods.Keys)}");
+                ?? throw Errors.NotFound(
+                    $"There is no method '{Clip.To(path, 80)}'; GET /v1 lists them.{SpellingSuggestion.Hint(Clip.To(path, 80), methods.Keys)}"
+                );
             Authorize(http, method);
             var request = await JsonRequest.ReadAsync(http.Request, method.Request);
             if (MethodAccess.RevealsSecrets(request) && !RequestOrigin.IsLocalSocket(http))
@@ -92,7 +117,14 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
     private void Authorize(HttpContext http, JsonMethod method)
     {
         var isPost = HttpMethods.IsPost(http.Request.Method);
-        if (isPost && (FindPostRejection(http) ?? (RequestOrigin.IsLocalSocket(http) || http.Request.HasJsonContentType() ? null : JsonRequiredMessage)) is { } reason)
+        if (
+            isPost
+            && (
+                FindPostRejection(http)
+                ?? (RequestOrigin.IsLocalSocket(http) || http.Request.HasJsonContentType() ? null : JsonRequiredMessage)
+            )
+                is { } reason
+        )
         {
             throw Reject(http, method, reason);
         }
@@ -100,7 +132,12 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
         if (!isPost && (method.Changes || !HttpMethods.IsGet(http.Request.Method)))
         {
             http.Response.Headers.Allow = method.Changes ? "POST" : "GET, POST";
-            throw new RpcException(new Status(StatusCode.Unimplemented, $"{method.Path} must be called with {http.Response.Headers.Allow}, not with {http.Request.Method}."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.Unimplemented,
+                    $"{method.Path} must be called with {http.Response.Headers.Allow}, not with {http.Request.Method}."
+                )
+            );
         }
     }
 
@@ -128,15 +165,23 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
             : $"The token of {caller.Name} is read-only and allows only GET. Changes need a token with 'operate' in its line of http_token_file. {LocalSocketHint}";
     }
 
-    private JsonObject List(bool mayChange) => new()
-    {
-        ["mayChange"] = mayChange,
-        ["methods"] = new JsonArray([.. methods.Values.OrderBy(method => method.Path, StringComparer.Ordinal).Select(method => (JsonNode)new JsonObject
+    private JsonObject List(bool mayChange) =>
+        new()
         {
-            ["path"] = "/v1/" + method.Path,
-            ["changes"] = method.Changes,
-            ["streams"] = method.Streams,
-            ["takes"] = new JsonArray([.. JsonRequest.Names(method.Request).Select(name => (JsonNode)name)]),
-        })]),
-    };
+            ["mayChange"] = mayChange,
+            ["methods"] = new JsonArray([
+                .. methods
+                    .Values.OrderBy(method => method.Path, StringComparer.Ordinal)
+                    .Select(method =>
+                        (JsonNode)
+                            new JsonObject
+                            {
+                                ["path"] = "/v1/" + method.Path,
+                                ["changes"] = method.Changes,
+                                ["streams"] = method.Streams,
+                                ["takes"] = new JsonArray([.. JsonRequest.Names(method.Request).Select(name => (JsonNode)name)]),
+                            }
+                    ),
+            ]),
+        };
 }

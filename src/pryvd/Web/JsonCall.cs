@@ -31,9 +31,11 @@ internal sealed class JsonCall(string method, HttpContext http, CancellationToke
 
     protected override AuthContext AuthContextCore { get; } = new(null, []);
 
-    protected override IDictionary<object, object> UserStateCore { get; } = new Dictionary<object, object> { [RequestKey] = http };
+    protected override IDictionary<object, object> UserStateCore { get; } =
+        new Dictionary<object, object> { [RequestKey] = http };
 
-    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException();
+    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+        throw new NotSupportedException();
 
     /// <summary>Flushes the headers, so that the client knows that the stream has started.</summary>
     protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => http.Response.Body.FlushAsync(cancel);

@@ -19,10 +19,17 @@ internal static partial class JsonErrors
     /// </summary>
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public static byte[] Text(Status status) => Encoding.UTF8.GetBytes(new JsonObject
-    {
-        ["error"] = new JsonObject { ["code"] = WordBoundary().Replace(status.StatusCode.ToString(), "_$0").ToUpperInvariant(), ["message"] = status.Detail },
-    }.ToJsonString(Readable) + "\n");
+    public static byte[] Text(Status status) =>
+        Encoding.UTF8.GetBytes(
+            new JsonObject
+            {
+                ["error"] = new JsonObject
+                {
+                    ["code"] = WordBoundary().Replace(status.StatusCode.ToString(), "_$0").ToUpperInvariant(),
+                    ["message"] = status.Detail,
+                },
+            }.ToJsonString(Readable) + "\n"
+        );
 
     /// <summary>Writes an error response. The response must not have started yet.</summary>
     public static async Task WriteAsync(HttpContext http, Status status)
@@ -32,20 +39,21 @@ internal static partial class JsonErrors
         await http.Response.Body.WriteAsync(Text(status), http.RequestAborted);
     }
 
-    private static int HttpStatus(StatusCode code) => code switch
-    {
-        StatusCode.InvalidArgument or StatusCode.OutOfRange => StatusCodes.Status400BadRequest,
-        StatusCode.Unauthenticated => StatusCodes.Status401Unauthorized,
-        StatusCode.PermissionDenied => StatusCodes.Status403Forbidden,
-        StatusCode.NotFound => StatusCodes.Status404NotFound,
-        StatusCode.FailedPrecondition or StatusCode.Aborted or StatusCode.AlreadyExists => StatusCodes.Status409Conflict,
-        StatusCode.ResourceExhausted => StatusCodes.Status429TooManyRequests,
-        StatusCode.Cancelled => StatusCodes.Status499ClientClosedRequest,
-        StatusCode.Unimplemented => StatusCodes.Status405MethodNotAllowed,
-        StatusCode.Unavailable => StatusCodes.Status503ServiceUnavailable,
-        StatusCode.DeadlineExceeded => StatusCodes.Status504GatewayTimeout,
-        _ => StatusCodes.Status500InternalServerError,
-    };
+    private static int HttpStatus(StatusCode code) =>
+        code switch
+        {
+            StatusCode.InvalidArgument or StatusCode.OutOfRange => StatusCodes.Status400BadRequest,
+            StatusCode.Unauthenticated => StatusCodes.Status401Unauthorized,
+            StatusCode.PermissionDenied => StatusCodes.Status403Forbidden,
+            StatusCode.NotFound => StatusCodes.Status404NotFound,
+            StatusCode.FailedPrecondition or StatusCode.Aborted or StatusCode.AlreadyExists => StatusCodes.Status409Conflict,
+            StatusCode.ResourceExhausted => StatusCodes.Status429TooManyRequests,
+            StatusCode.Cancelled => StatusCodes.Status499ClientClosedRequest,
+            StatusCode.Unimplemented => StatusCodes.Status405MethodNotAllowed,
+            StatusCode.Unavailable => StatusCodes.Status503ServiceUnavailable,
+            StatusCode.DeadlineExceeded => StatusCodes.Status504GatewayTimeout,
+            _ => StatusCodes.Status500InternalServerError,
+        };
 
     [GeneratedRegex("(?<=[a-z])[A-Z]")]
     private static partial Regex WordBoundary();

@@ -24,7 +24,14 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     public JsonLines(HttpContext http)
     {
         _http = http;
-        var isRequested = ushort.TryParse(http.Request.Headers[KeepAliveHeader], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) && seconds > 0;
+        var isRequested =
+            ushort.TryParse(
+                http.Request.Headers[KeepAliveHeader],
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out var seconds
+            )
+            && seconds > 0;
         _timer = new PeriodicTimer(isRequested ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan);
         _keepAlive = KeepAliveAsync();
     }

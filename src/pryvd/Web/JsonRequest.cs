@@ -33,8 +33,15 @@ internal static class JsonRequest
     }
 
     /// <summary>Returns the query parameters of a request type: its fields, with those of nested messages after a dot.</summary>
-    public static IEnumerable<(string Name, FieldDescriptor Field)> Parameters(MessageDescriptor type) => type.Fields.InDeclarationOrder().Where(field => !field.IsRepeated)
-        .SelectMany(field => field.FieldType == FieldType.Message ? Parameters(field.MessageType).Select(inner => ($"{field.JsonName}.{inner.Name}", inner.Field)) : [(field.JsonName, field)]);
+    public static IEnumerable<(string Name, FieldDescriptor Field)> Parameters(MessageDescriptor type) =>
+        type
+            .Fields.InDeclarationOrder()
+            .Where(field => !field.IsRepeated)
+            .SelectMany(field =>
+                field.FieldType == FieldType.Message
+                    ? Parameters(field.MessageType).Select(inner => ($"{field.JsonName}.{inner.Name}", inner.Field))
+                    : [(field.JsonName, field)]
+            );
 
     public static IEnumerable<string> Names(MessageDescriptor type) => Parameters(type).Select(parameter => parameter.Name);
 
@@ -57,7 +64,8 @@ internal static class JsonRequest
         {
             return Parser.Parse(json, type);
         }
-        catch (Exception exception) when (exception is InvalidProtocolBufferException or InvalidJsonException or ArgumentException)
+        catch (Exception exception)
+            when (exception is InvalidProtocolBufferException or InvalidJsonException or ArgumentException)
         {
             throw Errors.Invalid($"This is not a valid {type.Name}: {exception.Message}");
         }
@@ -66,10 +74,14 @@ internal static class JsonRequest
     private static void Set(JsonObject json, MessageDescriptor type, string name, string value)
     {
         var segments = name.Split('.', 2);
-        var field = type.Fields.InDeclarationOrder().FirstOrDefault(known => !known.IsRepeated && (known.JsonName == segments[0] || known.Name == segments[0]));
+        var field = type
+            .Fields.InDeclarationOrder()
+            .FirstOrDefault(known => !known.IsRepeated && (known.JsonName == segments[0] || known.Name == segments[0]));
         if (field is null || (field.FieldType == FieldType.Message) != (segments.Length == 2))
         {
-            throw Errors.Invalid($"Unknown parameter '{Clip.To(name, 80)}'. Valid parameters: {string.Join(", ", Names(type).DefaultIfEmpty("none"))}.");
+            throw Errors.Invalid(
+                $"Unknown parameter '{Clip.To(name, 80)}'. Valid parameters: {string.Join(", ", Names(type).DefaultIfEmpty("none"))}."
+            );
         }
 
         if (segments.Length == 2)

@@ -16,20 +16,33 @@ namespace Pryvd.Web;
 /// <param name="errors">The inner interceptor.</param>
 /// <param name="stopping">Ends streams when the daemon stops.</param>
 internal sealed class JsonServiceBinder(
-    ServiceDescriptor service, Dictionary<string, JsonMethod> methods, AuditLog audit, CallErrors errors, CancellationToken stopping) : ServiceBinderBase
+    ServiceDescriptor service,
+    Dictionary<string, JsonMethod> methods,
+    AuditLog audit,
+    CallErrors errors,
+    CancellationToken stopping
+) : ServiceBinderBase
 {
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-        Add(method, async (request, http) =>
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        UnaryServerMethod<TRequest, TResponse>? handler
+    ) => Add(method, async (request, http) =>
         {
             var call = new JsonCall(method.FullName, http, http.RequestAborted);
-            var reply = await audit.UnaryServerHandler(
-                (TRequest)request, call, (r, c) => errors.UnaryServerHandler(r, c, handler!));
+            var reply = await audit.UnaryServerHandler((TRequest)request, call, (r, c) =>
+                errors.UnaryServerHandler(r, c, handler!)
+            );
             http.Response.ContentType = JsonApi.ContentType;
-            await http.Response.Body.WriteAsync(Encoding.UTF8.GetBytes(JsonApi.Format((IMessage)reply) + "\n"), http.RequestAborted);
+            await http.Response.Body.WriteAsync(
+                Encoding.UTF8.GetBytes(JsonApi.Format((IMessage)reply) + "\n"),
+                http.RequestAborted
+            );
         });
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Add(method, async (request, http) =>
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        ServerStreamingServerMethod<TRequest, TResponse>? handler
+    ) => Add(method, async (request, http) =>
         {
             using var end = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, stopping);
             await using var lines = new JsonLines<TResponse>(http);
@@ -37,8 +50,11 @@ internal sealed class JsonServiceBinder(
             try
             {
                 await audit.ServerStreamingServerHandler(
-                    (TRequest)request, lines, new JsonCall(method.FullName, http, end.Token),
-                    (r, l, c) => errors.ServerStreamingServerHandler(r, l, c, handler!));
+                    (TRequest)request,
+                    lines,
+                    new JsonCall(method.FullName, http, end.Token),
+                    (r, l, c) => errors.ServerStreamingServerHandler(r, l, c, handler!)
+                );
             }
             catch (RpcException failure) when (http.Response.HasStarted)
             {
@@ -49,21 +65,32 @@ internal sealed class JsonServiceBinder(
     /// <summary>
     /// Client streaming is not exposed, because HTTP/1.1 supports it poorly. Artifacts are uploaded with the CLI.
     /// </summary>
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler)
-    {
-    }
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        ClientStreamingServerMethod<TRequest, TResponse>? handler
+    ) { }
 
     /// <summary>Duplex streaming is not exposed, because HTTP/1.1 supports it poorly.</summary>
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler)
-    {
-    }
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        DuplexStreamingServerMethod<TRequest, TResponse>? handler
+    ) { }
 
     private void Add(IMethod method, Func<IMessage, HttpContext, Task> handle)
     {
         var path = $"{service.Name}/{method.Name}";
         var descriptor = service.FindMethodByName(method.Name);
-        methods.Add(path, new JsonMethod(
-            path, MethodAccess.IsWrite(method.FullName), method.Type == MethodType.ServerStreaming, descriptor.InputType, descriptor.OutputType, handle));
+        methods.Add(
+            path,
+            new JsonMethod(
+                path,
+                MethodAccess.IsWrite(method.FullName),
+                method.Type == MethodType.ServerStreaming,
+                descriptor.InputType,
+                descriptor.OutputType,
+                handle
+            )
+        );
     }
 }
 
@@ -74,7 +101,14 @@ internal sealed class JsonServiceBinder(
 /// <param name="Request">The request type.</param>
 /// <param name="Reply">The reply type.</param>
 /// <param name="HandleAsync">Calls the method and writes the reply.</param>
-internal sealed record JsonMethod(string Path, bool Changes, bool Streams, MessageDescriptor Request, MessageDescriptor Reply, Func<IMessage, HttpContext, Task> HandleAsync)
+internal sealed record JsonMethod(
+    string Path,
+    bool Changes,
+    bool Streams,
+    MessageDescriptor Request,
+    MessageDescriptor Reply,
+    Func<IMessage, HttpContext, Task> HandleAsync
+)
 {
     /// <summary>
     /// Whether the method needs a POST body, because it changes state or a query string cannot express its request.

@@ -13,16 +13,17 @@ internal sealed class OpenApi
     private readonly JsonObject _paths = [];
     private readonly JsonObject _schemas = new() { ["Failure"] = Failure() };
 
-    private OpenApi()
-    {
-    }
+    private OpenApi() { }
 
     public static string Generate(IEnumerable<JsonMethod> methods)
     {
         var document = new OpenApi();
         foreach (var method in methods)
         {
-            document._paths[$"/v1/{method.Path}"] = new JsonObject { [method.NeedsBody ? "post" : "get"] = document.Operation(method) };
+            document._paths[$"/v1/{method.Path}"] = new JsonObject
+            {
+                [method.NeedsBody ? "post" : "get"] = document.Operation(method),
+            };
         }
 
         return new JsonObject
@@ -35,7 +36,10 @@ internal sealed class OpenApi
             ["components"] = new JsonObject
             {
                 ["schemas"] = document._schemas,
-                ["securitySchemes"] = new JsonObject { ["token"] = new JsonObject { ["type"] = "http", ["scheme"] = "bearer" } },
+                ["securitySchemes"] = new JsonObject
+                {
+                    ["token"] = new JsonObject { ["type"] = "http", ["scheme"] = "bearer" },
+                },
             },
         }.ToJsonString();
     }
@@ -48,7 +52,11 @@ internal sealed class OpenApi
             ["tags"] = new JsonArray(method.Path.Split('/')[0]),
             ["responses"] = new JsonObject
             {
-                ["200"] = Response(method.Streams ? "A message on each line" : "Done", method.Streams ? JsonApi.LinesContentType : JsonApi.ContentType, SchemaOf(method.Reply)),
+                ["200"] = Response(
+                    method.Streams ? "A message on each line" : "Done",
+                    method.Streams ? JsonApi.LinesContentType : JsonApi.ContentType,
+                    SchemaOf(method.Reply)
+                ),
                 ["default"] = Response("What went wrong", JsonApi.ContentType, Reference("Failure")),
             },
         };
@@ -58,8 +66,19 @@ internal sealed class OpenApi
         }
         else
         {
-            operation["parameters"] = new JsonArray([.. JsonRequest.Parameters(method.Request)
-                .Select(field => (JsonNode)new JsonObject { ["name"] = field.Name, ["in"] = "query", ["schema"] = ValueSchema(field.Field) })]);
+            operation["parameters"] = new JsonArray([
+                .. JsonRequest
+                    .Parameters(method.Request)
+                    .Select(field =>
+                        (JsonNode)
+                            new JsonObject
+                            {
+                                ["name"] = field.Name,
+                                ["in"] = "query",
+                                ["schema"] = ValueSchema(field.Field),
+                            }
+                    ),
+            ]);
         }
 
         return operation;
@@ -77,7 +96,11 @@ internal sealed class OpenApi
             {
                 properties[field.JsonName] = field switch
                 {
-                    { IsMap: true } => new JsonObject { ["type"] = "object", ["additionalProperties"] = ValueSchema(field.MessageType.FindFieldByName("value")) },
+                    { IsMap: true } => new JsonObject
+                    {
+                        ["type"] = "object",
+                        ["additionalProperties"] = ValueSchema(field.MessageType.FindFieldByName("value")),
+                    },
                     { IsRepeated: true } => new JsonObject { ["type"] = "array", ["items"] = ValueSchema(field) },
                     _ => ValueSchema(field),
                 };
@@ -88,28 +111,43 @@ internal sealed class OpenApi
     }
 
     /// <summary>Returns the schema of a single value in protobuf's JSON mapping.</summary>
-    private JsonObject ValueSchema(FieldDescriptor field) => field.FieldType switch
-    {
-        FieldType.Message => SchemaOf(field.MessageType),
-        FieldType.Bool => Type("boolean"),
-        FieldType.Double or FieldType.Float => Type("number"),
-        FieldType.Int32 or FieldType.UInt32 or FieldType.SInt32 or FieldType.Fixed32 or FieldType.SFixed32 => Type("integer"),
-        FieldType.Int64 or FieldType.UInt64 or FieldType.SInt64 or FieldType.Fixed64 or FieldType.SFixed64 => Type("string", "int64"),
-        FieldType.Bytes => Type("string", "byte"),
-        _ => Type("string"),
-    };
+    private JsonObject ValueSchema(FieldDescriptor field) =>
+        field.FieldType switch
+        {
+            FieldType.Message => SchemaOf(field.MessageType),
+            FieldType.Bool => Type("boolean"),
+            FieldType.Double or FieldType.Float => Type("number"),
+            FieldType.Int32 or FieldType.UInt32 or FieldType.SInt32 or FieldType.Fixed32 or FieldType.SFixed32 => Type("integer"),
+            FieldType.Int64 or FieldType.UInt64 or FieldType.SInt64 or FieldType.Fixed64 or FieldType.SFixed64 => Type(
+                "string",
+                "int64"
+            ),
+            FieldType.Bytes => Type("string", "byte"),
+            _ => Type("string"),
+        };
 
-    private static JsonObject Type(string type, string? format = null) => format is null ? new() { ["type"] = type } : new() { ["type"] = type, ["format"] = format };
+    private static JsonObject Type(string type, string? format = null) =>
+        format is null ? new() { ["type"] = type } : new() { ["type"] = type, ["format"] = format };
 
     private static JsonObject Reference(string name) => new() { ["$ref"] = $"#/components/schemas/{name}" };
 
-    private static JsonObject Content(string type, JsonObject schema) => new() { [type] = new JsonObject { ["schema"] = schema } };
+    private static JsonObject Content(string type, JsonObject schema) =>
+        new() { [type] = new JsonObject { ["schema"] = schema } };
 
-    private static JsonObject Response(string description, string type, JsonObject schema) => new() { ["description"] = description, ["content"] = Content(type, schema) };
+    private static JsonObject Response(string description, string type, JsonObject schema) =>
+        new() { ["description"] = description, ["content"] = Content(type, schema) };
 
-    private static JsonObject Failure() => new()
-    {
-        ["type"] = "object",
-        ["properties"] = new JsonObject { ["error"] = new JsonObject { ["type"] = "object", ["properties"] = new JsonObject { ["code"] = Type("string"), ["message"] = Type("string") } } },
-    };
+    private static JsonObject Failure() =>
+        new()
+        {
+            ["type"] = "object",
+            ["properties"] = new JsonObject
+            {
+                ["error"] = new JsonObject
+                {
+                    ["type"] = "object",
+                    ["properties"] = new JsonObject { ["code"] = Type("string"), ["message"] = Type("string") },
+                },
+            },
+        };
 }

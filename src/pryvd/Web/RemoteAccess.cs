@@ -39,12 +39,19 @@ internal sealed class RemoteAccess
     /// <summary>Returns null if no certificate and token file are configured.</summary>
     /// <exception cref="StartupException">A file cannot be used; the message says why.</exception>
     public static RemoteAccess? Create(DaemonOptions options, Serilog.ILogger log) =>
-        options is { HttpCertificate: { } certificate, HttpTokenFile: { } tokens } ? new RemoteAccess(ReadCertificate(certificate), ReadTokens(tokens), log) : null;
+        options is { HttpCertificate: { } certificate, HttpTokenFile: { } tokens }
+            ? new RemoteAccess(ReadCertificate(certificate), ReadTokens(tokens), log)
+            : null;
 
     /// <summary>Returns the errors in these files that would prevent the daemon from starting.</summary>
-    public static IReadOnlyList<ConfigError> Validate(DaemonOptions options) => options is { HttpCertificate: { } certificate, HttpTokenFile: { } tokens }
-        ? [.. ValidateFile("http_certificate", () => ReadCertificate(certificate)), .. ValidateFile("http_token_file", () => ReadTokens(tokens))]
-        : [];
+    public static IReadOnlyList<ConfigError> Validate(DaemonOptions options) =>
+        options is { HttpCertificate: { } certificate, HttpTokenFile: { } tokens }
+            ?
+            [
+                .. ValidateFile("http_certificate", () => ReadCertificate(certificate)),
+                .. ValidateFile("http_token_file", () => ReadTokens(tokens)),
+            ]
+            : [];
 
     /// <summary>
     /// Accepts a bearer token, or a token given as the Basic password by a browser. On success, the caller's identity is attached
@@ -71,7 +78,10 @@ internal sealed class RemoteAccess
 
     private static string? TokenOf(string header)
     {
-        if (!AuthenticationHeaderValue.TryParse(header, out var authorization) || authorization.Parameter is not { Length: > 0 } text)
+        if (
+            !AuthenticationHeaderValue.TryParse(header, out var authorization)
+            || authorization.Parameter is not { Length: > 0 } text
+        )
         {
             return null;
         }
@@ -80,25 +90,30 @@ internal sealed class RemoteAccess
         return authorization.Scheme.ToUpperInvariant() switch
         {
             "BEARER" => text,
-            "BASIC" when Convert.TryFromBase64String(text, decoded, out var length) && Encoding.UTF8.GetString(decoded, 0, length).Split(':', 2) is [_, var password] => password,
+            "BASIC"
+                when Convert.TryFromBase64String(text, decoded, out var length)
+                    && Encoding.UTF8.GetString(decoded, 0, length).Split(':', 2) is [_, var password] => password,
             _ => null,
         };
     }
 
     private static SslStreamCertificateContext ReadCertificate(string path) => WrapErrors(path, () =>
-    {
-        RequirePrivate(path);
-        var text = BoundedFile.ReadText(path, MaxCertificateBytes) ?? throw new StartupException($"{path} exceeds the limit of {MaxCertificateBytes} bytes. It must contain a certificate, its key and any intermediate certificates, as PEM.");
-        var chain = new X509Certificate2Collection();
-        chain.ImportFromPem(text);
-        return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(text, text), chain, offline: true);
-    });
+        {
+            RequirePrivate(path);
+            var text = BoundedFile.ReadText(path, MaxCertificateBytes)
+                ?? throw new StartupException(
+                    $"{path} exceeds the limit of {MaxCertificateBytes} bytes. It must contain a certificate, its key and any intermediate certificates, as PEM."
+                );
+            var chain = new X509Certificate2Collection();
+            chain.ImportFromPem(text);
+            return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(text, text), chain, offline: true);
+        });
 
     private static IReadOnlyList<HttpToken> ReadTokens(string path) => WrapErrors(path, () =>
-    {
-        RequirePrivate(path);
-        return HttpToken.ReadAll(path);
-    });
+        {
+            RequirePrivate(path);
+            return HttpToken.ReadAll(path);
+        });
 
     private static IEnumerable<ConfigError> ValidateFile(string setting, Func<object> read)
     {
@@ -117,7 +132,9 @@ internal sealed class RemoteAccess
     {
         if ((File.GetUnixFileMode(path) & OpenToAll) != 0)
         {
-            throw new StartupException($"{path} can be read or changed by all users of this machine. Fix this with 'chmod 600 {path}'.");
+            throw new StartupException(
+                $"{path} can be read or changed by all users of this machine. Fix this with 'chmod 600 {path}'."
+            );
         }
     }
 
@@ -127,7 +144,8 @@ internal sealed class RemoteAccess
         {
             return read();
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        catch (Exception failure)
+            when (failure is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
             throw new StartupException($"{path} cannot be used for HTTP: {failure.Message}", failure);
         }

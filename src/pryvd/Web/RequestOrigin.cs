@@ -30,7 +30,8 @@ internal static class RequestOrigin
             : null;
     }
 
-    private static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
+    private static bool IsLoopback(string host) =>
+        host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
     /// <summary>Navigating here through a link on another site is allowed.</summary>
     private static bool IsCrossSite(HttpRequest request) =>

@@ -40,14 +40,26 @@ internal sealed class WebServer : IAsyncDisposable
     /// <param name="port">Null to serve only the local socket.</param>
     /// <param name="callers">Authenticates callers on other machines; null if the port is local only.</param>
     /// <exception cref="StartupException">The port cannot be bound.</exception>
-    public static async Task<WebServer> StartAsync(Http1ConnectionListener connections, WebApplication grpc, NodeMetrics metrics, IPEndPoint? port, Serilog.ILogger log, RemoteAccess? callers = null)
+    public static async Task<WebServer> StartAsync(
+        Http1ConnectionListener connections,
+        WebApplication grpc,
+        NodeMetrics metrics,
+        IPEndPoint? port,
+        Serilog.ILogger log,
+        RemoteAccess? callers = null
+    )
     {
         var server = new WebServer(() => StartAppAsync(connections, grpc, metrics, port, log, callers));
         connections.EnsureServerStarted = () => server._app.Value;
         if (port is not null)
         {
             await server._app.Value;
-            log.Information(callers is null ? "The dashboard is at http://{Address}/ for all users of this machine" : "The dashboard is at https://{Address}/ for callers with a token", port);
+            log.Information(
+                callers is null
+                    ? "The dashboard is at http://{Address}/ for all users of this machine"
+                    : "The dashboard is at https://{Address}/ for callers with a token",
+                port
+            );
         }
 
         return server;
@@ -60,15 +72,19 @@ internal sealed class WebServer : IAsyncDisposable
     private static void LimitConnections(ListenOptions listen)
     {
         var limiter = new ConnectionLimiter(MaxConnections);
-        listen.Use(next => async connection =>
-        {
-            using var slot = limiter.TryAcquire(() => connection.Abort(new ConnectionAbortedException("This idle connection was closed to admit a new one.")));
-            if (slot is not null)
+        listen.Use(next =>
+            async connection =>
             {
-                connection.Features.Set(slot);
-                await next(connection);
+                using var slot = limiter.TryAcquire(() =>
+                    connection.Abort(new ConnectionAbortedException("This idle connection was closed to admit a new one."))
+                );
+                if (slot is not null)
+                {
+                    connection.Features.Set(slot);
+                    await next(connection);
+                }
             }
-        });
+        );
     }
 
     private async Task IfRunningAsync(Func<WebApplication, Task> end)
@@ -79,7 +95,14 @@ internal sealed class WebServer : IAsyncDisposable
         }
     }
 
-    private static async Task<WebApplication> StartAppAsync(Http1ConnectionListener connections, WebApplication grpc, NodeMetrics metrics, IPEndPoint? port, Serilog.ILogger log, RemoteAccess? callers)
+    private static async Task<WebApplication> StartAppAsync(
+        Http1ConnectionListener connections,
+        WebApplication grpc,
+        NodeMetrics metrics,
+        IPEndPoint? port,
+        Serilog.ILogger log,
+        RemoteAccess? callers
+    )
     {
         var builder = ServerApp.CreateBuilder(log);
         builder.Services.AddSingleton<IConnectionListenerFactory>(connections);
@@ -96,7 +119,13 @@ internal sealed class WebServer : IAsyncDisposable
                     LimitConnections(listen);
                     if (callers is not null)
                     {
-                        listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(callers.Tls), HandshakeTimeout = HandshakeTimeout });
+                        listen.UseHttps(
+                            new TlsHandshakeCallbackOptions
+                            {
+                                OnConnection = _ => ValueTask.FromResult(callers.Tls),
+                                HandshakeTimeout = HandshakeTimeout,
+                            }
+                        );
                     }
                 });
             }
@@ -111,7 +140,10 @@ internal sealed class WebServer : IAsyncDisposable
         catch (IOException exception)
         {
             await app.DisposeAsync();
-            throw new StartupException($"The HTTP port {port} cannot be bound: {exception.Message} Stop what uses it, or choose another with --http.", exception);
+            throw new StartupException(
+                $"The HTTP port {port} cannot be bound: {exception.Message} Stop what uses it, or choose another with --http.",
+                exception
+            );
         }
     }
 }

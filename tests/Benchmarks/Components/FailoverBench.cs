@@ -11,7 +11,8 @@ namespace Benchmarks.Components;
 /// </summary>
 internal sealed class FailoverBench(BenchOptions options, TextWriter output)
 {
-    private const string Yaml = "component: mover\ncommand: [sleep, \"1000000\"]\nhome: anywhere\nchecks:\n  - command: [\"true\"]\n    every: 1s\n";
+    private const string Yaml =
+        "component: mover\ncommand: [sleep, \"1000000\"]\nhome: anywhere\nchecks:\n  - command: [\"true\"]\n    every: 1s\n";
     private const string Instance = "mover/0";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
@@ -20,22 +21,40 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
         output.WriteLine("From a node's death to its instance healthy on another node; three daemons, one machine");
         foreach (var deadTimeoutMs in (int[])[5_000, 1_500])
         {
-            foreach (var (name, isKill, leads) in ((string, bool, bool)[])[("kill -9 of all", true, false), ("SIGSTOP of all", false, false), ("kill -9 of all, it led", true, true)])
+            foreach (
+                var (name, isKill, leads) in ((string, bool, bool)[])
+                    [("kill -9 of all", true, false), ("SIGSTOP of all", false, false), ("kill -9 of all, it led", true, true)]
+            )
             {
                 var times = await TimesAsync(deadTimeoutMs, isKill, leads, stop);
-                output.WriteLine($"  dead timeout {deadTimeoutMs / 1_000.0,3} s, {name,-24} {Spread.Format(times)}");
+                output.WriteLine($"  dead timeout {deadTimeoutMs / 1_000.0, 3} s, {name, -24} {Spread.Format(times)}");
             }
         }
 
-        output.WriteLine("For comparison, measured on this class of machine: Pacemaker's defaults 8.5 s, with token 1000 4.5 s; Redis Sentinel's defaults 30 s, at down-after 1 s 1.4 s");
+        output.WriteLine(
+            "For comparison, measured on this class of machine: Pacemaker's defaults 8.5 s, with token 1000 4.5 s; Redis Sentinel's defaults 30 s, at down-after 1 s 1.4 s"
+        );
     }
 
     private async Task<List<double>> TimesAsync(int deadTimeoutMs, bool isKill, bool leads, CancellationToken stop)
     {
         await using var nodes = await Nodes.FormAsync(options.Pryvd, options.Directory, 3, stop);
-        await nodes.CliAsync(nodes.All[0], ["var", "set", string.Create(CultureInfo.InvariantCulture, $"pryvd.dead_timeout_ms={deadTimeoutMs}")], stop);
+        await nodes.CliAsync(
+            nodes.All[0],
+            ["var", "set", string.Create(CultureInfo.InvariantCulture, $"pryvd.dead_timeout_ms={deadTimeoutMs}")],
+            stop
+        );
         await new Pryv.V1.Components.ComponentsClient(nodes.All[0].Channel).ApplyComponentsAsync(
-            new ApplyComponentsRequest { Files = { new ComponentFile { Name = "mover.yaml", Yaml = Yaml } } }, deadline: DateTime.UtcNow.AddSeconds(10), cancellationToken: stop);
+            new ApplyComponentsRequest
+            {
+                Files =
+                {
+                    new ComponentFile { Name = "mover.yaml", Yaml = Yaml },
+                },
+            },
+            deadline: DateTime.UtcNow.AddSeconds(10),
+            cancellationToken: stop
+        );
         var times = new List<double>();
         for (var i = 0; i < options.Pairs; i++)
         {
@@ -51,7 +70,10 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
         var host = await FindHostAsync(nodes, stop);
         await ArrangeLeadershipAsync(nodes, host, leads, stop);
         var witness = nodes.All.First(node => node != host);
-        using var watch = new Pryv.V1.Components.ComponentsClient(witness.Channel).WatchInstances(new WatchInstancesRequest { Component = "mover" }, cancellationToken: stop);
+        using var watch = new Pryv.V1.Components.ComponentsClient(witness.Channel).WatchInstances(
+            new WatchInstancesRequest { Component = "mover" },
+            cancellationToken: stop
+        );
         var moved = WaitForMoveAsync(watch.ResponseStream, host.Name, stop);
 
         var died = Stopwatch.GetTimestamp();
@@ -77,7 +99,11 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
         return Stopwatch.GetElapsedTime(died, healthyAt).TotalSeconds;
     }
 
-    private static async Task<long> WaitForMoveAsync(IAsyncStreamReader<InstanceChange> changes, string from, CancellationToken stop)
+    private static async Task<long> WaitForMoveAsync(
+        IAsyncStreamReader<InstanceChange> changes,
+        string from,
+        CancellationToken stop
+    )
     {
         while (await changes.MoveNext(stop))
         {
@@ -93,21 +119,30 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
     private static async Task<NodeProcess> FindHostAsync(Nodes nodes, CancellationToken stop)
     {
         NodeProcess? host = null;
-        await Until.HoldsAsync("the instance is healthy", async () =>
-        {
-            try
+        await Until.HoldsAsync(
+            "the instance is healthy",
+            async () =>
             {
-                var reply = await new Pryv.V1.Components.ComponentsClient(nodes.All[0].Channel).GetComponentAsync(
-                    new GetComponentRequest { Name = "mover", Mode = new ReadMode() }, deadline: DateTime.UtcNow.AddSeconds(2));
-                var instance = reply.Component.Instances.SingleOrDefault(item => item.Id == Instance && item.State == "healthy");
-                host = nodes.All.SingleOrDefault(node => node.Name == instance?.Node);
-                return host is not null;
-            }
-            catch (RpcException)
-            {
-                return false;
-            }
-        }, Timeout, stop);
+                try
+                {
+                    var reply = await new Pryv.V1.Components.ComponentsClient(nodes.All[0].Channel).GetComponentAsync(
+                        new GetComponentRequest { Name = "mover", Mode = new ReadMode() },
+                        deadline: DateTime.UtcNow.AddSeconds(2)
+                    );
+                    var instance = reply.Component.Instances.SingleOrDefault(item =>
+                        item.Id == Instance && item.State == "healthy"
+                    );
+                    host = nodes.All.SingleOrDefault(node => node.Name == instance?.Node);
+                    return host is not null;
+                }
+                catch (RpcException)
+                {
+                    return false;
+                }
+            },
+            Timeout,
+            stop
+        );
         return host!;
     }
 
@@ -118,27 +153,32 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
     private static async Task ArrangeLeadershipAsync(Nodes nodes, NodeProcess host, bool leads, CancellationToken stop)
     {
         var isMoved = false;
-        await Until.HoldsAsync("leadership is where it is to be", async () =>
-        {
-            var leader = await Nodes.LeaderAsync(host);
-            if (leader == host.Name == leads && leader.Length > 0)
+        await Until.HoldsAsync(
+            "leadership is where it is to be",
+            async () =>
             {
-                return true;
-            }
+                var leader = await Nodes.LeaderAsync(host);
+                if (leader == host.Name == leads && leader.Length > 0)
+                {
+                    return true;
+                }
 
-            isMoved = true;
-            var to = leads ? host.Name : nodes.All.First(node => node != host).Name;
-            try
-            {
-                await nodes.CliAsync(host, ["raft", "transfer", to], stop);
-            }
-            catch (BenchException)
-            {
-                // There is no leader, or leadership is changing. Retry.
-            }
+                isMoved = true;
+                var to = leads ? host.Name : nodes.All.First(node => node != host).Name;
+                try
+                {
+                    await nodes.CliAsync(host, ["raft", "transfer", to], stop);
+                }
+                catch (BenchException)
+                {
+                    // There is no leader, or leadership is changing. Retry.
+                }
 
-            return false;
-        }, Timeout, stop);
+                return false;
+            },
+            Timeout,
+            stop
+        );
         await Task.Delay(isMoved ? TimeSpan.FromSeconds(6) : TimeSpan.FromSeconds(1), stop);
     }
 }

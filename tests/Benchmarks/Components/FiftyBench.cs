@@ -21,7 +21,9 @@ internal sealed class FiftyBench(BenchOptions options, TextWriter output)
         await using var nodes = await Nodes.FormAsync(options.Pryvd, options.Directory, Count, stop);
         output.WriteLine($"  formed, joined one after the other, in {Stopwatch.GetElapsedTime(started).TotalSeconds:F0} s");
         await Task.Delay(SettleTime, stop);
-        output.WriteLine($"  memory of all: {nodes.All.Sum(node => node.ProportionalMegabytes()) / 1000:F2} GB (shared pages once); resident of each: {Median.Of(nodes.All.Select(node => node.Daemon.ResidentMegabytes())):F0} MB (aim: 4 GB of all)");
+        output.WriteLine(
+            $"  memory of all: {nodes.All.Sum(node => node.ProportionalMegabytes()) / 1000:F2} GB (shared pages once); resident of each: {Median.Of(nodes.All.Select(node => node.Daemon.ResidentMegabytes())):F0} MB (aim: 4 GB of all)"
+        );
         output.WriteLine($"  total CPU while idle: {await ProcessorAsync(nodes, stop):F0} % of one core");
         var (unreachable, dead) = await MeasureDetectionAsync(nodes, stop);
         output.WriteLine($"  a killed node is called unreachable after {Spread.Format(unreachable)}");
@@ -34,7 +36,9 @@ internal sealed class FiftyBench(BenchOptions options, TextWriter output)
         var before = nodes.All.Sum(node => node.Daemon.ProcessorTime().TotalSeconds);
         var since = Stopwatch.GetTimestamp();
         await Task.Delay(SettleTime, stop);
-        return (nodes.All.Sum(node => node.Daemon.ProcessorTime().TotalSeconds) - before) / Stopwatch.GetElapsedTime(since).TotalSeconds * 100;
+        return (nodes.All.Sum(node => node.Daemon.ProcessorTime().TotalSeconds) - before)
+            / Stopwatch.GetElapsedTime(since).TotalSeconds
+            * 100;
     }
 
     private async Task<(List<double> Unreachable, List<double> Dead)> MeasureDetectionAsync(Nodes nodes, CancellationToken stop)
@@ -43,7 +47,10 @@ internal sealed class FiftyBench(BenchOptions options, TextWriter output)
         for (var i = 0; i < options.Pairs; i++)
         {
             var victim = nodes.All[^(i + 1)];
-            using var watch = new Pryv.V1.Nodes.NodesClient(nodes.All[0].Channel).WatchNodes(new WatchNodesRequest(), cancellationToken: stop);
+            using var watch = new Pryv.V1.Nodes.NodesClient(nodes.All[0].Channel).WatchNodes(
+                new WatchNodesRequest(),
+                cancellationToken: stop
+            );
             var first = WatchDetectionAsync(watch.ResponseStream, victim.Name, stop);
             await Task.Delay(TimeSpan.FromSeconds(1), stop);
             var died = Stopwatch.GetTimestamp();
@@ -58,16 +65,24 @@ internal sealed class FiftyBench(BenchOptions options, TextWriter output)
         return (unreachable, dead);
     }
 
-    private static async Task<(long Unreachable, long Dead)> WatchDetectionAsync(IAsyncStreamReader<NodeChange> changes, string name, CancellationToken stop)
+    private static async Task<(long Unreachable, long Dead)> WatchDetectionAsync(
+        IAsyncStreamReader<NodeChange> changes,
+        string name,
+        CancellationToken stop
+    )
     {
         var unreachable = 0L;
         while (await changes.MoveNext(stop))
         {
             switch (changes.Current.Node)
             {
-                case { State: "unreachable" } node when node.Name == name: unreachable = Stopwatch.GetTimestamp(); break;
-                case { State: "dead" } node when node.Name == name: return (unreachable, Stopwatch.GetTimestamp());
-                default: break;
+                case { State: "unreachable" } node when node.Name == name:
+                    unreachable = Stopwatch.GetTimestamp();
+                    break;
+                case { State: "dead" } node when node.Name == name:
+                    return (unreachable, Stopwatch.GetTimestamp());
+                default:
+                    break;
             }
         }
 

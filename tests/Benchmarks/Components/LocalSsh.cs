@@ -19,7 +19,24 @@ internal sealed class LocalSsh : IDisposable
         Directory.CreateDirectory(_folder);
         Directory.CreateDirectory("/run/sshd");
         Run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", $"{_folder}/key").WaitForExit();
-        _server = Run("/usr/sbin/sshd", "-D", "-f", "/dev/null", "-h", $"{_folder}/key", "-o", $"Port={Port}", "-o", "ListenAddress=127.0.0.1", "-o", $"AuthorizedKeysFile={_folder}/key.pub", "-o", "StrictModes=no", "-o", "PidFile=none");
+        _server = Run(
+            "/usr/sbin/sshd",
+            "-D",
+            "-f",
+            "/dev/null",
+            "-h",
+            $"{_folder}/key",
+            "-o",
+            $"Port={Port}",
+            "-o",
+            "ListenAddress=127.0.0.1",
+            "-o",
+            $"AuthorizedKeysFile={_folder}/key.pub",
+            "-o",
+            "StrictModes=no",
+            "-o",
+            "PidFile=none"
+        );
     }
 
     /// <returns>The duration of the copy, in seconds.</returns>
@@ -27,13 +44,23 @@ internal sealed class LocalSsh : IDisposable
     {
         var to = $"{_folder}/copy";
         var started = Stopwatch.GetTimestamp();
-        using var copy = Run("rsync", "-aHAXS", "--numeric-ids", "-e", $"ssh -p {Port} -i {_folder}/key -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR", $"{from}/", $"127.0.0.1:{to}/");
+        using var copy = Run(
+            "rsync",
+            "-aHAXS",
+            "--numeric-ids",
+            "-e",
+            $"ssh -p {Port} -i {_folder}/key -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR",
+            $"{from}/",
+            $"127.0.0.1:{to}/"
+        );
         await copy.WaitForExitAsync(stop);
         var took = Stopwatch.GetElapsedTime(started).TotalSeconds;
         Directory.Delete(to, recursive: true);
 
         // rsync exits with 23 or 24 if a file grew while it was being read.
-        return copy.ExitCode is 0 or 23 or 24 ? took : throw new BenchException(string.Create(CultureInfo.InvariantCulture, $"rsync over ssh ended with {copy.ExitCode}"));
+        return copy.ExitCode is 0 or 23 or 24
+            ? took
+            : throw new BenchException(string.Create(CultureInfo.InvariantCulture, $"rsync over ssh ended with {copy.ExitCode}"));
     }
 
     public void Dispose()
@@ -47,11 +74,14 @@ internal sealed class LocalSsh : IDisposable
     {
         try
         {
-            return Process.Start(new ProcessStartInfo(program, arguments)) ?? throw new BenchException($"{program} did not start");
+            return Process.Start(new ProcessStartInfo(program, arguments))
+                ?? throw new BenchException($"{program} did not start");
         }
         catch (Win32Exception missing)
         {
-            throw new BenchException($"{program} could not be started: {missing.Message}. The move is compared with rsync over ssh; install both with 'apt install openssh-server rsync'");
+            throw new BenchException(
+                $"{program} could not be started: {missing.Message}. The move is compared with rsync over ssh; install both with 'apt install openssh-server rsync'"
+            );
         }
     }
 }

@@ -4,8 +4,8 @@ using Benchmarks.Products;
 using EndToEnd.Harness;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Pryvd.Rpc;
 using Pryv.V1;
+using Pryvd.Rpc;
 
 namespace Benchmarks.Components;
 
@@ -24,12 +24,37 @@ internal sealed class NodeProcess : IAsyncDisposable
 
     public NodeProcess(string program, string folder, string name, string address, string http)
     {
-        (Name, Address, Http, Socket, _data) = (name, address, http, Path.Combine(folder, $"{name}.s"), Path.Combine(folder, name));
+        (Name, Address, Http, Socket, _data) = (
+            name,
+            address,
+            http,
+            Path.Combine(folder, $"{name}.s"),
+            Path.Combine(folder, name)
+        );
         _daemon = new Daemon(
             program,
-            ["run", "--config", "/dev/null", "--name", name, "--data-dir", _data, "--socket", Socket, "--listen", address, "--log-format", "json", .. http.Length > 0 ? ["--http", http] : Array.Empty<string>()],
-            Path.Combine(folder, $"{name}.log"));
-        Channel = GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(Socket), DisposeHttpClient = true });
+            [
+                "run",
+                "--config",
+                "/dev/null",
+                "--name",
+                name,
+                "--data-dir",
+                _data,
+                "--socket",
+                Socket,
+                "--listen",
+                address,
+                "--log-format",
+                "json",
+                .. http.Length > 0 ? ["--http", http] : Array.Empty<string>(),
+            ],
+            Path.Combine(folder, $"{name}.log")
+        );
+        Channel = GrpcChannel.ForAddress(
+            "http://localhost",
+            new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(Socket), DisposeHttpClient = true }
+        );
     }
 
     public string Name { get; }
@@ -75,8 +100,16 @@ internal sealed class NodeProcess : IAsyncDisposable
     public TimeSpan ProcessorTime()
     {
         const int ticksPerSecond = 100;
-        return TimeSpan.FromSeconds((double)Pids().Sum(pid => ProcFiles.Read(pid, "stat").Split(')')[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries) is { Length: > 14 } fields
-            ? fields[11..15].Sum(column => long.Parse(column, CultureInfo.InvariantCulture)) : 0) / ticksPerSecond);
+        return TimeSpan.FromSeconds(
+            (double)
+                Pids()
+                    .Sum(pid =>
+                        ProcFiles.Read(pid, "stat").Split(')')[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                            is { Length: > 14 } fields
+                            ? fields[11..15].Sum(column => long.Parse(column, CultureInfo.InvariantCulture))
+                            : 0
+                    ) / ticksPerSecond
+        );
     }
 
     public ValueTask DisposeAsync()
@@ -90,7 +123,10 @@ internal sealed class NodeProcess : IAsyncDisposable
     {
         try
         {
-            await new Pryv.V1.Cluster.ClusterClient(Channel).GetStatusAsync(new StatusRequest(), deadline: DateTime.UtcNow.AddSeconds(1));
+            await new Pryv.V1.Cluster.ClusterClient(Channel).GetStatusAsync(
+                new StatusRequest(),
+                deadline: DateTime.UtcNow.AddSeconds(1)
+            );
             return true;
         }
         catch (RpcException)
@@ -105,9 +141,12 @@ internal sealed class NodeProcess : IAsyncDisposable
         ProcFiles.Read(pid, "cmdline").Contains($"\0--data-dir\0{_data}\0", StringComparison.Ordinal)
         || ProcFiles.Read(pid, "environ").Split('\0').Contains($"PRYVD_SOCKET={Socket}");
 
-    private static long Kilobytes(int pid, string name) => ProcFiles.Read(pid, "smaps_rollup").Split('\n')
-        .Where(line => line.StartsWith(name, StringComparison.Ordinal))
-        .Sum(line => long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture));
+    private static long Kilobytes(int pid, string name) =>
+        ProcFiles
+            .Read(pid, "smaps_rollup")
+            .Split('\n')
+            .Where(line => line.StartsWith(name, StringComparison.Ordinal))
+            .Sum(line => long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture));
 
     [DllImport("libc", EntryPoint = "kill")]
     private static extern int SendSignal(int process, int signal);

@@ -22,7 +22,13 @@ internal sealed class Nodes : IAsyncDisposable
     public IReadOnlyList<NodeProcess> All { get; }
 
     /// <summary>Forms the cluster as an operator would: run, init, then a token and a join for each other node.</summary>
-    public static async Task<Nodes> FormAsync(string program, string directory, int count, CancellationToken stop, bool withDashboard = false)
+    public static async Task<Nodes> FormAsync(
+        string program,
+        string directory,
+        int count,
+        CancellationToken stop,
+        bool withDashboard = false
+    )
     {
         // Keep the path short: a Unix socket path is limited to 107 bytes.
         var folder = Path.Combine(directory, $"n{Environment.ProcessId}-{Random.Shared.Next(1_000)}");
@@ -47,25 +53,40 @@ internal sealed class Nodes : IAsyncDisposable
         }
     }
 
-    public Task<string> CliAsync(NodeProcess node, string[] line, CancellationToken stop) => Tool.RunAsync(_program, [.. line, "--socket", node.Socket], stop);
+    public Task<string> CliAsync(NodeProcess node, string[] line, CancellationToken stop) =>
+        Tool.RunAsync(_program, [.. line, "--socket", node.Socket], stop);
 
     /// <summary>Waits until the first node sees all nodes as ready.</summary>
-    public Task ReadyAsync(CancellationToken stop) => Until.HoldsAsync($"{All.Count} nodes are ready", async () =>
-    {
-        try
-        {
-            var reply = await new Pryv.V1.Nodes.NodesClient(All[0].Channel).ListNodesAsync(new ListNodesRequest { Mode = new ReadMode() }, deadline: DateTime.UtcNow.AddSeconds(2));
-            return reply.Nodes.Count(node => node.State == "ready") >= All.Count;
-        }
-        catch (Grpc.Core.RpcException)
-        {
-            return false;
-        }
-    }, Timeout, stop);
+    public Task ReadyAsync(CancellationToken stop) =>
+        Until.HoldsAsync(
+            $"{All.Count} nodes are ready",
+            async () =>
+            {
+                try
+                {
+                    var reply = await new Pryv.V1.Nodes.NodesClient(All[0].Channel).ListNodesAsync(
+                        new ListNodesRequest { Mode = new ReadMode() },
+                        deadline: DateTime.UtcNow.AddSeconds(2)
+                    );
+                    return reply.Nodes.Count(node => node.State == "ready") >= All.Count;
+                }
+                catch (Grpc.Core.RpcException)
+                {
+                    return false;
+                }
+            },
+            Timeout,
+            stop
+        );
 
     /// <summary>Name of the leader as a node sees it.</summary>
     public static async Task<string> LeaderAsync(NodeProcess node) =>
-        (await new Pryv.V1.Cluster.ClusterClient(node.Channel).GetStatusAsync(new StatusRequest(), deadline: DateTime.UtcNow.AddSeconds(2))).Leader;
+        (
+            await new Pryv.V1.Cluster.ClusterClient(node.Channel).GetStatusAsync(
+                new StatusRequest(),
+                deadline: DateTime.UtcNow.AddSeconds(2)
+            )
+        ).Leader;
 
     public async ValueTask DisposeAsync()
     {
@@ -80,7 +101,13 @@ internal sealed class Nodes : IAsyncDisposable
     private NodeProcess CreateNode(int number)
     {
         var (name, address) = ($"n{number}", $"127.0.{1 + (number / 200)}.{1 + (number % 200)}");
-        return new NodeProcess(_program, _folder, name, $"{address}:{FreePort.Find(address)}", _withDashboard ? $"{address}:{FreePort.Find(address)}" : "");
+        return new NodeProcess(
+            _program,
+            _folder,
+            name,
+            $"{address}:{FreePort.Find(address)}",
+            _withDashboard ? $"{address}:{FreePort.Find(address)}" : ""
+        );
     }
 
     private async Task JoinAsync(NodeProcess node, CancellationToken stop)

@@ -28,7 +28,9 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
             return;
         }
 
-        await using var browser = await Puppeteer.LaunchAsync(new LaunchOptions { ExecutablePath = Browser, Args = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"] });
+        await using var browser = await Puppeteer.LaunchAsync(
+            new LaunchOptions { ExecutablePath = Browser, Args = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"] }
+        );
         var (without, with) = (new List<double>(), new List<double>());
         for (var round = 0; round < Rounds; round++)
         {
@@ -52,7 +54,9 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
             }
         }
 
-        output.WriteLine($"  {Pages} dashboards and a scrape every {ScrapeInterval.TotalSeconds:F0} s: leader {Median.Of(with):F1} % of one core instead of {Median.Of(without):F1} % ({string.Join(", ", without.Zip(with, (one, other) => $"{other - one:+0.0;-0.0}"))})");
+        output.WriteLine(
+            $"  {Pages} dashboards and a scrape every {ScrapeInterval.TotalSeconds:F0} s: leader {Median.Of(with):F1} % of one core instead of {Median.Of(without):F1} % ({string.Join(", ", without.Zip(with, (one, other) => $"{other - one:+0.0;-0.0}"))})"
+        );
         output.WriteLine($"  from a variable that is set to the page that shows it: {await DelayAsync(browser, stop):F2} s");
     }
 
@@ -60,7 +64,10 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
     {
         var page = await browser.NewPageAsync();
         await page.GoToAsync($"http://{leader.Http}/");
-        await page.WaitForFunctionAsync("() => document.querySelectorAll('.row').length > 5", new WaitForFunctionOptions { Timeout = (int)WaitTimeout.TotalMilliseconds });
+        await page.WaitForFunctionAsync(
+            "() => document.querySelectorAll('.row').length > 5",
+            new WaitForFunctionOptions { Timeout = (int)WaitTimeout.TotalMilliseconds }
+        );
         return page;
     }
 
@@ -92,8 +99,20 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
         for (var value = 1; value <= Changes; value++)
         {
             var started = Stopwatch.GetTimestamp();
-            await vars.SetVarsAsync(new SetVarsRequest { Vars = { new VarAssignment { Key = "seen", Json = $"\"value {value}\"" } } }, cancellationToken: stop);
-            await page.WaitForFunctionAsync($"() => document.body.textContent.includes('\"value {value}\"')", new WaitForFunctionOptions { Timeout = (int)WaitTimeout.TotalMilliseconds });
+            await vars.SetVarsAsync(
+                new SetVarsRequest
+                {
+                    Vars =
+                    {
+                        new VarAssignment { Key = "seen", Json = $"\"value {value}\"" },
+                    },
+                },
+                cancellationToken: stop
+            );
+            await page.WaitForFunctionAsync(
+                $"() => document.body.textContent.includes('\"value {value}\"')",
+                new WaitForFunctionOptions { Timeout = (int)WaitTimeout.TotalMilliseconds }
+            );
             times.Add(Stopwatch.GetElapsedTime(started).TotalSeconds);
         }
 

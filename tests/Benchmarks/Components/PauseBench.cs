@@ -66,13 +66,17 @@ internal sealed partial class PauseBench(BenchOptions options, TextWriter output
 
         Directory.Delete(repository, recursive: true);
         var backupPauses = await ReadPausesAsync(home, stop);
-        output.WriteLine($"Pause for a backup of 2 GB with 10 MB/s of writes: {Spread.Format(backupPauses)}; {backupPauses.Count} times for {options.Pairs} backups");
+        output.WriteLine(
+            $"Pause for a backup of 2 GB with 10 MB/s of writes: {Spread.Format(backupPauses)}; {backupPauses.Count} times for {options.Pairs} backups"
+        );
 
         await nodes.CliAsync(home, ["var", "set", "pryvd.standby=10s"], stop);
         var marker = SyncMarkerPath(nodes.All.Single(node => node != home), "writer");
         await RoundsAsync(marker, options.Pairs, stop);
         var standbyPauses = (await ReadPausesAsync(home, stop))[backupPauses.Count..];
-        output.WriteLine($"The same for a standby: {Spread.Format(standbyPauses)}; {standbyPauses.Count} times for {options.Pairs} rounds");
+        output.WriteLine(
+            $"The same for a standby: {Spread.Format(standbyPauses)}; {standbyPauses.Count} times for {options.Pairs} rounds"
+        );
 
         await nodes.CliAsync(home, ["component", "delete", "writer", "--yes"], stop);
         await QuietAsync(nodes, stop);
@@ -91,7 +95,9 @@ internal sealed partial class PauseBench(BenchOptions options, TextWriter output
         before = ProcessorTime(nodes);
         _ = await CountAsync(marker, stop);
         var without = ProcessorTime(nodes) - before;
-        output.WriteLine($"A round costs a quiet instance with 50,000 files {(with - without).TotalMilliseconds / Math.Max(1, rounds):F0} ms of processor time on both nodes together ({rounds} rounds)");
+        output.WriteLine(
+            $"A round costs a quiet instance with 50,000 files {(with - without).TotalMilliseconds / Math.Max(1, rounds):F0} ms of processor time on both nodes together ({rounds} rounds)"
+        );
     }
 
     private static TimeSpan ProcessorTime(Nodes nodes) => TimeSpan.FromTicks(nodes.All.Sum(node => node.ProcessorTime().Ticks));
@@ -101,22 +107,49 @@ internal sealed partial class PauseBench(BenchOptions options, TextWriter output
     {
         await ApplyAsync(nodes.All[0], yaml, stop);
         NodeProcess? home = null;
-        await Until.HoldsAsync($"{name} has written its files", () => Task.FromResult((home = nodes.All.FirstOrDefault(node => File.Exists(Path.Combine(node.Data, $"homes/{name}/0/ready")))) is not null), Timeout, stop, TimeSpan.FromMilliseconds(100));
+        await Until.HoldsAsync(
+            $"{name} has written its files",
+            () =>
+                Task.FromResult(
+                    (home = nodes.All.FirstOrDefault(node => File.Exists(Path.Combine(node.Data, $"homes/{name}/0/ready"))))
+                        is not null
+                ),
+            Timeout,
+            stop,
+            TimeSpan.FromMilliseconds(100)
+        );
         return home!;
     }
 
-    private static async Task ApplyAsync(NodeProcess node, string yaml, CancellationToken stop) => await new Pryv.V1.Components.ComponentsClient(node.Channel).ApplyComponentsAsync(
-        new ApplyComponentsRequest { Files = { new ComponentFile { Name = "bench.yaml", Yaml = yaml } } }, deadline: DateTime.UtcNow.AddSeconds(10), cancellationToken: stop);
+    private static async Task ApplyAsync(NodeProcess node, string yaml, CancellationToken stop) =>
+        await new Pryv.V1.Components.ComponentsClient(node.Channel).ApplyComponentsAsync(
+            new ApplyComponentsRequest
+            {
+                Files =
+                {
+                    new ComponentFile { Name = "bench.yaml", Yaml = yaml },
+                },
+            },
+            deadline: DateTime.UtcNow.AddSeconds(10),
+            cancellationToken: stop
+        );
 
     /// <summary>Path of the file that names the complete standby copy. Each sync round rewrites the file.</summary>
-    private static string SyncMarkerPath(NodeProcess standbyNode, string name) => Path.Combine(standbyNode.Data, $"homes/{name}/0.standby/whole");
+    private static string SyncMarkerPath(NodeProcess standbyNode, string name) =>
+        Path.Combine(standbyNode.Data, $"homes/{name}/0.standby/whole");
 
     private static async Task RoundsAsync(string marker, int count, CancellationToken stop)
     {
         for (var round = 0; round < count; round++)
         {
             var last = File.GetLastWriteTimeUtc(marker);
-            await Until.HoldsAsync("a sync round is complete", () => Task.FromResult(File.GetLastWriteTimeUtc(marker) != last), Timeout, stop, TimeSpan.FromMilliseconds(100));
+            await Until.HoldsAsync(
+                "a sync round is complete",
+                () => Task.FromResult(File.GetLastWriteTimeUtc(marker) != last),
+                Timeout,
+                stop,
+                TimeSpan.FromMilliseconds(100)
+            );
         }
     }
 
@@ -136,7 +169,11 @@ internal sealed partial class PauseBench(BenchOptions options, TextWriter output
 
     /// <returns>The duration of each pause of the writer, in seconds.</returns>
     private static async Task<List<double>> ReadPausesAsync(NodeProcess home, CancellationToken stop) =>
-        [.. PauseLogLine().Matches(await File.ReadAllTextAsync(Path.Combine(home.Data, "guard/guard.log"), stop)).Select(time => int.Parse(time.Groups[1].Value, CultureInfo.InvariantCulture) / 1_000.0)];
+        [
+            .. PauseLogLine()
+                .Matches(await File.ReadAllTextAsync(Path.Combine(home.Data, "guard/guard.log"), stop))
+                .Select(time => int.Parse(time.Groups[1].Value, CultureInfo.InvariantCulture) / 1_000.0),
+        ];
 
     [GeneratedRegex(@"writer/0: \d+ processes were paused for (\d+) ms")]
     private static partial Regex PauseLogLine();

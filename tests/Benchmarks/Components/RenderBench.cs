@@ -17,12 +17,22 @@ internal static class RenderBench
 {
     private const int Nodes = 1_000;
     private const int Rounds = 5;
-    private static readonly FileSpec File = new("peers", "{{ var.value }}\n{% for peer in instances[instance.component] %}{{ peer.address }}:{{ peer.ports.http }} {% endfor %}", FileSpec.DefaultMode, null, FileChange.Nothing, "", []);
+    private static readonly FileSpec File = new(
+        "peers",
+        "{{ var.value }}\n{% for peer in instances[instance.component] %}{{ peer.address }}:{{ peer.ports.http }} {% endfor %}",
+        FileSpec.DefaultMode,
+        null,
+        FileChange.Nothing,
+        "",
+        []
+    );
 
     public static async Task RunAsync(TextWriter output, CancellationToken stop)
     {
         var state = PlannerBench.Full(Nodes);
-        var assignments = state.Running.Assignments.All.Select(item => item with { Spec = item.Spec with { Files = [File] } }).ToList();
+        var assignments = state
+            .Running.Assignments.All.Select(item => item with { Spec = item.Spec with { Files = [File] } })
+            .ToList();
         var secrets = new SecretCache((_, _) => throw new InvalidOperationException("there is no secret"));
         var times = new List<double>();
         TemplateData? cluster = null;
@@ -39,25 +49,36 @@ internal static class RenderBench
             times.AddRange(round == 0 ? [] : [Stopwatch.GetElapsedTime(started).TotalSeconds]);
         }
 
-        output.WriteLine($"Rendering the files of {assignments.Count} instances on one node after one variable changed, without writing them: {Spread.Format(times)}");
+        output.WriteLine(
+            $"Rendering the files of {assignments.Count} instances on one node after one variable changed, without writing them: {Spread.Format(times)}"
+        );
     }
 
     private static AgentSelf Self(ClusterState state)
     {
         var node = state.Nodes.Active.First();
-        return new AgentSelf(node.Id, "run", node.Name, node.Datacenter, node.Host, "/run/pryvd/pryvd.sock", new AgentPaths("/var/lib/pryvd"));
+        return new AgentSelf(
+            node.Id,
+            "run",
+            node.Name,
+            node.Datacenter,
+            node.Host,
+            "/run/pryvd/pryvd.sock",
+            new AgentPaths("/var/lib/pryvd")
+        );
     }
 
-    private static ExtraVar Value(int number) => new()
-    {
-        Name = new VarName(VarScope.Cluster, "value"),
-        Value = Utf8Text.From($"{number}"),
-        Sealed = ByteString.Empty,
-        Deleted = false,
-        Version = number + 1,
-        OldestVersion = 1,
-        Index = new LogIndex(number + 1),
-        TimeMs = 0,
-        Actor = new Actor("", -1, 0),
-    };
+    private static ExtraVar Value(int number) =>
+        new()
+        {
+            Name = new VarName(VarScope.Cluster, "value"),
+            Value = Utf8Text.From($"{number}"),
+            Sealed = ByteString.Empty,
+            Deleted = false,
+            Version = number + 1,
+            OldestVersion = 1,
+            Index = new LogIndex(number + 1),
+            TimeMs = 0,
+            Actor = new Actor("", -1, 0),
+        };
 }

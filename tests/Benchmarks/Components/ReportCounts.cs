@@ -11,7 +11,8 @@ internal sealed class ReportCounts
     /// <summary>The reason for the most recent rejection.</summary>
     public string LastRejection => _lastRejection;
 
-    public (long Answered, long Refused, long Bytes) Now => (Interlocked.Read(ref _answered), Interlocked.Read(ref _refused), Interlocked.Read(ref _bytes));
+    public (long Answered, long Refused, long Bytes) Now =>
+        (Interlocked.Read(ref _answered), Interlocked.Read(ref _refused), Interlocked.Read(ref _bytes));
 
     /// <param name="bytes">Combined size of the report and its reply.</param>
     /// <param name="rejection">Empty if the report was accepted.</param>

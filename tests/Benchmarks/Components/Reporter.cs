@@ -30,7 +30,13 @@ internal sealed class Reporter : IAsyncDisposable
     private long _sequence;
     private AgentReportReply _last = new() { IntervalMs = 1_000, Applied = 1 };
 
-    private Reporter(string name, AdmitReply admitted, X509Certificate2 certificate, IReadOnlyList<(string Node, string Address)> members, ReportCounts counts)
+    private Reporter(
+        string name,
+        AdmitReply admitted,
+        X509Certificate2 certificate,
+        IReadOnlyList<(string Node, string Address)> members,
+        ReportCounts counts
+    )
     {
         (Name, _node, _certificate, _counts, _members) = (name, admitted.NodeId, certificate, counts, members);
         var authority = X509CertificateLoader.LoadCertificate(admitted.AuthorityCertificate.Span);
@@ -44,7 +50,13 @@ internal sealed class Reporter : IAsyncDisposable
 
     public string Name { get; }
 
-    public static async Task<Reporter> JoinAsync(string name, string token, IReadOnlyList<(string Node, string Address)> members, ReportCounts counts, CancellationToken stop)
+    public static async Task<Reporter> JoinAsync(
+        string name,
+        string token,
+        IReadOnlyList<(string Node, string Address)> members,
+        ReportCounts counts,
+        CancellationToken stop
+    )
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var sealing = ECDiffieHellman.Create(ECCurve.NamedCurves.nistP256);
@@ -65,8 +77,15 @@ internal sealed class Reporter : IAsyncDisposable
         };
         using var handler = GrpcTransport.Tcp();
         handler.SslOptions = PeerTls.Joiner(JoinToken.Parse(token).Authority, TimeProvider.System, _ => { });
-        using var channel = GrpcChannel.ForAddress($"https://{members[0].Address}", new GrpcChannelOptions { HttpHandler = handler });
-        var admitted = await new Admission.AdmissionClient(channel).AdmitAsync(request, deadline: DateTime.UtcNow.AddSeconds(30), cancellationToken: stop);
+        using var channel = GrpcChannel.ForAddress(
+            $"https://{members[0].Address}",
+            new GrpcChannelOptions { HttpHandler = handler }
+        );
+        var admitted = await new Admission.AdmissionClient(channel).AdmitAsync(
+            request,
+            deadline: DateTime.UtcNow.AddSeconds(30),
+            cancellationToken: stop
+        );
         using var bare = X509CertificateLoader.LoadCertificate(admitted.Certificate.Span);
         return new Reporter(name, admitted, bare.CopyWithPrivateKey(key), members, counts);
     }
@@ -86,7 +105,7 @@ internal sealed class Reporter : IAsyncDisposable
     /// <summary>Sends reports to a member until the member replies that it is not the leader.</summary>
     private async Task ReportToAsync(PeerEndpoint member, CancellationToken stop)
     {
-        for (var isAnswered = true; isAnswered;)
+        for (var isAnswered = true; isAnswered; )
         {
             var due = Task.Delay(_last.IntervalMs, stop);
             isAnswered = await ReportAsync(member, stop);
@@ -105,11 +124,20 @@ internal sealed class Reporter : IAsyncDisposable
     private async Task<bool> ReportAsync(PeerEndpoint member, CancellationToken stop)
     {
         _sequence++;
-        var report = new ForwardRequest { Method = "/pryv.internal.v1.Peer/ReportAgent", Request = Report().ToByteString(), Actor = new Actor { Node = Name, Uid = -1 } };
+        var report = new ForwardRequest
+        {
+            Method = "/pryv.internal.v1.Peer/ReportAgent",
+            Request = Report().ToByteString(),
+            Actor = new Actor { Node = Name, Uid = -1 },
+        };
         ForwardReply answer;
         try
         {
-            answer = await _forwarding.CallAsync(member, report, CallDeadline.For(CallTimeout, Task.Delay(Timeout.Infinite, stop), stop));
+            answer = await _forwarding.CallAsync(
+                member,
+                report,
+                CallDeadline.For(CallTimeout, Task.Delay(Timeout.Infinite, stop), stop)
+            );
         }
         catch (Exception lost) when (lost is RpcException or TimeoutException && !stop.IsCancellationRequested)
         {
@@ -118,7 +146,10 @@ internal sealed class Reporter : IAsyncDisposable
             return true;
         }
 
-        _counts.Add(report.CalculateSize() + answer.CalculateSize(), answer.Status == 0 ? "" : $"{answer.Status} {answer.Message}");
+        _counts.Add(
+            report.CalculateSize() + answer.CalculateSize(),
+            answer.Status == 0 ? "" : $"{answer.Status} {answer.Message}"
+        );
         _last = answer.Status == 0 ? AgentReportReply.Parser.ParseFrom(answer.Reply) : _last;
         return answer.Status == 0;
     }
@@ -130,16 +161,37 @@ internal sealed class Reporter : IAsyncDisposable
             NodeId = _node,
             RunId = _run,
             Sequence = _sequence,
-            Capacity = new Capacity { CpuMillis = 16_000, MemoryMb = 64_000, DiskFreeMb = 100_000 },
+            Capacity = new Capacity
+            {
+                CpuMillis = 16_000,
+                MemoryMb = 64_000,
+                DiskFreeMb = 100_000,
+            },
             Score = 80 + Random.Shared.Next(20),
             Applied = _last.Applied,
         };
         foreach (var assigned in Volatile.Read(ref _assigned))
         {
-            report.Claims.Add(new LeaseClaim { Component = assigned.Component, Ordinal = assigned.Ordinal, Generation = assigned.Generation });
+            report.Claims.Add(
+                new LeaseClaim
+                {
+                    Component = assigned.Component,
+                    Ordinal = assigned.Ordinal,
+                    Generation = assigned.Generation,
+                }
+            );
             if (!assigned.IsRecorded)
             {
-                report.Statuses.Add(new StatusRecord { Component = assigned.Component, Ordinal = assigned.Ordinal, Generation = assigned.Generation, SpecVersion = 1, State = "healthy" });
+                report.Statuses.Add(
+                    new StatusRecord
+                    {
+                        Component = assigned.Component,
+                        Ordinal = assigned.Ordinal,
+                        Generation = assigned.Generation,
+                        SpecVersion = 1,
+                        State = "healthy",
+                    }
+                );
             }
         }
 

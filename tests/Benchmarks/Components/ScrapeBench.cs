@@ -3,9 +3,9 @@ using System.Net;
 using Benchmarks.Planning;
 using Benchmarks.Scenarios;
 using Pryvd.Agent.HostInfo;
-using Pryvd.ServiceDns;
 using Pryvd.Metrics;
 using Pryvd.Metrics.Statsd;
+using Pryvd.ServiceDns;
 
 namespace Benchmarks.Components;
 
@@ -22,9 +22,16 @@ internal static class ScrapeBench
     {
         var state = PlannerBench.Full(Nodes);
         var source = new MetricSource(null!, null, new InstanceCounts(), new StatsdSeries()) { State = state };
-        var addresses = state.Nodes.Active.Select(node => node.Host).Distinct().ToDictionary(host => host, _ => new[] { IPAddress.Loopback });
-        Write(output, "Metrics of the cluster as Prometheus text", () => PrometheusText.Format(MetricDefinitions.ClusterLevel.Select(definition => definition.Collect(source)), []).Length);
-        Write(output, "Rebuilding the table of host names", () => new NameTable(state, addresses, (_, _) => null).ZoneOf("") is null ? 0 : 1);
+        var addresses = state
+            .Nodes.Active.Select(node => node.Host)
+            .Distinct()
+            .ToDictionary(host => host, _ => new[] { IPAddress.Loopback });
+        Write(output, "Metrics of the cluster as Prometheus text", () =>
+            PrometheusText.Format(MetricDefinitions.ClusterLevel.Select(definition => definition.Collect(source)), []).Length
+        );
+        Write(output, "Rebuilding the table of host names", () =>
+            new NameTable(state, addresses, (_, _) => null).ZoneOf("") is null ? 0 : 1
+        );
         return Task.CompletedTask;
     }
 

@@ -6,5 +6,6 @@ namespace Benchmarks.Components;
 internal static class Spread
 {
     /// <param name="values">The measurements, in seconds.</param>
-    public static string Format(IReadOnlyList<double> values) => $"{Median.Of(values),6:F2} s   ({values.Min():F2} to {values.Max():F2}, {values.Count} times)";
+    public static string Format(IReadOnlyList<double> values) =>
+        $"{Median.Of(values), 6:F2} s   ({values.Min():F2} to {values.Max():F2}, {values.Count} times)";
 }

@@ -54,12 +54,29 @@ internal sealed class UsersBench(BenchOptions options, TextWriter output)
               delete: ["/bin/true"]
             """;
         await new Pryv.V1.Components.ComponentsClient(nodes.All[0].Channel).ApplyComponentsAsync(
-            new ApplyComponentsRequest { Files = { new ComponentFile { Name = "keeper.yaml", Yaml = yaml } } }, deadline: DateTime.UtcNow.AddSeconds(10), cancellationToken: stop);
-        await Until.HoldsAsync("all instances take users", async () =>
-        {
-            var reply = await new Pryv.V1.Components.ComponentsClient(nodes.All[0].Channel).GetComponentAsync(new GetComponentRequest { Name = Component }, deadline: DateTime.UtcNow.AddSeconds(2));
-            return reply.Component.Instances.Count(instance => instance.State == "healthy") == 3;
-        }, Timeout, stop);
+            new ApplyComponentsRequest
+            {
+                Files =
+                {
+                    new ComponentFile { Name = "keeper.yaml", Yaml = yaml },
+                },
+            },
+            deadline: DateTime.UtcNow.AddSeconds(10),
+            cancellationToken: stop
+        );
+        await Until.HoldsAsync(
+            "all instances take users",
+            async () =>
+            {
+                var reply = await new Pryv.V1.Components.ComponentsClient(nodes.All[0].Channel).GetComponentAsync(
+                    new GetComponentRequest { Name = Component },
+                    deadline: DateTime.UtcNow.AddSeconds(2)
+                );
+                return reply.Component.Instances.Count(instance => instance.State == "healthy") == 3;
+            },
+            Timeout,
+            stop
+        );
     }
 
     private async Task MoveAsync(Nodes nodes, string markerDirectory, CancellationToken stop)
@@ -69,12 +86,28 @@ internal sealed class UsersBench(BenchOptions options, TextWriter output)
         for (var number = 0; number < Math.Max(options.Pairs, 1) * 2; number++)
         {
             await nodes.CliAsync(nodes.All[0], ["user", "move", "ana", "--keep", "1ms"], stop);
-            times.Add((await ReadAsync(markerDirectory, "thawed", stop) - await ReadAsync(markerDirectory, "frozen", stop)) / 1e9);
-            await Until.HoldsAsync("the former copy is deleted", async () =>
-                (await new Jobs.JobsClient(nodes.All[0].Channel).ListJobsAsync(new ListJobsRequest(), deadline: DateTime.UtcNow.AddSeconds(2))).Jobs[0].State == "done", Timeout, stop);
+            times.Add(
+                (await ReadAsync(markerDirectory, "thawed", stop) - await ReadAsync(markerDirectory, "frozen", stop)) / 1e9
+            );
+            await Until.HoldsAsync(
+                "the former copy is deleted",
+                async () =>
+                    (
+                        await new Jobs.JobsClient(nodes.All[0].Channel).ListJobsAsync(
+                            new ListJobsRequest(),
+                            deadline: DateTime.UtcNow.AddSeconds(2)
+                        )
+                    )
+                        .Jobs[0]
+                        .State == "done",
+                Timeout,
+                stop
+            );
         }
 
-        output.WriteLine($"A user cannot write during a move for: {Spread.Format(times)}, plus the time of the component's hooks");
+        output.WriteLine(
+            $"A user cannot write during a move for: {Spread.Format(times)}, plus the time of the component's hooks"
+        );
     }
 
     private async Task AddAsync(Nodes nodes, string file, CancellationToken stop)
@@ -93,8 +126,14 @@ internal sealed class UsersBench(BenchOptions options, TextWriter output)
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
         end.CancelAfter(Duration);
         var started = Stopwatch.GetTimestamp();
-        var answers = await Task.WhenAll(Enumerable.Range(0, LookupClients).Select(number => Task.Run(() => LookUpAsync(node, new Random(number), end.Token), stop)));
-        output.WriteLine($"{answers.Sum() / Stopwatch.GetElapsedTime(started).TotalSeconds:N0} look-ups a second by gRPC on one node, {LookupClients} at a time");
+        var answers = await Task.WhenAll(
+            Enumerable
+                .Range(0, LookupClients)
+                .Select(number => Task.Run(() => LookUpAsync(node, new Random(number), end.Token), stop))
+        );
+        output.WriteLine(
+            $"{answers.Sum() / Stopwatch.GetElapsedTime(started).TotalSeconds:N0} look-ups a second by gRPC on one node, {LookupClients} at a time"
+        );
     }
 
     private static async Task<int> LookUpAsync(NodeProcess node, Random random, CancellationToken stop)
@@ -103,14 +142,19 @@ internal sealed class UsersBench(BenchOptions options, TextWriter output)
         var count = 0;
         for (; !stop.IsCancellationRequested; count++)
         {
-            await client.GetUserAsync(new GetUserRequest { Name = Name(random.Next(Count)), Component = Component }, deadline: DateTime.UtcNow.AddSeconds(10), cancellationToken: CancellationToken.None);
+            await client.GetUserAsync(
+                new GetUserRequest { Name = Name(random.Next(Count)), Component = Component },
+                deadline: DateTime.UtcNow.AddSeconds(10),
+                cancellationToken: CancellationToken.None
+            );
         }
 
         return count;
     }
 
     /// <summary>Generates names in unsorted order, as real users would sign up.</summary>
-    private static string Name(int number) => string.Create(CultureInfo.InvariantCulture, $"somebody.{number * 7_919L % 1_000_003:D7}@example.com");
+    private static string Name(int number) =>
+        string.Create(CultureInfo.InvariantCulture, $"somebody.{number * 7_919L % 1_000_003:D7}@example.com");
 
     private static async Task<double> ReadAsync(string markerDirectory, string name, CancellationToken stop) =>
         double.Parse(await File.ReadAllTextAsync(Path.Combine(markerDirectory, name), stop), CultureInfo.InvariantCulture);

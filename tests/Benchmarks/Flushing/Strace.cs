@@ -19,7 +19,8 @@ internal sealed class Strace
     /// <summary>Returns once strace is attached to every thread.</summary>
     public static async Task<Strace> AttachAsync(Daemon daemon, string file, CancellationToken stop)
     {
-        var program = Tool.Find("strace") ?? throw new BenchException("strace is not installed; as root on Debian run tests/install-etcd.sh");
+        var program = Tool.Find("strace")
+            ?? throw new BenchException("strace is not installed; as root on Debian run tests/install-etcd.sh");
         string[] arguments = ["-C", "-f", "-ttt", "-T", "-e", "trace=fdatasync,fsync", "-o", file, "-p", $"{daemon.ProcessId}"];
         var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
         Orphans.Adopt(process);
@@ -38,6 +39,13 @@ internal sealed class Strace
         return await File.ReadAllLinesAsync(_file, stop);
     }
 
-    private static bool IsTraced(Daemon daemon) => Directory.GetDirectories($"/proc/{daemon.ProcessId}/task").All(task =>
-        File.ReadLines(Path.Combine(task, "status")).Any(l => l.StartsWith("TracerPid:", StringComparison.Ordinal) && !l.EndsWith("\t0", StringComparison.Ordinal)));
+    private static bool IsTraced(Daemon daemon) =>
+        Directory
+            .GetDirectories($"/proc/{daemon.ProcessId}/task")
+            .All(task =>
+                File.ReadLines(Path.Combine(task, "status"))
+                    .Any(l =>
+                        l.StartsWith("TracerPid:", StringComparison.Ordinal) && !l.EndsWith("\t0", StringComparison.Ordinal)
+                    )
+            );
 }

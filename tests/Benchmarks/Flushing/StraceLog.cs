@@ -35,6 +35,9 @@ internal static partial class StraceLog
 
     private static long Micros(string seconds) => (long)(decimal.Parse(seconds, CultureInfo.InvariantCulture) * 1_000_000);
 
-    [GeneratedRegex(@"^(?<thread>\d+)\s+(?<time>\d+\.\d+) ((?<resumed><\.\.\. )?)f(data)?sync((?<unfinished>\(\d+ <unfinished \.\.\.>)|.*\)\s+= 0 <(?<took>[\d.]+)>)$", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(
+        @"^(?<thread>\d+)\s+(?<time>\d+\.\d+) ((?<resumed><\.\.\. )?)f(data)?sync((?<unfinished>\(\d+ <unfinished \.\.\.>)|.*\)\s+= 0 <(?<took>[\d.]+)>)$",
+        RegexOptions.ExplicitCapture
+    )]
     private static partial Regex Line();
 }

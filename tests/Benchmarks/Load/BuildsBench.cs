@@ -8,7 +8,13 @@ namespace Benchmarks.Load;
 /// Compares several builds under the same load in short alternating rounds. Each build keeps its cluster: machine performance
 /// drifts more within a minute than most changes affect it, and fresh clusters would spend most of the time on JIT compilation.
 /// </summary>
-internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> programs, int clients, bool reads, TextWriter output)
+internal sealed class BuildsBench(
+    BenchOptions options,
+    IReadOnlyList<string> programs,
+    int clients,
+    bool reads,
+    TextWriter output
+)
 {
     /// <summary>
     /// Unmeasured time at the start of a round, in which the previous round's background work (rows, snapshots, checkpoints)
@@ -94,7 +100,8 @@ internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> pr
             _rounds.Add((result.PerSecond, result.Milliseconds(0.99), (await used).TotalMicroseconds / result.Latencies.Length));
         }
 
-        public string Compare(Candidate first) => $"{name}: {MedianOf(t => t.Rate):0}/s, p99 {MedianOf(t => t.P99):0.#} ms, {MedianOf(t => t.Cost):0} µs of processor each; "
+        public string Compare(Candidate first) =>
+            $"{name}: {MedianOf(t => t.Rate):0}/s, p99 {MedianOf(t => t.P99):0.#} ms, {MedianOf(t => t.Cost):0} µs of processor each; "
             + $"rate {Ratio(first, t => t.Rate)}, p99 {Ratio(first, t => t.P99)}, processor {Ratio(first, t => t.Cost)}";
 
         public ValueTask DisposeAsync() => cluster.DisposeAsync();

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using Benchmarks.Load.Polling;
 using Benchmarks.Load.Wire;
 using Grpc.Core;
-using Benchmarks.Load.Polling;
 
 namespace Benchmarks.Load;
 
@@ -13,7 +13,8 @@ namespace Benchmarks.Load;
 /// <param name="to">End of the measurement. The first request that completes later is not counted and ends the loop.</param>
 /// <param name="polling">The thread that reads all responses.</param>
 /// <param name="cancellation">Stops the client from reconnecting.</param>
-internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread polling, CancellationToken cancellation) : IPolled
+internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread polling, CancellationToken cancellation)
+    : IPolled
 {
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(5);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -15,7 +15,10 @@ internal sealed class Clients
     {
         _first = members[0];
         _stores = [.. Enumerable.Range(0, count).Select(c => members[c % members.Count].Load())];
-        _keys = [.. Enumerable.Range(0, count).Select(c => Enumerable.Range(0, KeysEach).Select(k => $"client{c}_{k}").ToArray())];
+        _keys =
+        [
+            .. Enumerable.Range(0, count).Select(c => Enumerable.Range(0, KeysEach).Select(k => $"client{c}_{k}").ToArray()),
+        ];
     }
 
     public IReadOnlyList<ClientWork> Writes =>
@@ -23,7 +26,11 @@ internal sealed class Clients
 
     /// <summary>Requires a previous call to <see cref="FillAsync"/>.</summary>
     public IReadOnlyList<ClientWork> Reads =>
-        [.. _stores.Zip(_keys, (store, keys) => new ClientWork(store.Address, [.. keys.Select(store.Get)], answer => Check(store.ValueBytes(answer))))];
+        [
+            .. _stores.Zip(_keys, (store, keys) =>
+                new ClientWork(store.Address, [.. keys.Select(store.Get)], answer => Check(store.ValueBytes(answer)))
+            ),
+        ];
 
     /// <summary>Writes every key once.</summary>
     public async Task FillAsync()

@@ -25,7 +25,8 @@ internal sealed class ClosedLoop(TimeSpan warmUp, TimeSpan span)
         try
         {
             Array.ForEach(loops, loop => loop.Start());
-            await await Task.WhenAny(Task.WhenAll(loops.Select(loop => loop.Ended)), wrong.Task).WaitAsync(warmUp + span + Timeout, stop);
+            await await Task.WhenAny(Task.WhenAll(loops.Select(loop => loop.Ended)), wrong.Task)
+                .WaitAsync(warmUp + span + Timeout, stop);
         }
         finally
         {

@@ -9,7 +9,8 @@ internal sealed record LoadResult(TimeSpan Span, long[] Latencies, int Errors)
 {
     public double PerSecond => Latencies.Length / Span.TotalSeconds;
 
-    public double Milliseconds(double quantile) => Latencies.Length == 0
-        ? double.NaN
-        : Latencies[(int)Math.Min(Latencies.Length - 1, quantile * Latencies.Length)] * 1_000.0 / Stopwatch.Frequency;
+    public double Milliseconds(double quantile) =>
+        Latencies.Length == 0
+            ? double.NaN
+            : Latencies[(int)Math.Min(Latencies.Length - 1, quantile * Latencies.Length)] * 1_000.0 / Stopwatch.Frequency;
 }

@@ -14,7 +14,12 @@ internal static class RetryingClient
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Returns the milliseconds from <paramref name="since"/> to the first successful attempt.</summary>
-    public static async Task<double> FirstAsync(long since, IReadOnlyList<IStore> stores, Func<IStore, TimeSpan, Task> attempt, CancellationToken stop)
+    public static async Task<double> FirstAsync(
+        long since,
+        IReadOnlyList<IStore> stores,
+        Func<IStore, TimeSpan, Task> attempt,
+        CancellationToken stop
+    )
     {
         var first = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
         var attempts = new List<Task<RpcException?>>();
@@ -23,7 +28,9 @@ internal static class RetryingClient
             if (Stopwatch.GetElapsedTime(since) > Timeout)
             {
                 var last = attempts.FindLast(a => a.IsCompletedSuccessfully);
-                throw new BenchException($"no attempt succeeded within {Timeout.TotalSeconds:F0} s; the last one: {last?.Result?.Status.Detail ?? "not answered"}");
+                throw new BenchException(
+                    $"no attempt succeeded within {Timeout.TotalSeconds:F0} s; the last one: {last?.Result?.Status.Detail ?? "not answered"}"
+                );
             }
 
             attempts.Add(TryAsync(attempt(stores[i % stores.Count], AttemptTimeout), first));

@@ -20,7 +20,9 @@ internal static class PlannerBench
 
     public static Task Run(TextWriter output)
     {
-        output.WriteLine($"{"nodes",6} {"instances",10} {"place all",12} {"nothing",12} {"10 % dead",12} {"replaced",9} {"rack dead",12} {"no room",12} {"checked",12}   (medians of {Rounds})");
+        output.WriteLine(
+            $"{"nodes", 6} {"instances", 10} {"place all", 12} {"nothing", 12} {"10 % dead", 12} {"replaced", 9} {"rack dead", 12} {"no room", 12} {"checked", 12}   (medians of {Rounds})"
+        );
         foreach (var nodes in (int[])[100, 1_000, 5_000])
         {
             output.WriteLine(Row(nodes));
@@ -51,10 +53,10 @@ internal static class PlannerBench
         var checking = clock.Elapsed;
         errors += PlanValidator.Validate(dying, failover).Count;
         var wrong = errors == 0 ? "" : $"   {errors} PROBLEMS";
-        return $"{nodes,6} {nodes * 10,10} {Ms(placing)} {Ms(idle)} {Ms(replacing)} {failover.Decisions.Count,9} {Ms(rack)} {Ms(crowded)} {Ms(checking)}{wrong}";
+        return $"{nodes, 6} {nodes * 10, 10} {Ms(placing)} {Ms(idle)} {Ms(replacing)} {failover.Decisions.Count, 9} {Ms(rack)} {Ms(crowded)} {Ms(checking)}{wrong}";
     }
 
-    private static string Ms(TimeSpan time) => $"{time.TotalMilliseconds,9:F1} ms";
+    private static string Ms(TimeSpan time) => $"{time.TotalMilliseconds, 9:F1} ms";
 
     private static (Plan Plan, TimeSpan Time) Timed(PlanInput input)
     {
@@ -74,7 +76,10 @@ internal static class PlannerBench
     private static ClusterState Grown(ClusterState state)
     {
         var components = state.Running.Components.ToImmutableSortedDictionary(
-            item => item.Key, item => item.Value with { Spec = item.Value.Spec with { Count = 11, Resources = new Resources(16_000, 64_000) } }, StringComparer.Ordinal);
+            item => item.Key,
+            item => item.Value with { Spec = item.Value.Spec with { Count = 11, Resources = new Resources(16_000, 64_000) } },
+            StringComparer.Ordinal
+        );
         return state with { Running = state.Running with { Components = components } };
     }
 
@@ -82,85 +87,109 @@ internal static class PlannerBench
     private static PlanInput Input(ClusterState state)
     {
         var now = TimeSpan.FromHours(1);
-        var view = state.Nodes.Active.Aggregate(ClusterView.Create(TimeSpan.Zero), (current, node) => current.Observe(Report(node.Id), now));
-        return new PlanInput { State = state, View = view, Leases = LeaseTable.Create(TimeSpan.Zero), Now = now, FreshAsOf = now, TimeMs = state.TimeMs };
+        var view = state.Nodes.Active.Aggregate(ClusterView.Create(TimeSpan.Zero), (current, node) =>
+            current.Observe(Report(node.Id), now)
+        );
+        return new PlanInput
+        {
+            State = state,
+            View = view,
+            Leases = LeaseTable.Create(TimeSpan.Zero),
+            Now = now,
+            FreshAsOf = now,
+            TimeMs = state.TimeMs,
+        };
     }
 
     private static NodeReport Report(NodeId node) =>
-        new() { Node = node, Run = "1", Sequence = 1, Capacity = new NodeCapacity(16_000, 64_000), Score = 100, Applied = 0 };
+        new()
+        {
+            Node = node,
+            Run = "1",
+            Sequence = 1,
+            Capacity = new NodeCapacity(16_000, 64_000),
+            Score = 100,
+            Applied = 0,
+        };
 
-    private static ClusterState Nodes(ClusterState state, int count) => Enumerable.Range(0, count).Aggregate(state, (result, i) => result with { Nodes = result.Nodes.Put(NodeOf(i)) });
+    private static ClusterState Nodes(ClusterState state, int count) =>
+        Enumerable.Range(0, count).Aggregate(state, (result, i) => result with { Nodes = result.Nodes.Put(NodeOf(i)) });
 
-    private static Node NodeOf(int i) => new()
-    {
-        Id = new NodeId($"id{i}"),
-        Name = $"n{i:D5}",
-        Address = "10.0.0.1:7411",
-        Member = MemberId.None,
-        State = NodeState.Ready,
-        Role = NodeRole.Auto,
-        Datacenter = $"dc{i % 3}",
-        Group = "",
-        Tags = TagSet.From([new("rack", $"r{i / 20}"), new("host", $"h{i}")]),
-        ReportedTags = TagSet.Empty,
-        Version = "",
-        CommandVersion = 1,
-        Certificate = new Certificate("", ByteString.Empty, ByteString.Empty, 0),
-        SealingKey = ByteString.Empty,
-        Transitions = 1,
-        Changed = new LogIndex(1),
-    };
+    private static Node NodeOf(int i) =>
+        new()
+        {
+            Id = new NodeId($"id{i}"),
+            Name = $"n{i:D5}",
+            Address = "10.0.0.1:7411",
+            Member = MemberId.None,
+            State = NodeState.Ready,
+            Role = NodeRole.Auto,
+            Datacenter = $"dc{i % 3}",
+            Group = "",
+            Tags = TagSet.From([new("rack", $"r{i / 20}"), new("host", $"h{i}")]),
+            ReportedTags = TagSet.Empty,
+            Version = "",
+            CommandVersion = 1,
+            Certificate = new Certificate("", ByteString.Empty, ByteString.Empty, 0),
+            SealingKey = ByteString.Empty,
+            Transitions = 1,
+            Changed = new LogIndex(1),
+        };
 
     private static ClusterState Components(ClusterState state, int count)
     {
-        var components = Enumerable.Range(0, count).Aggregate(state.Running.Components, (result, i) => result.SetItem($"c{i:D5}", ComponentOf($"c{i:D5}")));
+        var components = Enumerable
+            .Range(0, count)
+            .Aggregate(state.Running.Components, (result, i) => result.SetItem($"c{i:D5}", ComponentOf($"c{i:D5}")));
         return state with { Running = state.Running with { Components = components } };
     }
 
-    private static Component ComponentOf(string name) => new()
-    {
-        Spec = new ComponentSpec
+    private static Component ComponentOf(string name) =>
+        new()
         {
-            Name = name,
-            Count = 10,
-            Command = ["run"],
-            Home = HomePolicy.Anywhere,
-            Resources = new Resources(100, 256),
-            Ports = [new PortSpec("http", null)],
-            Spread = ["datacenter", "rack"],
-        },
-        SpecJson = "",
-        Version = 1,
-        RunVersion = 1,
-        Stopped = false,
-        Deleting = false,
-        Changed = new LogIndex(1),
-    };
+            Spec = new ComponentSpec
+            {
+                Name = name,
+                Count = 10,
+                Command = ["run"],
+                Home = HomePolicy.Anywhere,
+                Resources = new Resources(100, 256),
+                Ports = [new PortSpec("http", null)],
+                Spread = ["datacenter", "rack"],
+            },
+            SpecJson = "",
+            Version = 1,
+            RunVersion = 1,
+            Stopped = false,
+            Deleting = false,
+            Changed = new LogIndex(1),
+        };
 
     private static ClusterState ApplyPlan(ClusterState state, Plan plan)
     {
-        var running = plan.Decisions.Aggregate(state.Running, (result, decision) => result with
-        {
-            Assignments = result.Assignments.Put(new Assignment
-            {
-                Instance = decision.Instance,
-                Node = decision.Node,
-                Generation = 2,
-                SpecVersion = 1,
-                RunVersion = 1,
-                Spec = result.Components[decision.Instance.Component].Spec,
-                Wanted = true,
-                HomeMade = false,
-                Restart = 0,
-                Ports = decision.Ports,
-                Reason = decision.Reason,
-                Changed = new LogIndex(2),
-            }),
-            Statuses = result.Statuses.SetItem(decision.Instance, new InstanceStatus(decision.Instance, decision.Node, 2, 1, 0, InstanceState.Healthy, "", 0, new LogIndex(3))),
-        });
+        var running = plan.Decisions.Aggregate(state.Running, (result, decision) => result with { Assignments =
+                    result.Assignments.Put(
+                        new Assignment
+                        {
+                            Instance = decision.Instance,
+                            Node = decision.Node,
+                            Generation = 2,
+                            SpecVersion = 1,
+                            RunVersion = 1,
+                            Spec = result.Components[decision.Instance.Component].Spec,
+                            Wanted = true,
+                            HomeMade = false,
+                            Restart = 0,
+                            Ports = decision.Ports,
+                            Reason = decision.Reason,
+                            Changed = new LogIndex(2),
+                        }
+                    ), Statuses = result.Statuses.SetItem(decision.Instance, new InstanceStatus(decision.Instance, decision.Node, 2, 1, 0, InstanceState.Healthy, "", 0, new LogIndex(3))) });
         return state with { Running = running };
     }
 
     private static ClusterState Killed(ClusterState state, int count) =>
-        state.Nodes.Active.Take(count).Aggregate(state, (result, node) => result with { Nodes = result.Nodes.Put(node with { State = NodeState.Dead }) });
+        state
+            .Nodes.Active.Take(count)
+            .Aggregate(state, (result, node) => result with { Nodes = result.Nodes.Put(node with { State = NodeState.Dead }) });
 }

@@ -10,7 +10,9 @@ internal static class CleanEnvironment
 
     public static void Apply(ProcessStartInfo start)
     {
-        foreach (var name in start.Environment.Keys.Where(k => Prefixes.Any(p => k.StartsWith(p, StringComparison.Ordinal))).ToList())
+        foreach (
+            var name in start.Environment.Keys.Where(k => Prefixes.Any(p => k.StartsWith(p, StringComparison.Ordinal))).ToList()
+        )
         {
             start.Environment.Remove(name);
         }

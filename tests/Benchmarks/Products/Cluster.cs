@@ -26,16 +26,29 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
     }
 
     /// <summary>Waits until all three members agree on a leader, are voters and serve linearizable reads.</summary>
-    public Task WaitUntilHealthyAsync(CancellationToken stop) => Until.HoldsAsync($"three members of {Product} follow one leader", async () =>
-    {
-        var views = await ViewsAsync();
-        return views.All(v => v is { AllVote: true, Leader.Length: > 0 }) && views.DistinctBy(v => v!.Leader).Count() == 1 && await AllReadAsync();
-    }, Timeout, stop);
+    public Task WaitUntilHealthyAsync(CancellationToken stop) =>
+        Until.HoldsAsync(
+            $"three members of {Product} follow one leader",
+            async () =>
+            {
+                var views = await ViewsAsync();
+                return views.All(v => v is { AllVote: true, Leader.Length: > 0 })
+                    && views.DistinctBy(v => v!.Leader).Count() == 1
+                    && await AllReadAsync();
+            },
+            Timeout,
+            stop
+        );
 
     public async Task<Member> LeaderAsync(CancellationToken stop)
     {
         Member? leader = null;
-        await Until.HoldsAsync($"a member of {Product} leads", async () => (leader = await FindLeaderAsync()) is not null, Timeout, stop);
+        await Until.HoldsAsync(
+            $"a member of {Product} leads",
+            async () => (leader = await FindLeaderAsync()) is not null,
+            Timeout,
+            stop
+        );
         return leader!;
     }
 
@@ -96,7 +109,10 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
             await Task.WhenAll(_stores.Select(s => s.GetAsync("whole", CallTimeout)));
             return true;
         }
-        catch (RpcException e) when (ConnectionFailure.Is(e) || e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled)
+        catch (RpcException e)
+            when (ConnectionFailure.Is(e)
+                || e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled
+            )
         {
             return false;
         }

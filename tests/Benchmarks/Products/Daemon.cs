@@ -67,7 +67,8 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
     /// <summary>Returns the CPU time that the process has used since it started.</summary>
     public TimeSpan ProcessorTime() => ProcessorClock.Read(ProcessId);
 
-    public string LogTail() => File.Exists(logFile) ? string.Join('\n', File.ReadLines(logFile).TakeLast(5)) : "it logged nothing";
+    public string LogTail() =>
+        File.Exists(logFile) ? string.Join('\n', File.ReadLines(logFile).TakeLast(5)) : "it logged nothing";
 
     /// <summary>Throws if the process has exited unexpectedly.</summary>
     public void EnsureRunning()

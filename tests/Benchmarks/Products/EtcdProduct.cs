@@ -7,7 +7,8 @@ namespace Benchmarks.Products;
 internal sealed class EtcdProduct : IProduct
 {
     private static readonly string[] Names = ["n1", "n2", "n3"];
-    private readonly string _program = Tool.Find("etcd") ?? throw new BenchException("etcd is not installed; as root on Debian run tests/install-etcd.sh");
+    private readonly string _program = Tool.Find("etcd")
+        ?? throw new BenchException("etcd is not installed; as root on Debian run tests/install-etcd.sh");
 
     public string Name => "etcd";
 
@@ -31,10 +32,22 @@ internal sealed class EtcdProduct : IProduct
     {
         string[] arguments =
         [
-            "--name", name, "--data-dir", Path.Combine(folder, name),
-            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-            "--listen-client-urls", client, "--advertise-client-urls", client,
-            "--initial-cluster", initial, "--initial-cluster-state", "new",
+            "--name",
+            name,
+            "--data-dir",
+            Path.Combine(folder, name),
+            "--listen-peer-urls",
+            peer,
+            "--initial-advertise-peer-urls",
+            peer,
+            "--listen-client-urls",
+            client,
+            "--advertise-client-urls",
+            client,
+            "--initial-cluster",
+            initial,
+            "--initial-cluster-state",
+            "new",
         ];
         var daemon = new Daemon(_program, arguments, Path.Combine(folder, $"{name}.log"));
         return new Member(name, daemon, peer, () => new EtcdStore(client), () => new EtcdLoadStore(new Uri(client)));

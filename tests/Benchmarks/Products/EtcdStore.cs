@@ -32,7 +32,10 @@ internal sealed class EtcdStore(string address) : IStore
     {
         try
         {
-            var status = await new Maintenance.MaintenanceClient(_channel).StatusAsync(new StatusRequest(), deadline: DateTime.UtcNow + StatusTimeout);
+            var status = await new Maintenance.MaintenanceClient(_channel).StatusAsync(
+                new StatusRequest(),
+                deadline: DateTime.UtcNow + StatusTimeout
+            );
             var leader = status.Leader == 0 ? "" : $"{status.Leader:x}";
             return new MemberView(leader, status.Leader == status.Header.MemberId, (long)status.RaftTerm, AllVote: true);
         }

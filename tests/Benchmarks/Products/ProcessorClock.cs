@@ -14,7 +14,10 @@ internal static class ProcessorClock
         var error = ClockOf(process, out var clock);
         if (error != 0 || ReadClock(clock, ref time) != 0)
         {
-            throw new Win32Exception(error != 0 ? error : Marshal.GetLastPInvokeError(), $"the processor time of process {process}");
+            throw new Win32Exception(
+                error != 0 ? error : Marshal.GetLastPInvokeError(),
+                $"the processor time of process {process}"
+            );
         }
 
         return TimeSpan.FromMicroseconds(((time.Seconds * NanosecondsPerSecond) + time.Nanoseconds) / 1_000.0);

@@ -14,9 +14,28 @@ internal sealed class PryvdLoadStore(string socket) : ILoadStore
     public EndPoint Address => new UnixDomainSocketEndPoint(socket);
 
     public UnaryRequest Put(string key) =>
-        new(SetVars, new SetVarsRequest { Scope = Scope, Vars = { new VarAssignment { Key = key, Json = TestValue.Json } } });
+        new(
+            SetVars,
+            new SetVarsRequest
+            {
+                Scope = Scope,
+                Vars =
+                {
+                    new VarAssignment { Key = key, Json = TestValue.Json },
+                },
+            }
+        );
 
-    public UnaryRequest Get(string key) => new(GetVar, new GetVarRequest { Scope = Scope, Key = key, Mode = new ReadMode() });
+    public UnaryRequest Get(string key) =>
+        new(
+            GetVar,
+            new GetVarRequest
+            {
+                Scope = Scope,
+                Key = key,
+                Mode = new ReadMode(),
+            }
+        );
 
     public int ValueBytes(ReadOnlySpan<byte> answer) => GetVarReply.Parser.ParseFrom(answer).Var.Json.Length;
 }

@@ -11,14 +11,21 @@ internal sealed class PryvdProduct(string program) : IProduct
 
     public string Name => "pryvd";
 
-    public async Task<string> VersionAsync(CancellationToken stop) => $"{(await Tool.RunAsync(program, ["--version"], stop)).Trim()} ({Build})";
+    public async Task<string> VersionAsync(CancellationToken stop) =>
+        $"{(await Tool.RunAsync(program, ["--version"], stop)).Trim()} ({Build})";
 
-    public Cluster Prepare(string folder) => new(Name, folder, [.. Names.Select((name, i) => CreateMember(folder, name, $"127.0.0.{i + 1}"))]);
+    public Cluster Prepare(string folder) =>
+        new(Name, folder, [.. Names.Select((name, i) => CreateMember(folder, name, $"127.0.0.{i + 1}"))]);
 
     public async Task FormAsync(Cluster cluster, CancellationToken stop)
     {
         cluster.Start();
-        await Until.HoldsAsync("three daemons answer", async () => (await cluster.ViewsAsync()).All(v => v is not null), Cluster.Timeout, stop);
+        await Until.HoldsAsync(
+            "three daemons answer",
+            async () => (await cluster.ViewsAsync()).All(v => v is not null),
+            Cluster.Timeout,
+            stop
+        );
         await CliAsync(cluster.Folder, Names[0], ["init", "--cluster", "bench", "-o", "json"], stop);
         foreach (var name in Names.Skip(1))
         {
@@ -33,8 +40,19 @@ internal sealed class PryvdProduct(string program) : IProduct
         var (socket, listen) = (SocketOf(folder, name), $"{address}:{FreePort.Find(address)}");
         string[] arguments =
         [
-            "run", "--config", "/dev/null", "--name", name, "--data-dir", Path.Combine(folder, name),
-            "--socket", socket, "--listen", listen, "--log-format", "json",
+            "run",
+            "--config",
+            "/dev/null",
+            "--name",
+            name,
+            "--data-dir",
+            Path.Combine(folder, name),
+            "--socket",
+            socket,
+            "--listen",
+            listen,
+            "--log-format",
+            "json",
         ];
         var daemon = new Daemon(program, arguments, Path.Combine(folder, $"{name}.log"));
         return new Member(name, daemon, listen, () => new PryvdStore(socket), () => new PryvdLoadStore(socket));
@@ -54,7 +72,8 @@ internal sealed class PryvdProduct(string program) : IProduct
     /// <summary>
     /// The packaged program is a single file that is compiled ahead of time. A build with separate assemblies is JIT-compiled.
     /// </summary>
-    private string Build => File.Exists(Path.ChangeExtension(program, ".dll")) ? "compiled while it runs" : "as published, compiled ahead of time";
+    private string Build =>
+        File.Exists(Path.ChangeExtension(program, ".dll")) ? "compiled while it runs" : "as published, compiled ahead of time";
 
     private static string SocketOf(string folder, string name) => Path.Combine(folder, $"{name}.sock");
 }

@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Grpc.Net.Client;
-using Pryvd.Rpc;
 using Pryv.V1;
+using Pryvd.Rpc;
 
 namespace Benchmarks.Products;
 
@@ -11,16 +11,26 @@ internal sealed class PryvdStore(string socket) : IStore
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
 
     private readonly GrpcChannel _channel = GrpcChannel.ForAddress(
-        "http://localhost", new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(socket), DisposeHttpClient = true });
+        "http://localhost",
+        new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(socket), DisposeHttpClient = true }
+    );
 
     public async Task PutAsync(string key, TimeSpan timeout) =>
-        await new Vars.VarsClient(_channel).SetVarsAsync(new SetVarsRequest { Scope = Scope, Vars = { Put(key) } }, deadline: DateTime.UtcNow + timeout);
+        await new Vars.VarsClient(_channel).SetVarsAsync(
+            new SetVarsRequest { Scope = Scope, Vars = { Put(key) } },
+            deadline: DateTime.UtcNow + timeout
+        );
 
     public async Task<int> GetAsync(string key, TimeSpan timeout)
     {
         try
         {
-            var request = new GetVarRequest { Scope = Scope, Key = key, Mode = new ReadMode() };
+            var request = new GetVarRequest
+            {
+                Scope = Scope,
+                Key = key,
+                Mode = new ReadMode(),
+            };
             var reply = await new Vars.VarsClient(_channel).GetVarAsync(request, deadline: DateTime.UtcNow + timeout);
             return reply.Var.Json.Length;
         }
@@ -40,9 +50,15 @@ internal sealed class PryvdStore(string socket) : IStore
     {
         try
         {
-            var status = await new Pryv.V1.Cluster.ClusterClient(_channel).GetStatusAsync(new StatusRequest(), deadline: DateTime.UtcNow + StatusTimeout);
-            var allVote = status.State == "running" && status.Quorum
-                && status.Members.Count(m => m.Role == "voter") == 3 && status.Members.All(m => m.State == "ready");
+            var status = await new Pryv.V1.Cluster.ClusterClient(_channel).GetStatusAsync(
+                new StatusRequest(),
+                deadline: DateTime.UtcNow + StatusTimeout
+            );
+            var allVote =
+                status.State == "running"
+                && status.Quorum
+                && status.Members.Count(m => m.Role == "voter") == 3
+                && status.Members.All(m => m.State == "ready");
             return new MemberView(status.Leader, status.Leader.Length > 0 && status.Leader == status.Node, status.Term, allVote);
         }
         catch (RpcException)

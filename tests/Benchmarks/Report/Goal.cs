@@ -20,12 +20,13 @@ internal sealed record Goal(string Metric, GoalBasis Basis, Better Better, doubl
     ];
 
     /// <summary>Returns the highest goal that the value reaches.</summary>
-    public string Verdict(double metric) => (Reached(metric, Aim), Reached(metric, Must)) switch
-    {
-        (true, _) => "aim",
-        (_, true) => "must",
-        _ => "MISSED",
-    };
+    public string Verdict(double metric) =>
+        (Reached(metric, Aim), Reached(metric, Must)) switch
+        {
+            (true, _) => "aim",
+            (_, true) => "must",
+            _ => "MISSED",
+        };
 
     private bool Reached(double metric, double limit) => Better == Better.Higher ? metric >= limit : metric <= limit;
 }

@@ -6,7 +6,10 @@ namespace Benchmarks.Report;
 /// <summary>Writes machine-readable results as JSON Lines. Each line is keyed by its kind and is flushed immediately.</summary>
 internal sealed class JsonLines : IDisposable
 {
-    private static readonly JsonSerializerOptions Format = new(JsonSerializerDefaults.Web) { NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals };
+    private static readonly JsonSerializerOptions Format = new(JsonSerializerDefaults.Web)
+    {
+        NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
+    };
     private readonly StreamWriter _writer;
 
     public JsonLines(string folder, DateTimeOffset now)
@@ -18,7 +21,8 @@ internal sealed class JsonLines : IDisposable
 
     public string Path { get; }
 
-    public void Write<T>(string kind, T content) => _writer.WriteLine(JsonSerializer.Serialize(new Dictionary<string, object?> { [kind] = content }, Format));
+    public void Write<T>(string kind, T content) =>
+        _writer.WriteLine(JsonSerializer.Serialize(new Dictionary<string, object?> { [kind] = content }, Format));
 
     public void Dispose() => _writer.Dispose();
 }

@@ -1,7 +1,16 @@
 namespace Benchmarks.Report;
 
 /// <summary>The machine, versions and options of a run, which are needed to interpret its results.</summary>
-internal sealed record RunEnvironment(DateTimeOffset Time, string Kernel, string Processor, int Cores, string FileSystem, double FlushMicroseconds, IReadOnlyDictionary<string, string> Versions, BenchOptions Options)
+internal sealed record RunEnvironment(
+    DateTimeOffset Time,
+    string Kernel,
+    string Processor,
+    int Cores,
+    string FileSystem,
+    double FlushMicroseconds,
+    IReadOnlyDictionary<string, string> Versions,
+    BenchOptions Options
+)
 {
     private static readonly string[] WithoutDisk = ["tmpfs", "ramfs"];
 
@@ -12,15 +21,30 @@ internal sealed record RunEnvironment(DateTimeOffset Time, string Kernel, string
         var fileSystem = new DriveInfo(options.Directory).DriveFormat;
         if (WithoutDisk.Contains(fileSystem))
         {
-            throw new BenchException($"{options.Directory} is on {fileSystem}, where a flush does nothing; name a folder on a disk with --dir");
+            throw new BenchException(
+                $"{options.Directory} is on {fileSystem}, where a flush does nothing; name a folder on a disk with --dir"
+            );
         }
 
-        return new RunEnvironment(now, File.ReadAllText("/proc/sys/kernel/osrelease").Trim(), ProcessorModel(), Environment.ProcessorCount, fileSystem, FlushProbe.MedianMicroseconds(options.Directory), versions, options);
+        return new RunEnvironment(
+            now,
+            File.ReadAllText("/proc/sys/kernel/osrelease").Trim(),
+            ProcessorModel(),
+            Environment.ProcessorCount,
+            fileSystem,
+            FlushProbe.MedianMicroseconds(options.Directory),
+            versions,
+            options
+        );
     }
 
     public override string ToString() =>
         $"{string.Join(" against ", Versions.Select(v => $"{v.Key} {v.Value}"))}; {Cores} x {Processor}, Linux {Kernel}, {FileSystem}, a flush takes {FlushMicroseconds:F0} µs";
 
     private static string ProcessorModel() =>
-        File.ReadLines("/proc/cpuinfo").FirstOrDefault(l => l.StartsWith("model name", StringComparison.Ordinal))?.Split(':')[1].Trim() ?? "unknown";
+        File.ReadLines("/proc/cpuinfo")
+            .FirstOrDefault(l => l.StartsWith("model name", StringComparison.Ordinal))
+            ?.Split(':')[1]
+            .Trim()
+        ?? "unknown";
 }

@@ -5,10 +5,24 @@ namespace Benchmarks.Report;
 /// <summary>One metric, aggregated over all pairs of runs.</summary>
 /// <param name="Ratio">The median of the per-pair ratios, ours to theirs. NaN if the other product's value is zero or was not
 /// measured.</param>
-internal sealed record Summary(string Metric, string Unit, double Ours, double Theirs, double Ratio, double MinRatio, double MaxRatio, int Pairs, string Verdict)
+internal sealed record Summary(
+    string Metric,
+    string Unit,
+    double Ours,
+    double Theirs,
+    double Ratio,
+    double MinRatio,
+    double MaxRatio,
+    int Pairs,
+    string Verdict
+)
 {
     public static IReadOnlyList<Summary> From(IReadOnlyList<Sample> samples, string ours, string theirs) =>
-        [.. samples.GroupBy(s => (s.Metric, s.Unit)).Select(g => From(g.Key.Metric, g.Key.Unit, Values(g, ours), Values(g, theirs)))];
+        [
+            .. samples
+                .GroupBy(s => (s.Metric, s.Unit))
+                .Select(g => From(g.Key.Metric, g.Key.Unit, Values(g, ours), Values(g, theirs))),
+        ];
 
     private static Summary From(string metric, string unit, Dictionary<int, double> ours, Dictionary<int, double> theirs)
     {

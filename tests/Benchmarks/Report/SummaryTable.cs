@@ -23,11 +23,12 @@ internal static class SummaryTable
 
     private static string Line(params object[] cells) => string.Format(CultureInfo.InvariantCulture, Row, cells).TrimEnd();
 
-    private static string Number(double value) => value switch
-    {
-        double.NaN => "-",
-        >= 100 => value.ToString("F0", CultureInfo.InvariantCulture),
-        >= 10 => value.ToString("F1", CultureInfo.InvariantCulture),
-        _ => value.ToString("0.##", CultureInfo.InvariantCulture),
-    };
+    private static string Number(double value) =>
+        value switch
+        {
+            double.NaN => "-",
+            >= 100 => value.ToString("F0", CultureInfo.InvariantCulture),
+            >= 10 => value.ToString("F1", CultureInfo.InvariantCulture),
+            _ => value.ToString("0.##", CultureInfo.InvariantCulture),
+        };
 }

@@ -17,7 +17,9 @@ internal static class ClusterFiller
     {
         using var store = (await cluster.LeaderAsync(stop)).Connect();
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = Writers, CancellationToken = stop };
-        await Parallel.ForEachAsync(Enumerable.Range(0, keys), parallel, async (number, _) => await store.PutAsync(KeyOf(number), Timeout));
+        await Parallel.ForEachAsync(Enumerable.Range(0, keys), parallel, async (number, _) =>
+            await store.PutAsync(KeyOf(number), Timeout)
+        );
         await cluster.WaitUntilHealthyAsync(stop);
     }
 }

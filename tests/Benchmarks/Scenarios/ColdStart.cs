@@ -37,7 +37,12 @@ internal sealed class ColdStart : IScenario
         var since = Stopwatch.GetTimestamp();
         cluster.Start();
 
-        var took = await RetryingClient.FirstAsync(since, stores, (store, timeout) => store.PutAsync(ClusterFiller.KeyOf(0), timeout), stop);
+        var took = await RetryingClient.FirstAsync(
+            since,
+            stores,
+            (store, timeout) => store.PutAsync(ClusterFiller.KeyOf(0), timeout),
+            stop
+        );
         Array.ForEach(stores, s => s.Dispose());
         return took;
     }

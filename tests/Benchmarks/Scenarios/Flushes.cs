@@ -21,7 +21,9 @@ internal sealed class Flushes : IScenario
         var members = await cluster.LeaderFirstAsync(stop);
         using var client = members[0].Connect();
         await client.PutAsync(Key, Timeout);
-        var traces = await Task.WhenAll(members.Select(m => Strace.AttachAsync(m.Daemon, Path.Combine(cluster.Folder, $"{m.Name}.strace"), stop)));
+        var traces = await Task.WhenAll(
+            members.Select(m => Strace.AttachAsync(m.Daemon, Path.Combine(cluster.Folder, $"{m.Name}.strace"), stop))
+        );
         var writes = await WriteAsync(client);
         var logs = await Task.WhenAll(traces.Select(t => t.DetachAsync(stop)));
         var flushes = logs.Select(l => StraceLog.Flushes(l)).ToArray();
@@ -56,9 +58,12 @@ internal sealed class Flushes : IScenario
         var early = writes.Where(w => FlushedBy(w, flushes) < Quorum).ToArray();
         if (early.Length > 0)
         {
-            throw new BenchException($"{product} answered {early.Length} of {Writes} writes before {Quorum} members had flushed them, the first at {early[0]}");
+            throw new BenchException(
+                $"{product} answered {early.Length} of {Writes} writes before {Quorum} members had flushed them, the first at {early[0]}"
+            );
         }
     }
 
-    private static long Now() => (TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+    private static long Now() =>
+        (TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 }

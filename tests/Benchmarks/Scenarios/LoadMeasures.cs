@@ -7,7 +7,13 @@ namespace Benchmarks.Scenarios;
 internal static class LoadMeasures
 {
     public static async Task<IReadOnlyList<Measurement>> MeasureAsync(
-        string scenario, string unit, Cluster cluster, BenchOptions options, IEnumerable<ClientWork> clients, CancellationToken stop)
+        string scenario,
+        string unit,
+        Cluster cluster,
+        BenchOptions options,
+        IEnumerable<ClientWork> clients,
+        CancellationToken stop
+    )
     {
         var used = cluster.ProcessorTimeAsync(options.WarmUp, options.Span, stop);
         var result = await new ClosedLoop(options.WarmUp, options.Span).RunAsync(clients, stop);

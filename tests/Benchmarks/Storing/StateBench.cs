@@ -26,7 +26,7 @@ internal sealed class StateBench(BenchOptions options, TextWriter output)
     public Task RunAsync()
     {
         output.WriteLine($"{Writes:N0} writes of 256 bytes to {Keys:N0} variables, {Batch} a batch; for each write:");
-        output.WriteLine($"{"apply",10} {"write",10} {"both",10} {"allocated",12} {"collections",14}");
+        output.WriteLine($"{"apply", 10} {"write", 10} {"both", 10} {"allocated", 12} {"collections", 14}");
         var log = Log();
         for (var round = 0; round < options.Pairs; round++)
         {
@@ -44,7 +44,12 @@ internal sealed class StateBench(BenchOptions options, TextWriter output)
             using var store = StateStore.Open(folder, Waiting);
             store.ApplyBatch(log[..1]);
             var (applying, writing) = (Thread("self"), Thread("state-writer"));
-            var (applied, written, allocated, collected) = (applying(), writing(), GC.GetTotalAllocatedBytes(precise: true), Collections());
+            var (applied, written, allocated, collected) = (
+                applying(),
+                writing(),
+                GC.GetTotalAllocatedBytes(precise: true),
+                Collections()
+            );
             for (var done = 1; done < log.Count; done += Batch)
             {
                 store.ApplyBatch(log.GetRange(done, Math.Min(Batch, log.Count - done)));
@@ -60,7 +65,7 @@ internal sealed class StateBench(BenchOptions options, TextWriter output)
             written = writing() - written;
             allocated = GC.GetTotalAllocatedBytes(precise: true) - allocated;
             var collections = string.Join('/', Collections().Zip(collected, (after, before) => after - before));
-            return $"{Each(applied)} {Each(written)} {Each(applied + written)} {allocated / Writes,10:N0} B {collections,14}";
+            return $"{Each(applied)} {Each(written)} {Each(applied + written)} {allocated / Writes, 10:N0} B {collections, 14}";
         }
         finally
         {
@@ -71,15 +76,22 @@ internal sealed class StateBench(BenchOptions options, TextWriter output)
     /// <summary>Returns the number of garbage collections per generation.</summary>
     private static int[] Collections() => [GC.CollectionCount(0), GC.CollectionCount(1), GC.CollectionCount(2)];
 
-    private static string Each(TimeSpan time) => $"{time.TotalMicroseconds / Writes,7:F2} µs";
+    private static string Each(TimeSpan time) => $"{time.TotalMicroseconds / Writes, 7:F2} µs";
 
     /// <summary>Returns a function that reads the CPU time of the named thread of this process.</summary>
     private static Func<TimeSpan> Thread(string name)
     {
-        var file = name == "self"
-            ? "/proc/thread-self/schedstat"
-            : Path.Combine(Directory.GetDirectories("/proc/self/task").Last(task => File.ReadAllText(Path.Combine(task, "comm")).Trim() == name), "schedstat");
-        return () => TimeSpan.FromMicroseconds(long.Parse(File.ReadAllText(file).Split(' ')[0], CultureInfo.InvariantCulture) / 1_000.0);
+        var file =
+            name == "self"
+                ? "/proc/thread-self/schedstat"
+                : Path.Combine(
+                    Directory
+                        .GetDirectories("/proc/self/task")
+                        .Last(task => File.ReadAllText(Path.Combine(task, "comm")).Trim() == name),
+                    "schedstat"
+                );
+        return () =>
+            TimeSpan.FromMicroseconds(long.Parse(File.ReadAllText(file).Split(' ')[0], CultureInfo.InvariantCulture) / 1_000.0);
     }
 
     private static List<Entry> Log()
@@ -89,12 +101,28 @@ internal sealed class StateBench(BenchOptions options, TextWriter output)
         var log = new List<Entry>(Writes + 1) { EntryOf(1, new CommandEnvelope { BootstrapCluster = Bootstrap() }) };
         for (var index = 2; index < Writes + 2; index++)
         {
-            log.Add(EntryOf(index, new CommandEnvelope
-            {
-                RequestId = Convert.ToHexStringLower(Bytes(random, 16)),
-                RequestIndex = Math.Max(1, index - random.Next(1, 64)),
-                SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = $"bench/{random.Next(Keys)}", Json = value } } },
-            }));
+            log.Add(
+                EntryOf(
+                    index,
+                    new CommandEnvelope
+                    {
+                        RequestId = Convert.ToHexStringLower(Bytes(random, 16)),
+                        RequestIndex = Math.Max(1, index - random.Next(1, 64)),
+                        SetVars = new SetVars
+                        {
+                            Writes =
+                            {
+                                new VarWrite
+                                {
+                                    Scope = "cluster",
+                                    Key = $"bench/{random.Next(Keys)}",
+                                    Json = value,
+                                },
+                            },
+                        },
+                    }
+                )
+            );
         }
 
         return log;
@@ -110,20 +138,41 @@ internal sealed class StateBench(BenchOptions options, TextWriter output)
     private static Entry EntryOf(long index, CommandEnvelope envelope)
     {
         (envelope.Version, envelope.TimeMs, envelope.Cause) = (1, 1_800_000_000_000 + index, "var set");
-        envelope.Actor = new Actor { Node = "n1", Uid = 0, Pid = 4_242 };
+        envelope.Actor = new Actor
+        {
+            Node = "n1",
+            Uid = 0,
+            Pid = 4_242,
+        };
         return new Entry(new LogIndex(index), new Term(1), EntryKind.Command, envelope.ToByteArray());
     }
 
-    private static BootstrapCluster Bootstrap() => new()
-    {
-        ClusterId = "bench",
-        Name = "bench",
-        ClusterVersion = 1,
-        Node = new NodeRecord { Id = "id1", Name = "n1", Address = "n1:7411", Member = "1", Role = "auto", CommandVersion = 1, Certificate = Certificate() },
-        AuthorityCertificate = ByteString.CopyFromUtf8("authority"),
-        WrappedKeys = ByteString.CopyFromUtf8("wrapped"),
-        RecoveryPublicKey = ByteString.CopyFromUtf8("recovery"),
-    };
+    private static BootstrapCluster Bootstrap() =>
+        new()
+        {
+            ClusterId = "bench",
+            Name = "bench",
+            ClusterVersion = 1,
+            Node = new NodeRecord
+            {
+                Id = "id1",
+                Name = "n1",
+                Address = "n1:7411",
+                Member = "1",
+                Role = "auto",
+                CommandVersion = 1,
+                Certificate = Certificate(),
+            },
+            AuthorityCertificate = ByteString.CopyFromUtf8("authority"),
+            WrappedKeys = ByteString.CopyFromUtf8("wrapped"),
+            RecoveryPublicKey = ByteString.CopyFromUtf8("recovery"),
+        };
 
-    private static CertificateRecord Certificate() => new() { Serial = "01", KeyHash = ByteString.CopyFrom(new byte[32]), Der = ByteString.CopyFromUtf8("der") };
+    private static CertificateRecord Certificate() =>
+        new()
+        {
+            Serial = "01",
+            KeyHash = ByteString.CopyFrom(new byte[32]),
+            Der = ByteString.CopyFromUtf8("der"),
+        };
 }

@@ -43,7 +43,11 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
     {
         (await Nodes[0].Cli("var", "set", $"pryvd.dead_timeout_ms={deadTimeout.TotalMilliseconds:F0}")).Ok();
         await ApplyAsync(Leased, Loose, Waiter);
-        await Until.Holds("all instances are alive", () => Task.FromResult(Policies.Keys.All(name => Beats.Alive(name).Count == Nodes.Nodes.Count)), Timeout);
+        await Until.Holds(
+            "all instances are alive",
+            () => Task.FromResult(Policies.Keys.All(name => Beats.Alive(name).Count == Nodes.Nodes.Count)),
+            Timeout
+        );
     }
 
     protected async Task ApplyAsync(params string[] names)
@@ -56,27 +60,52 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
     internal Life On(Node node, string component)
     {
         var alive = Beats.Alive(component).Where(life => life.Node == node.Name).ToList();
-        Assert.True(alive.Count == 1, $"{alive.Count} of {component} on {node.Name}:\n{string.Join('\n', Beats.Lives(component))}\nnow {Beats.Now / 1_000_000} ms");
+        Assert.True(
+            alive.Count == 1,
+            $"{alive.Count} of {component} on {node.Name}:\n{string.Join('\n', Beats.Lives(component))}\nnow {Beats.Now / 1_000_000} ms"
+        );
         return alive[0];
     }
 
     /// <summary>Waits until the instance sends heartbeats from another node, and returns the new process.</summary>
-    internal Task<Life> WaitUntilElsewhereAsync(string instance, Node node) => Until.Found(
-        $"{instance} is alive elsewhere than on {node.Name}",
-        () => Task.FromResult(Beats.Alive(instance).FirstOrDefault(life => life.Node != node.Name)),
-        Timeout);
+    internal Task<Life> WaitUntilElsewhereAsync(string instance, Node node) =>
+        Until.Found(
+            $"{instance} is alive elsewhere than on {node.Name}",
+            () => Task.FromResult(Beats.Alive(instance).FirstOrDefault(life => life.Node != node.Name)),
+            Timeout
+        );
 
     /// <summary>Waits until every instance of every component has exactly one live process.</summary>
-    internal Task WaitForAllAliveAsync() => Until.Holds("every instance is alive once", () => Task.FromResult(Policies.Keys.All(name =>
-        Beats.Alive(name) is var alive && alive.Count == Nodes.Nodes.Count && alive.DistinctBy(life => life.Instance).Count() == alive.Count)), Timeout);
+    internal Task WaitForAllAliveAsync() =>
+        Until.Holds(
+            "every instance is alive once",
+            () =>
+                Task.FromResult(
+                    Policies.Keys.All(name =>
+                        Beats.Alive(name) is var alive
+                        && alive.Count == Nodes.Nodes.Count
+                        && alive.DistinctBy(life => life.Instance).Count() == alive.Count
+                    )
+                ),
+            Timeout
+        );
 
     /// <summary>Returns the names of the nodes that the node's own route table lists for the component.</summary>
     protected static async Task<IReadOnlyList<string>> RoutesAsync(Node apiNode, string component)
     {
         try
         {
-            var reply = await apiNode.Routes.ListRoutesAsync(new ListRoutesRequest(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(2));
-            return [.. reply.Routes.Where(route => route.Host == HostOf(component)).SelectMany(route => route.Targets).Select(target => target.Node)];
+            var reply = await apiNode.Routes.ListRoutesAsync(
+                new ListRoutesRequest(),
+                deadline: DateTime.UtcNow + TimeSpan.FromSeconds(2)
+            );
+            return
+            [
+                .. reply
+                    .Routes.Where(route => route.Host == HostOf(component))
+                    .SelectMany(route => route.Targets)
+                    .Select(target => target.Node),
+            ];
         }
         catch (RpcException)
         {
@@ -86,7 +115,14 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
 
     /// <summary>Returns the next steps for the instance from 'component explain'.</summary>
     protected static async Task<string> ExplainNextAsync(Node apiNode, string instance) =>
-        string.Join("; ", (await apiNode.CliJson("component", "explain", instance)).Ok().Json.GetProperty("next").EnumerateArray().Select(line => line.GetString()));
+        string.Join(
+            "; ",
+            (await apiNode.CliJson("component", "explain", instance))
+                .Ok()
+                .Json.GetProperty("next")
+                .EnumerateArray()
+                .Select(line => line.GetString())
+        );
 
     /// <summary>Returns the state of a node as another node has recorded it.</summary>
     protected static async Task<string> StateAsync(Node apiNode, Node node) =>
@@ -112,7 +148,8 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
             routes: { {{HostOf(name)}}: http }
             {{Policies[name]}}
 
-            """);
+            """
+        );
         return file;
     }
 }

@@ -28,18 +28,28 @@ internal sealed class Beats(string path)
         lock (_gate)
         {
             Read();
-            return [.. _lives.Values.Where(life => life.Instance == name || life.Instance.StartsWith(name + "/", StringComparison.Ordinal)).OrderBy(life => life.First)];
+            return
+            [
+                .. _lives
+                    .Values.Where(life => life.Instance == name || life.Instance.StartsWith(name + "/", StringComparison.Ordinal))
+                    .OrderBy(life => life.First),
+            ];
         }
     }
 
-    public IReadOnlyList<Life> Alive(string name) => [.. Lives(name).Where(life => Now - life.Last < MaxSilence.TotalNanoseconds)];
+    public IReadOnlyList<Life> Alive(string name) =>
+        [.. Lives(name).Where(life => Now - life.Last < MaxSilence.TotalNanoseconds)];
 
     /// <summary>H4: asserts that no two processes of an instance were ever alive at the same time.</summary>
     public void RequireNeverTwo(string component)
     {
         foreach (var lives in Lives(component).GroupBy(life => life.Instance))
         {
-            var twice = lives.SelectMany(one => lives.Where(other => other.Pid != one.Pid && other.Overlaps(one)).Select(other => $"{one} and {other}")).ToList();
+            var twice = lives
+                .SelectMany(one =>
+                    lives.Where(other => other.Pid != one.Pid && other.Overlaps(one)).Select(other => $"{one} and {other}")
+                )
+                .ToList();
             Assert.True(twice.Count == 0, $"two at once:\n{string.Join('\n', twice)}");
         }
     }
@@ -69,6 +79,9 @@ internal sealed class Beats(string path)
         var known = _lives.GetValueOrDefault((fields[1], pid));
         _lives[(fields[1], pid)] = known is null
             ? new Life(fields[1], fields[2], long.Parse(fields[3], CultureInfo.InvariantCulture), pid, at, at)
-            : known with { Last = Math.Max(known.Last, at) };
+            : known with
+            {
+                Last = Math.Max(known.Last, at),
+            };
     }
 }

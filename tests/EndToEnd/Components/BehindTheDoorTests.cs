@@ -15,7 +15,19 @@ public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(o
 {
     private const int ClientHost = 1;
 
-    private static readonly string[] Applications = ["files", "keys", "images", "calendar", "chat", "events", "git", "shop", "notes", "secure"];
+    private static readonly string[] Applications =
+    [
+        "files",
+        "keys",
+        "images",
+        "calendar",
+        "chat",
+        "events",
+        "git",
+        "shop",
+        "notes",
+        "secure",
+    ];
 
     private LabNetwork _network = null!;
     private string _folder = "";
@@ -37,15 +49,60 @@ public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(o
 
     private async Task StartProxyAsync()
     {
-        Shell.Run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", $"{_folder}/key.pem", "-out", $"{_folder}/site.pem", "-subj", "/CN=site", "-addext", "subjectAltName=DNS:*.example.com");
-        await File.WriteAllTextAsync($"{_folder}/https.pem", await File.ReadAllTextAsync($"{_folder}/site.pem") + await File.ReadAllTextAsync($"{_folder}/key.pem"));
-        await File.WriteAllTextAsync($"{_folder}/hosts", string.Concat(Applications.Append("ana").Select(name => $"10.77.0.1 {name}.example.com\n")));
+        Shell.Run(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:prime256v1",
+            "-nodes",
+            "-keyout",
+            $"{_folder}/key.pem",
+            "-out",
+            $"{_folder}/site.pem",
+            "-subj",
+            "/CN=site",
+            "-addext",
+            "subjectAltName=DNS:*.example.com"
+        );
+        await File.WriteAllTextAsync(
+            $"{_folder}/https.pem",
+            await File.ReadAllTextAsync($"{_folder}/site.pem") + await File.ReadAllTextAsync($"{_folder}/key.pem")
+        );
+        await File.WriteAllTextAsync(
+            $"{_folder}/hosts",
+            string.Concat(Applications.Append("ana").Select(name => $"10.77.0.1 {name}.example.com\n"))
+        );
         Shell.Run("chmod", "711", Path.GetDirectoryName(_folder)!); // same mode as /var/lib
         await File.WriteAllTextAsync($"{_folder}/https.yaml", await File.ReadAllTextAsync(ExampleTests.Example("https")));
         (await Nodes[0].Cli("var", "set", "https.email=ops@example.com", "https.behind=10.77.0.3")).Ok();
-        (await Nodes[0].Cli("var", "set", "--secret", $"https.pem=@{_folder}/https.pem", "https.login.notes.example.com=ana:secret bob:other")).Ok();
-        (await Nodes[0].Cli("component", "apply", Shell.Script("applications.yaml"), $"{_folder}/https.yaml", "--yes", "--timeout", "60s")).Ok();
-        await Until.Holds("the door is open", async () => (await FetchPageAsync("shop")).EndsWith("200", StringComparison.Ordinal));
+        (
+            await Nodes[0]
+                .Cli(
+                    "var",
+                    "set",
+                    "--secret",
+                    $"https.pem=@{_folder}/https.pem",
+                    "https.login.notes.example.com=ana:secret bob:other"
+                )
+        ).Ok();
+        (
+            await Nodes[0]
+                .Cli(
+                    "component",
+                    "apply",
+                    Shell.Script("applications.yaml"),
+                    $"{_folder}/https.yaml",
+                    "--yes",
+                    "--timeout",
+                    "60s"
+                )
+        ).Ok();
+        await Until.Holds("the door is open", async () =>
+            (await FetchPageAsync("shop")).EndsWith("200", StringComparison.Ordinal)
+        );
     }
 
     /// <summary>Like all other clients, gRPC clients wait for an instance that is restarting.</summary>
@@ -67,7 +124,19 @@ public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(o
     }
 
     private async Task<string> FetchPageAsync(string name) =>
-        (await RunAsync("curl", "-sS", "--cacert", $"{_folder}/site.pem", "--resolve", $"{name}.example.com:443:10.77.0.1", "-w", "%{http_code}", $"https://{name}.example.com/")).Said;
+        (
+            await RunAsync(
+                "curl",
+                "-sS",
+                "--cacert",
+                $"{_folder}/site.pem",
+                "--resolve",
+                $"{name}.example.com:443:10.77.0.1",
+                "-w",
+                "%{http_code}",
+                $"https://{name}.example.com/"
+            )
+        ).Said;
 
     private async Task RunClientAsync(string name)
     {
@@ -79,7 +148,13 @@ public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(o
 
     private async Task<(int Code, string Said)> RunAsync(string program, params string[] arguments)
     {
-        using var client = Process.Start(new ProcessStartInfo("nsenter", [$"--net={_network.Namespace(ClientHost)}", program, .. arguments]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        using var client = Process.Start(
+            new ProcessStartInfo("nsenter", [$"--net={_network.Namespace(ClientHost)}", program, .. arguments])
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        )!;
         var (output, error) = (client.StandardOutput.ReadToEndAsync(), client.StandardError.ReadToEndAsync());
         await client.WaitForExitAsync();
         return (client.ExitCode, await output + await error);

@@ -64,7 +64,8 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         bool HasFile(JsonElement copy) =>
             File.Exists($"{Nodes.Nodes.Single(node => node.Name == Text(copy, "node")).DataDir}/{Text(copy, "folder")}/data");
         await Until.Holds("the standby has the file", async () =>
-            (await ListAsync()).Any(copy => Text(copy, "role") == "standby" && HasFile(copy)));
+            (await ListAsync()).Any(copy => Text(copy, "role") == "standby" && HasFile(copy))
+        );
         var id = Text((await ListAsync()).Single(copy => Text(copy, "role") == "standby"), "id")!;
 
         (await Nodes[0].Cli("data", "delete", id, "--yes", "--accept-loss")).Refused(5);
@@ -88,9 +89,14 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         await File.WriteAllTextAsync($"{share}/photo", "of other users");
         RunInMountNamespace(node, "mount", "--bind", share, point);
         (await node.Cli("data", "delete", id, "--yes", "--accept-loss")).Refused(5, point);
-        Assert.Contains(point, (await node.Cli("component", "delete", "notes", "--purge", "--yes")).Ok().Error, StringComparison.Ordinal);
+        Assert.Contains(
+            point,
+            (await node.Cli("component", "delete", "notes", "--purge", "--yes")).Ok().Error,
+            StringComparison.Ordinal
+        );
         await Until.Holds("the status names the mount", async () =>
-            (await node.CliJson("status")).Out.Contains("mount_blocks_cleanup", StringComparison.Ordinal));
+            (await node.CliJson("status")).Out.Contains("mount_blocks_cleanup", StringComparison.Ordinal)
+        );
 
         RunInMountNamespace(node, "umount", point);
         await Until.Holds("the home is purged", async () => (await ListAsync()).Count == 0);

@@ -29,13 +29,22 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         var killedAt = Beats.Now;
         NodeProcesses.KillAll(victim);
         var routed = others.Select(other => UnroutedAsync(other, victim)).ToList();
-        var moved = await Task.WhenAll(WaitUntilElsewhereAsync(leased.Instance, victim), WaitUntilElsewhereAsync(loose.Instance, victim));
+        var moved = await Task.WhenAll(
+            WaitUntilElsewhereAsync(leased.Instance, victim),
+            WaitUntilElsewhereAsync(loose.Instance, victim)
+        );
         var took = TimeSpan.FromMicroseconds((moved.Max(life => life.First) - killedAt) / 1000.0);
         var unrouted = TimeSpan.FromMicroseconds(((await Task.WhenAll(routed)).Max() - killedAt) / 1000.0);
-        Measured($"{(isLeader ? "leader" : "follower")} killed to what may move running elsewhere, dead timeout {DeadTimeout.TotalSeconds} s", took);
+        Measured(
+            $"{(isLeader ? "leader" : "follower")} killed to what may move running elsewhere, dead timeout {DeadTimeout.TotalSeconds} s",
+            took
+        );
         Measured("killed to no route naming it", unrouted);
         Assert.True(took <= limit, $"it took {took.TotalMilliseconds:F0} ms, allowed are {limit.TotalMilliseconds:F0}");
-        Assert.True(unrouted <= limit, $"routes named it for {unrouted.TotalMilliseconds:F0} ms, allowed are {limit.TotalMilliseconds:F0}");
+        Assert.True(
+            unrouted <= limit,
+            $"routes named it for {unrouted.TotalMilliseconds:F0} ms, allowed are {limit.TotalMilliseconds:F0}"
+        );
         Beats.RequireNeverTwo(Leased);
         Beats.RequireNeverTwo(Loose);
 
@@ -69,9 +78,14 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         var wokenAt = Beats.Now;
         NodeProcesses.ResumeAll(victim);
         await Until.Holds("the former one is gone", () => Task.FromResult(!NodeProcesses.IsAlive(leased.Pid)));
-        var overlap = TimeSpan.FromMicroseconds(Math.Max(0, Beats.Lives(leased.Instance).Single(life => life.Pid == leased.Pid).Last - wokenAt) / 1000.0);
+        var overlap = TimeSpan.FromMicroseconds(
+            Math.Max(0, Beats.Lives(leased.Instance).Single(life => life.Pid == leased.Pid).Last - wokenAt) / 1000.0
+        );
         Measured("woken to the last word of the former one", overlap);
-        Assert.True(overlap < TimeSpan.FromSeconds(1), $"the guard fences at its first instant; it took {overlap.TotalMilliseconds:F0} ms");
+        Assert.True(
+            overlap < TimeSpan.FromSeconds(1),
+            $"the guard fences at its first instant; it took {overlap.TotalMilliseconds:F0} ms"
+        );
         Assert.True(next.Generation > leased.Generation);
 
         await Nodes.VotersAsync(3);
@@ -105,7 +119,15 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         var others = Beats.Alive(Waiter).Where(life => life.Node == host.Name).Select(life => life.Pid).ToList();
         Signals.Send(NodeProcesses.Guard(host)!.Value, Signals.Kill);
         await Until.Holds("what is leased ends with its guard", () => Task.FromResult(!NodeProcesses.IsAlive(pid)));
-        await Until.Holds("the daemon says what it lost", () => Task.FromResult(host.Log.Read().Any(line => line.Contains(running.Instance, StringComparison.Ordinal) && line.Contains("Lost", StringComparison.Ordinal))));
+        await Until.Holds("the daemon says what it lost", () =>
+            Task.FromResult(
+                host.Log.Read()
+                    .Any(line =>
+                        line.Contains(running.Instance, StringComparison.Ordinal)
+                        && line.Contains("Lost", StringComparison.Ordinal)
+                    )
+            )
+        );
         await WaitForAllAliveAsync();
         Assert.All(others, other => Assert.True(NodeProcesses.IsAlive(other)));
         Beats.RequireNeverTwo(Leased);
@@ -124,13 +146,20 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
 
         var stoppedAt = Beats.Now;
         Assert.Equal(0, await node.TerminateAsync());
-        await Until.Holds("it is away for two dead timeouts", () => Task.FromResult(Beats.Now - stoppedAt > 2 * DeadTimeout.TotalNanoseconds));
+        await Until.Holds("it is away for two dead timeouts", () =>
+            Task.FromResult(Beats.Now - stoppedAt > 2 * DeadTimeout.TotalNanoseconds)
+        );
         await node.StartAsync();
         var backAt = Beats.Now;
         await Nodes.VotersAsync(3);
-        await Until.Holds("the grace is over", async () => (await other.Cli("event", "list")).Ok().Out.Contains("the planned stop is over", StringComparison.Ordinal));
+        await Until.Holds("the grace is over", async () =>
+            (await other.Cli("event", "list")).Ok().Out.Contains("the planned stop is over", StringComparison.Ordinal)
+        );
         Measured("back to the end of the grace", TimeSpan.FromMicroseconds((Beats.Now - backAt) / 1000.0));
-        Assert.Equal([leased.Pid, loose.Pid, waiter.Pid], new[] { On(node, Leased).Pid, On(node, Loose).Pid, On(node, Waiter).Pid });
+        Assert.Equal(
+            [leased.Pid, loose.Pid, waiter.Pid],
+            new[] { On(node, Leased).Pid, On(node, Loose).Pid, On(node, Waiter).Pid }
+        );
         Assert.All(new[] { leased, loose, waiter }, life => Assert.Single(Beats.Lives(life.Instance)));
 
         var killedAt = Beats.Now;
@@ -157,7 +186,11 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         Directory.Move(home, home + ".unmounted");
         Directory.CreateDirectory(home);
         await node.StartAsync();
-        await Until.Holds("it is said that its data is lost", async () => (await ExplainNextAsync(other, waiter.Instance)).Contains("is lost", StringComparison.Ordinal), Timeout);
+        await Until.Holds(
+            "it is said that its data is lost",
+            async () => (await ExplainNextAsync(other, waiter.Instance)).Contains("is lost", StringComparison.Ordinal),
+            Timeout
+        );
         Assert.Empty(Beats.Alive(waiter.Instance));
         Assert.Empty(Directory.GetFileSystemEntries(home));
 
@@ -181,7 +214,10 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
     private static async Task<long> UnroutedAsync(Node at, Node dead)
     {
         await Until.Holds($"no route of {at.Name} names {dead.Name}", async () =>
-            !(await RoutesAsync(at, Leased)).Contains(dead.Name) && !(await RoutesAsync(at, Loose)).Contains(dead.Name) && !(await RoutesAsync(at, Waiter)).Contains(dead.Name));
+            !(await RoutesAsync(at, Leased)).Contains(dead.Name)
+            && !(await RoutesAsync(at, Loose)).Contains(dead.Name)
+            && !(await RoutesAsync(at, Waiter)).Contains(dead.Name)
+        );
         return Beats.Now;
     }
 }

@@ -50,8 +50,13 @@ internal sealed class EventWriter : IAsyncDisposable
         {
             try
             {
-                var home = (await node.Users.GetUserAsync(new GetUserRequest { Name = _user }, deadline: DateTime.UtcNow + RequestTimeout)).Homes.Single();
-                return (home.User.Instance, new Uri($"http://{home.Address}:{home.Ports["http"]}/users/{Uri.EscapeDataString(_user)}/events"));
+                var home = (
+                    await node.Users.GetUserAsync(new GetUserRequest { Name = _user }, deadline: DateTime.UtcNow + RequestTimeout)
+                ).Homes.Single();
+                return (
+                    home.User.Instance,
+                    new Uri($"http://{home.Address}:{home.Ports["http"]}/users/{Uri.EscapeDataString(_user)}/events")
+                );
             }
             catch (RpcException)
             {
@@ -80,8 +85,14 @@ internal sealed class EventWriter : IAsyncDisposable
     public async Task<IReadOnlyList<int>?> ReadAsync(Uri events)
     {
         using var answer = await _http.GetAsync(events);
-        return answer.StatusCode == HttpStatusCode.NotFound ? null
-            : [.. (await answer.Content.ReadFromJsonAsync<JsonElement>()).EnumerateArray().Select(item => item.GetProperty("body").GetProperty("n").GetInt32())];
+        return answer.StatusCode == HttpStatusCode.NotFound
+            ? null
+            :
+            [
+                .. (await answer.Content.ReadFromJsonAsync<JsonElement>())
+                    .EnumerateArray()
+                    .Select(item => item.GetProperty("body").GetProperty("n").GetInt32()),
+            ];
     }
 
     public async ValueTask DisposeAsync()

@@ -30,7 +30,10 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         var three = Path.Combine(Path.GetDirectoryName(Example("core"))!, $"three-{Guid.NewGuid():N}.yaml");
         try
         {
-            await File.WriteAllTextAsync(three, (await File.ReadAllTextAsync(Example("core"))).Replace("count: 2", "count: 3", StringComparison.Ordinal));
+            await File.WriteAllTextAsync(
+                three,
+                (await File.ReadAllTextAsync(Example("core"))).Replace("count: 2", "count: 3", StringComparison.Ordinal)
+            );
             (await Nodes[0].Cli("component", "apply", three, "--yes", "--timeout", "50s")).Ok();
         }
         finally
@@ -38,16 +41,34 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
             File.Delete(three);
         }
 
-        await Until.Holds("the registry knows three cores", async () => (await GetAsync("registry.example", "/cores"))?.GetArrayLength() == 3, Timeout);
-        Assert.Equal(registry.GetProperty("generation").GetInt64(), (await InstanceAsync("registry")).GetProperty("generation").GetInt64());
-        Assert.Single((await Nodes[0].Cli("logs", "registry/0")).Ok().Out.Split('\n'), line => line.Contains("the registry serves", StringComparison.Ordinal));
+        await Until.Holds(
+            "the registry knows three cores",
+            async () => (await GetAsync("registry.example", "/cores"))?.GetArrayLength() == 3,
+            Timeout
+        );
+        Assert.Equal(
+            registry.GetProperty("generation").GetInt64(),
+            (await InstanceAsync("registry")).GetProperty("generation").GetInt64()
+        );
+        Assert.Single((await Nodes[0].Cli("logs", "registry/0")).Ok().Out.Split('\n'), line =>
+            line.Contains("the registry serves", StringComparison.Ordinal)
+        );
 
         // Kill the registry's node. The registry may run anywhere, but a core on that node waits there with its data.
         var dead = Nodes.Nodes.Single(n => n.Name == registry.GetProperty("node").GetString());
         NodeProcesses.KillAll(dead);
-        await Until.Holds("the registry is routed to on another node", async () => await TargetAsync("registry.example") is { } target && target.GetProperty("node").GetString() != dead.Name, Timeout);
+        await Until.Holds(
+            "the registry is routed to on another node",
+            async () =>
+                await TargetAsync("registry.example") is { } target && target.GetProperty("node").GetString() != dead.Name,
+            Timeout
+        );
         await dead.StartAsync();
-        await Until.Holds("the new registry finds the user where it was", async () => (await GetAsync("registry.example", "/users/ada"))?.GetProperty("url").GetString() == core, Timeout);
+        await Until.Holds(
+            "the new registry finds the user where it was",
+            async () => (await GetAsync("registry.example", "/users/ada"))?.GetProperty("url").GetString() == core,
+            Timeout
+        );
         var events = await _http.GetFromJsonAsync<JsonElement>(new Uri($"{core}/users/ada/events"));
         Assert.Equal("first", Assert.Single(events.EnumerateArray()).GetProperty("body").GetProperty("text").GetString());
     }
@@ -65,30 +86,60 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         // The proxy follows changes to the routes. Its user is removed from the file, because that user cannot access this test's
         // folders.
         var proxy = Nodes[0].PathOf("proxy.yaml");
-        await File.WriteAllTextAsync(proxy, (await File.ReadAllTextAsync(Example("nginx", "proxy"))).Replace("user: www-data\n", "", StringComparison.Ordinal));
+        await File.WriteAllTextAsync(
+            proxy,
+            (await File.ReadAllTextAsync(Example("nginx", "proxy"))).Replace("user: www-data\n", "", StringComparison.Ordinal)
+        );
         (await Nodes[0].Cli("component", "apply", proxy, "--yes", "--timeout", "30s")).Ok();
         Assert.Equal(page, await ThroughProxyAsync("www.example"));
         Assert.Null(await ThroughProxyAsync("other.example"));
-        await Until.Holds("T3: the requests are counted, by the instance that answered", async () =>
-        {
-            var traffic = (await Nodes[0].CliJson("traffic")).Ok().Json.GetProperty("traffic").EnumerateArray().ToList();
-            return traffic.Exists(item => item.GetProperty("host").GetString() == "www.example" && item.GetProperty("instance").GetString() == "nginx/0" && item.GetProperty("request_rate").GetDouble() > 0)
-                && traffic.Exists(item => item.GetProperty("host").ValueKind == JsonValueKind.Null);
-        }, Timeout);
+        await Until.Holds(
+            "T3: the requests are counted, by the instance that answered",
+            async () =>
+            {
+                var traffic = (await Nodes[0].CliJson("traffic")).Ok().Json.GetProperty("traffic").EnumerateArray().ToList();
+                return traffic.Exists(item =>
+                        item.GetProperty("host").GetString() == "www.example"
+                        && item.GetProperty("instance").GetString() == "nginx/0"
+                        && item.GetProperty("request_rate").GetDouble() > 0
+                    ) && traffic.Exists(item => item.GetProperty("host").ValueKind == JsonValueKind.Null);
+            },
+            Timeout
+        );
         await Until.Holds(
             "they are also among those of the last hour",
-            async () => await ThroughProxyAsync("www.example") == page && (await Nodes[0].CliJson("traffic", "--since", "1h")).Ok().Json.GetProperty("hosts").EnumerateArray().Any(item => item.GetProperty("host").GetString() == "www.example" && item.GetProperty("requests").GetDouble() > 0), Timeout);
+            async () =>
+                await ThroughProxyAsync("www.example") == page
+                && (await Nodes[0].CliJson("traffic", "--since", "1h"))
+                    .Ok()
+                    .Json.GetProperty("hosts")
+                    .EnumerateArray()
+                    .Any(item =>
+                        item.GetProperty("host").GetString() == "www.example" && item.GetProperty("requests").GetDouble() > 0
+                    ),
+            Timeout
+        );
         (await Nodes[0].Cli("component", "stop", "nginx", "--yes")).Ok();
-        await Until.Holds("the proxy knows that nobody serves the page", async () => await ThroughProxyAsync("www.example") is null, Timeout);
+        await Until.Holds(
+            "the proxy knows that nobody serves the page",
+            async () => await ThroughProxyAsync("www.example") is null,
+            Timeout
+        );
         var redis = (await AddressAsync("redis.example")).Split(':');
-        using var client = new System.Net.Sockets.TcpClient(redis[0], int.Parse(redis[1], System.Globalization.CultureInfo.InvariantCulture));
+        using var client = new System.Net.Sockets.TcpClient(
+            redis[0],
+            int.Parse(redis[1], System.Globalization.CultureInfo.InvariantCulture)
+        );
         await client.GetStream().WriteAsync("PING\r\n"u8.ToArray());
         var answer = new byte[7];
         await client.GetStream().ReadExactlyAsync(answer);
         Assert.Equal("+PONG\r\n"u8.ToArray(), answer);
         await Until.Holds(
             "what redis said can be read on any node",
-            async () => (await Nodes[0].Cli("logs", "redis/0")).Out.Contains("Ready to accept connections", StringComparison.Ordinal), Timeout);
+            async () =>
+                (await Nodes[0].Cli("logs", "redis/0")).Out.Contains("Ready to accept connections", StringComparison.Ordinal),
+            Timeout
+        );
     }
 
     public new void Dispose()
@@ -119,7 +170,10 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>Returns the example proxy's response for a host name, or null on an error status.</summary>
     private async Task<string?> ThroughProxyAsync(string host)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri($"http://{Nodes[0].Listen.Address}:8080/")) { Headers = { Host = host } };
+        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri($"http://{Nodes[0].Listen.Address}:8080/"))
+        {
+            Headers = { Host = host },
+        };
         using var reply = await _http.SendAsync(request);
         return reply.IsSuccessStatusCode ? await reply.Content.ReadAsStringAsync() : null;
     }
@@ -133,13 +187,21 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     private async Task<JsonElement> InstanceAsync(string component) =>
-        (await Nodes.Running.First().CliJson("component", "show", component)).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray().First();
+        (await Nodes.Running.First().CliJson("component", "show", component))
+            .Ok()
+            .Json.GetProperty("component")
+            .GetProperty("instances")
+            .EnumerateArray()
+            .First();
 
     /// <summary>Returns the host's first route target according to a running node, or null if it has none.</summary>
     private async Task<JsonElement?> TargetAsync(string host)
     {
         var routes = (await Nodes.Running.First().CliJson("route", "list")).Ok().Json.GetProperty("routes").EnumerateArray();
-        var targets = routes.Where(r => r.GetProperty("host").GetString() == host).SelectMany(r => r.GetProperty("targets").EnumerateArray()).ToList();
+        var targets = routes
+            .Where(r => r.GetProperty("host").GetString() == host)
+            .SelectMany(r => r.GetProperty("targets").EnumerateArray())
+            .ToList();
         return targets.Count > 0 ? targets[0] : null;
     }
 

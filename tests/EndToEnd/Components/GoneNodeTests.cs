@@ -31,13 +31,25 @@ public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output
         var lostNode = Nodes.Others(apiNode)[0];
         var lost = await InstancesOnAsync(apiNode, lostNode.Name);
         NodeProcesses.KillAll(lostNode);
-        await Until.Holds("status begins with what does not serve, and names both commands", async () =>
-            (await apiNode.Cli("status")).Ok().Out is var page && page.StartsWith("NOT SERVING", StringComparison.Ordinal)
-            && page.Contains($"pryvd node decommission {lostNode.Name}", StringComparison.Ordinal) && page.Contains("pryvd backup restore --lost", StringComparison.Ordinal), Timeout);
-        Assert.Contains("'pryvd backup restore --lost' restores", (await apiNode.Cli("node", "decommission", lostNode.Name, "--yes")).Ok().Out, StringComparison.Ordinal);
+        await Until.Holds(
+            "status begins with what does not serve, and names both commands",
+            async () =>
+                (await apiNode.Cli("status")).Ok().Out is var page
+                && page.StartsWith("NOT SERVING", StringComparison.Ordinal)
+                && page.Contains($"pryvd node decommission {lostNode.Name}", StringComparison.Ordinal)
+                && page.Contains("pryvd backup restore --lost", StringComparison.Ordinal),
+            Timeout
+        );
+        Assert.Contains(
+            "'pryvd backup restore --lost' restores",
+            (await apiNode.Cli("node", "decommission", lostNode.Name, "--yes")).Ok().Out,
+            StringComparison.Ordinal
+        );
         (await apiNode.Cli("backup", "restore", "--lost", "--yes")).Ok();
         await AllServeAsync(apiNode);
-        Assert.All(lost, instance => Assert.Equal(["started", "started"], File.ReadAllLines(Path.Combine(HomeOf(instance, Nodes.Running), "log"))));
+        Assert.All(lost, instance =>
+            Assert.Equal(["started", "started"], File.ReadAllLines(Path.Combine(HomeOf(instance, Nodes.Running), "log")))
+        );
 
         await DecommissionRunningNodeAsync(apiNode, Nodes.Others(apiNode).Single());
     }
@@ -55,7 +67,17 @@ public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output
         (await apiNode.Cli("node", "decommission", removed.Name, "--yes", "--timeout", "30s")).Ok();
         Assert.All(homes, home => Assert.True(IsRunning(home)));
         removed.Resume();
-        await Until.Holds("nothing runs on it any more", () => Task.FromResult(!homes.Any(IsRunning) && removed.Log.Read().Any(line => line.Contains("the cluster may run them elsewhere", StringComparison.Ordinal))), Timeout);
+        await Until.Holds(
+            "nothing runs on it any more",
+            () =>
+                Task.FromResult(
+                    !homes.Any(IsRunning)
+                        && removed
+                            .Log.Read()
+                            .Any(line => line.Contains("the cluster may run them elsewhere", StringComparison.Ordinal))
+                ),
+            Timeout
+        );
 
         (await apiNode.Cli("component", "adopt", lost[0], "--from", homes[0])).Refused(1, $"--from NODE:{homes[0]}");
         (await apiNode.Cli("component", "adopt", lost[0], "--from", $"{apiNode.Name}:{homes[0]}")).Ok();
@@ -65,17 +87,38 @@ public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output
         Assert.Equal(["started"], File.ReadAllLines(Path.Combine(HomeOf(lost[1], [apiNode]), "log")));
     }
 
-    private static bool IsRunning(string home) => NodeProcesses.IsAlive(int.Parse(File.ReadAllText(Path.Combine(home, "pid")), CultureInfo.InvariantCulture));
+    private static bool IsRunning(string home) =>
+        NodeProcesses.IsAlive(int.Parse(File.ReadAllText(Path.Combine(home, "pid")), CultureInfo.InvariantCulture));
 
-    private static Task AllServeAsync(Node apiNode) => Until.Holds("all instances are healthy, and status says nothing against it", async () =>
-        (await InstancesAsync(apiNode)).All(instance => instance.State == "healthy") && !(await apiNode.Cli("status")).Ok().Out.Contains("NOT SERVING", StringComparison.Ordinal), Timeout);
+    private static Task AllServeAsync(Node apiNode) =>
+        Until.Holds(
+            "all instances are healthy, and status says nothing against it",
+            async () =>
+                (await InstancesAsync(apiNode)).All(instance => instance.State == "healthy")
+                && !(await apiNode.Cli("status")).Ok().Out.Contains("NOT SERVING", StringComparison.Ordinal),
+            Timeout
+        );
 
-    private static async Task<List<string>> InstancesOnAsync(Node apiNode, string node) => [.. (await InstancesAsync(apiNode)).Where(instance => instance.Node == node).Select(instance => instance.Id)];
+    private static async Task<List<string>> InstancesOnAsync(Node apiNode, string node) =>
+        [.. (await InstancesAsync(apiNode)).Where(instance => instance.Node == node).Select(instance => instance.Id)];
 
     private static async Task<List<(string Id, string? Node, string? State)>> InstancesAsync(Node apiNode) =>
-        [.. (await apiNode.CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()
-            .Select(item => (item.GetProperty("id").GetString()!, item.GetProperty("node").GetString(), item.GetProperty("state").GetString()))];
+        [
+            .. (await apiNode.CliJson("component", "show", "keeper"))
+                .Ok()
+                .Json.GetProperty("component")
+                .GetProperty("instances")
+                .EnumerateArray()
+                .Select(item =>
+                    (
+                        item.GetProperty("id").GetString()!,
+                        item.GetProperty("node").GetString(),
+                        item.GetProperty("state").GetString()
+                    )
+                ),
+        ];
 
     /// <summary>Returns the instance's home on the only one of these nodes that has it.</summary>
-    private static string HomeOf(string instance, IEnumerable<Node> nodes) => nodes.Select(node => Path.Combine(node.DataDir, "homes", instance)).Single(Directory.Exists);
+    private static string HomeOf(string instance, IEnumerable<Node> nodes) =>
+        nodes.Select(node => Path.Combine(node.DataDir, "homes", instance)).Single(Directory.Exists);
 }

@@ -35,7 +35,15 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         var job = await MoveAsync(Target, "--limit", "4MiB/s", "--verify");
         await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Target) > Megabytes << 18), Timeout);
         network.CutBoth(0, 1);
-        await Until.Holds("the copy is interrupted", async () => (await Full.Cli("job", "watch", $"{job}", "--node", Target.Name)).Out.Contains("interrupted", StringComparison.Ordinal), Timeout);
+        await Until.Holds(
+            "the copy is interrupted",
+            async () =>
+                (await Full.Cli("job", "watch", $"{job}", "--node", Target.Name)).Out.Contains(
+                    "interrupted",
+                    StringComparison.Ordinal
+                ),
+            Timeout
+        );
         Assert.Equal("running", (await JobAsync(job)).GetProperty("state").GetString());
         network.Heal();
         Assert.Equal("done", (await WaitForJobAsync(job)).GetProperty("state").GetString());
@@ -65,7 +73,10 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
     /// <summary>Creates a large file and one of every kind of directory entry.</summary>
     private static string Fill(string home)
     {
-        Shell.Run("sh", "-ec", $"""
+        Shell.Run(
+            "sh",
+            "-ec",
+            $"""
             mkdir -p "{home}/odd/sub" && cd "{home}/odd"
             head -c {Megabytes << 20} /dev/urandom > large
             echo text > file && chmod 640 file && chown 1234:2345 file && ln file again
@@ -80,7 +91,8 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
             entries = [(1, 6, nobody), (2, 4, 4321), (4, 4, nobody), (16, 4, nobody), (32, 0, nobody)]
             os.setxattr("file", "system.posix_acl_access", struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *entry) for entry in entries))
             END
-            """);
+            """
+        );
         return List(home);
     }
 
@@ -88,24 +100,43 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
     /// Lists the type, mode, owners, link count, size, time and target of each entry, plus extended attributes, ACLs and a
     /// content hash. Also checks that the sparse file is still sparse.
     /// </summary>
-    private static string List(string home) => Shell.Run("sh", "-ec", $"""
-        cd "{home}/odd"
-        find . -printf '%y %m %U:%G %n %s %T@ %l %p\0' | sort -z | tr '\0' '\n' | cat -v
-        python3 -c 'import os; print([(name, os.getxattr("file", name)) for name in sorted(os.listxattr("file"))])'
-        cat large file sparse | md5sum
-        [ "$(du -k sparse | cut -f1)" -lt 100 ]
-        """);
+    private static string List(string home) =>
+        Shell.Run(
+            "sh",
+            "-ec",
+            $"""
+            cd "{home}/odd"
+            find . -printf '%y %m %U:%G %n %s %T@ %l %p\0' | sort -z | tr '\0' '\n' | cat -v
+            python3 -c 'import os; print([(name, os.getxattr("file", name)) for name in sorted(os.listxattr("file"))])'
+            cat large file sparse | md5sum
+            [ "$(du -k sparse | cut -f1)" -lt 100 ]
+            """
+        );
 
     /// <summary>Returns the number of bytes that the node has sent over the network.</summary>
     private static long SentBy(Node node)
     {
         var output = Shell.Run(node.Habitat.CommandPrefix[0], [.. node.Habitat.CommandPrefix.Skip(1), "cat", "/proc/net/dev"]);
-        return long.Parse(output.Split('\n').Single(line => line.Contains("host0:", StringComparison.Ordinal)).Split(':')[1].Split(' ', StringSplitOptions.RemoveEmptyEntries)[8], CultureInfo.InvariantCulture);
+        return long.Parse(
+            output
+                .Split('\n')
+                .Single(line => line.Contains("host0:", StringComparison.Ordinal))
+                .Split(':')[1]
+                .Split(' ', StringSplitOptions.RemoveEmptyEntries)[8],
+            CultureInfo.InvariantCulture
+        );
     }
 
     /// <summary>Returns how many bytes of the large file have arrived. The file is written in place.</summary>
     private static long ArrivedOn(Node node) =>
-        Directory.Exists(Path.GetDirectoryName(HomeOf(node))) && Directory.GetDirectories(Path.GetDirectoryName(HomeOf(node))!, "0.copying-*").Select(folder => new FileInfo(Path.Combine(folder, "home", "odd", "large"))).FirstOrDefault() is { Exists: true } file ? file.Length : 0;
+        Directory.Exists(Path.GetDirectoryName(HomeOf(node)))
+        && Directory
+            .GetDirectories(Path.GetDirectoryName(HomeOf(node))!, "0.copying-*")
+            .Select(folder => new FileInfo(Path.Combine(folder, "home", "odd", "large")))
+            .FirstOrDefault()
+            is { Exists: true } file
+            ? file.Length
+            : 0;
 
     /// <returns>The third node's homes directory.</returns>
     private async Task<string> MoveToSmallDiskAsync(string reason)
@@ -141,16 +172,36 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
     }
 
     private async Task<long> MoveAsync(Node to, params string[] more) =>
-        (await Nodes[0].CliJson(["component", "move", Instance, "--to", to.Name, "--detach", .. more])).Ok().Json.GetProperty("job").GetInt64();
+        (await Nodes[0].CliJson(["component", "move", Instance, "--to", to.Name, "--detach", .. more]))
+            .Ok()
+            .Json.GetProperty("job")
+            .GetInt64();
 
     private async Task<JsonElement> WaitForJobAsync(long job) =>
-        (await Until.Found($"job {job} has ended", async () => await JobAsync(job) is var now && now.GetProperty("state").GetString() is "done" or "failed" or "cancelled" ? (object)now : null, Timeout)) is JsonElement end ? end : default;
+        (
+            await Until.Found(
+                $"job {job} has ended",
+                async () =>
+                    await JobAsync(job) is var now && now.GetProperty("state").GetString() is "done" or "failed" or "cancelled"
+                        ? (object)now
+                        : null,
+                Timeout
+            )
+        )
+            is JsonElement end
+            ? end
+            : default;
 
     private async Task<JsonElement> JobAsync(long job) => (await Nodes[0].CliJson("job", "show", $"{job}")).Ok().Json;
 
     private async Task<Node> NodeAsync()
     {
-        var shown = (await Nodes[0].CliJson("component", "show", "data")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray().Single();
+        var shown = (await Nodes[0].CliJson("component", "show", "data"))
+            .Ok()
+            .Json.GetProperty("component")
+            .GetProperty("instances")
+            .EnumerateArray()
+            .Single();
         Assert.Equal("healthy", shown.GetProperty("state").GetString());
         return Nodes.Nodes.Single(node => node.Name == shown.GetProperty("node").GetString());
     }

@@ -30,12 +30,31 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
         await WritesAsync(writer);
         Measured("nothing could be written to a core during its move for at most", writer.LongestGap);
         Assert.Equal(odd, await ListAsync(HomeOf(target)));
-        await Until.Holds("the former home is put aside", () => Task.FromResult(!Directory.Exists(HomeOf(source)) && Directory.GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.moved-*").Length == 1), Timeout);
+        await Until.Holds(
+            "the former home is put aside",
+            () =>
+                Task.FromResult(
+                    !Directory.Exists(HomeOf(source))
+                        && Directory.GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.moved-*").Length == 1
+                ),
+            Timeout
+        );
 
         // The target loses power during the first copy of the move back. The job resumes where it stopped.
         File.WriteAllBytes(Path.Combine(HomeOf(target), "large"), new byte[30_000_000]);
         (await Nodes[0].Cli("component", "move", Core, "--to", source.Name, "--limit", "5MiB/s", "--detach")).Ok();
-        await Until.Holds("something was copied", () => Task.FromResult(Directory.GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.copying-*").SelectMany(Directory.GetDirectories).SelectMany(Directory.GetFiles).Any(file => file.EndsWith("large", StringComparison.Ordinal))), Timeout);
+        await Until.Holds(
+            "something was copied",
+            () =>
+                Task.FromResult(
+                    Directory
+                        .GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.copying-*")
+                        .SelectMany(Directory.GetDirectories)
+                        .SelectMany(Directory.GetFiles)
+                        .Any(file => file.EndsWith("large", StringComparison.Ordinal))
+                ),
+            Timeout
+        );
         NodeProcesses.KillAll(source);
         await source.StartAsync();
         await Until.Holds("the job is done", async () => (await JobAsync()).GetProperty("state").GetString() == "done", Timeout);
@@ -45,8 +64,16 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
         // A cancelled move changes nothing and leaves no partial copy.
         (await Nodes[0].Cli("component", "move", Core, "--to", target.Name, "--limit", "1MiB/s", "--detach")).Ok();
         (await Nodes[0].Cli("job", "cancel", $"{(await JobAsync()).GetProperty("id").GetInt64()}")).Ok();
-        await Until.Holds("the job is cancelled", async () => (await JobAsync()).GetProperty("state").GetString() == "cancelled", Timeout);
-        await Until.Holds("its copy is deleted", () => Task.FromResult(Directory.GetDirectories(Path.GetDirectoryName(HomeOf(target))!, "0.copying-*").Length == 0), Timeout);
+        await Until.Holds(
+            "the job is cancelled",
+            async () => (await JobAsync()).GetProperty("state").GetString() == "cancelled",
+            Timeout
+        );
+        await Until.Holds(
+            "its copy is deleted",
+            () => Task.FromResult(Directory.GetDirectories(Path.GetDirectoryName(HomeOf(target))!, "0.copying-*").Length == 0),
+            Timeout
+        );
         Assert.Equal(source.Name, (await NodeOfAsync(Core)).Name);
 
         // With 'home: move', the instance leaves a drained node automatically.
@@ -89,14 +116,17 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
     /// </summary>
     private static async Task<string> FillAsync(string home)
     {
-        await RunAsync(home, """
+        await RunAsync(
+            home,
+            """
             mkdir -p odd/sub && cd odd
             echo text > file && chmod 640 file && chown 1234:2345 file && touch -d '2001-02-03 04:05:06.789' file && ln file again
             ln -s /etc/passwd out && ln -s nowhere broken && mkfifo pipe && mknod null c 1 3
             truncate -s 50M sparse && printf x >> sparse
             : > "$(printf 'caf\351 \n\t"x')"
             for i in $(seq 300); do echo $i > sub/$i; done
-            """);
+            """
+        );
         return await ListAsync(home);
     }
 
@@ -105,11 +135,16 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
     /// sparse file.
     /// </summary>
     private static Task<string> ListAsync(string home) =>
-        RunAsync(Path.Combine(home, "odd"), """find . -printf '%y %m %U:%G %n %s %T@ %l %p\0' | sort -z | md5sum; find . -type f -print0 | sort -z | xargs -0 cat | md5sum; [ "$(du -k sparse | cut -f1)" -lt 1000 ] && echo sparse; stat -c %t:%T null""");
+        RunAsync(
+            Path.Combine(home, "odd"),
+            """find . -printf '%y %m %U:%G %n %s %T@ %l %p\0' | sort -z | md5sum; find . -type f -print0 | sort -z | xargs -0 cat | md5sum; [ "$(du -k sparse | cut -f1)" -lt 1000 ] && echo sparse; stat -c %t:%T null"""
+        );
 
     private static async Task<string> RunAsync(string folder, string script)
     {
-        using var shell = Process.Start(new ProcessStartInfo("/bin/sh", ["-ec", script]) { WorkingDirectory = folder, RedirectStandardOutput = true })!;
+        using var shell = Process.Start(
+            new ProcessStartInfo("/bin/sh", ["-ec", script]) { WorkingDirectory = folder, RedirectStandardOutput = true }
+        )!;
         var output = await shell.StandardOutput.ReadToEndAsync();
         await shell.WaitForExitAsync();
         Assert.Equal(0, shell.ExitCode);
@@ -130,11 +165,16 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
         }
     }
 
-    private async Task<JsonElement> JobAsync() => (await Nodes.Running.First().CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray().First();
+    private async Task<JsonElement> JobAsync() =>
+        (await Nodes.Running.First().CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray().First();
 
     private async Task<Node> NodeOfAsync(string instance)
     {
-        var all = (await Nodes.Running.First().CliJson("component", "show", "core")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray();
+        var all = (await Nodes.Running.First().CliJson("component", "show", "core"))
+            .Ok()
+            .Json.GetProperty("component")
+            .GetProperty("instances")
+            .EnumerateArray();
         var name = all.Single(item => item.GetProperty("id").GetString() == instance).GetProperty("node").GetString();
         return Nodes.Nodes.Single(node => node.Name == name);
     }

@@ -28,19 +28,43 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task T2_three_commands_set_up_https_and_it_keeps_working_while_nodes_die_and_certificates_change()
     {
         _network = Own(new LabNetwork(Authority + 1));
-        await Nodes.FormAsync([.. _network.Habitats.Take(Authority).Select(habitat => habitat with { Environment = new Dictionary<string, string> { ["PRYVD_DNS"] = $"{habitat.Listen!.Address}:53" } })]);
+        await Nodes.FormAsync([
+            .. _network
+                .Habitats.Take(Authority)
+                .Select(habitat =>
+                    habitat with
+                    {
+                        Environment = new Dictionary<string, string> { ["PRYVD_DNS"] = $"{habitat.Listen!.Address}:53" },
+                    }
+                ),
+        ]);
         using var authority = await AuthorityAsync();
         try
         {
             (await Nodes[0].Cli("component", "apply", await SiteAsync(), "--yes", "--timeout", "40s")).Ok();
 
             var began = Stopwatch.GetTimestamp();
-            (await Nodes[0].Cli("var", "set", "https.email=ops@example.com", $"https.server=https://{AuthorityAddress}:14000/dir")).Ok();
+            (
+                await Nodes[0]
+                    .Cli("var", "set", "https.email=ops@example.com", $"https.server=https://{AuthorityAddress}:14000/dir")
+            ).Ok();
             (await Nodes[0].Cli("component", "apply", await ExampleAsync(), "--yes", "--timeout", "40s")).Ok();
             await IssueCertificatesAsync();
-            await Until.Holds("a client trusts the certificate", () => Task.FromResult(Fetch("/").StartsWith("nginx on n", StringComparison.Ordinal)), Timeout);
+            await Until.Holds(
+                "a client trusts the certificate",
+                () => Task.FromResult(Fetch("/").StartsWith("nginx on n", StringComparison.Ordinal)),
+                Timeout
+            );
             Measured("from the first command to an answer over HTTPS", Stopwatch.GetElapsedTime(began));
-            await Until.Holds("the path leads to the other component", () => Task.FromResult(Fetch("/api").StartsWith("api on n", StringComparison.Ordinal) && Fetch("/apis").StartsWith("nginx on n", StringComparison.Ordinal)), Timeout);
+            await Until.Holds(
+                "the path leads to the other component",
+                () =>
+                    Task.FromResult(
+                        Fetch("/api").StartsWith("api on n", StringComparison.Ordinal)
+                            && Fetch("/apis").StartsWith("nginx on n", StringComparison.Ordinal)
+                    ),
+                Timeout
+            );
 
             using var client = StartClient();
             try
@@ -52,7 +76,11 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
                 client.Kill();
             }
 
-            await Until.Holds("the certificate is also for all names below", () => Task.FromResult(ServedCertificate().Contains($"DNS:*.{Site}", StringComparison.Ordinal)), Timeout);
+            await Until.Holds(
+                "the certificate is also for all names below",
+                () => Task.FromResult(ServedCertificate().Contains($"DNS:*.{Site}", StringComparison.Ordinal)),
+                Timeout
+            );
         }
         finally
         {
@@ -92,7 +120,9 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
             await IssueCertificatesAsync();
             await Until.Holds("the new certificate is served", () => Task.FromResult(ServedCertificate() != previous), Timeout);
         });
-        await CountFailuresAsync("the component was restarted on one node after the other", async () => (await Nodes[0].Cli("component", "restart", "nginx", "--yes", "--timeout", "40s")).Ok());
+        await CountFailuresAsync("the component was restarted on one node after the other", async () =>
+            (await Nodes[0].Cli("component", "restart", "nginx", "--yes", "--timeout", "40s")).Ok()
+        );
     }
 
     /// <summary>
@@ -105,48 +135,106 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
         await Task.Delay(ObservationTime);
         var answers = _answers.Where(item => item.BeganMs >= began).ToList();
         var failed = answers.FindAll(item => !item.Answer.EndsWith("200 OK", StringComparison.Ordinal));
-        Measured($"while and after {what}: of {answers.Count} requests {failed.Count} failed{string.Concat(failed.GroupBy(item => item.Answer).Select(group => $", {group.Count()} with '{group.Key}'"))}; the slowest took", TimeSpan.FromMilliseconds(answers.Max(item => item.TookMs)));
+        Measured(
+            $"while and after {what}: of {answers.Count} requests {failed.Count} failed{string.Concat(failed.GroupBy(item => item.Answer).Select(group => $", {group.Count()} with '{group.Key}'"))}; the slowest took",
+            TimeSpan.FromMilliseconds(answers.Max(item => item.TookMs))
+        );
         Assert.True(answers.Count > 50 * ObservationTime.TotalSeconds, $"only {answers.Count} requests were answered");
         Assert.True(failed.Count <= answers.Count / 20, $"{failed.Count} of {answers.Count} requests failed");
     }
 
     private Process StartClient()
     {
-        var client = Start(Authority, "python3", [Shell.Script("ask.py"), Site, "100", Nodes[0].PathOf("root.pem"), "10.77.0.1", "10.77.0.2", "10.77.0.3"]);
+        var client = Start(
+            Authority,
+            "python3",
+            [Shell.Script("ask.py"), Site, "100", Nodes[0].PathOf("root.pem"), "10.77.0.1", "10.77.0.2", "10.77.0.3"]
+        );
         client.OutputDataReceived += (_, line) =>
         {
             if (line.Data?.Split(' ', 3) is [var began, var took, var answer])
             {
-                _answers.Enqueue((long.Parse(began, CultureInfo.InvariantCulture), long.Parse(took, CultureInfo.InvariantCulture), answer));
+                _answers.Enqueue(
+                    (long.Parse(began, CultureInfo.InvariantCulture), long.Parse(took, CultureInfo.InvariantCulture), answer)
+                );
             }
         };
         client.BeginOutputReadLine();
         return client;
     }
 
-    private string Fetch(string path) => RunOn(Authority, "curl", "-sS", "--max-time", "5", "--cacert", Nodes[0].PathOf("root.pem"), "--resolve", $"{Site}:443:10.77.0.1", $"https://{Site}{path}");
+    private string Fetch(string path) =>
+        RunOn(
+            Authority,
+            "curl",
+            "-sS",
+            "--max-time",
+            "5",
+            "--cacert",
+            Nodes[0].PathOf("root.pem"),
+            "--resolve",
+            $"{Site}:443:10.77.0.1",
+            $"https://{Site}{path}"
+        );
 
-    private string ServedCertificate() => RunOn(Authority, "sh", "-c", $"openssl s_client -connect 10.77.0.1:443 -servername {Site} </dev/null 2>/dev/null | openssl x509 -noout -serial -ext subjectAltName");
+    private string ServedCertificate() =>
+        RunOn(
+            Authority,
+            "sh",
+            "-c",
+            $"openssl s_client -connect 10.77.0.1:443 -servername {Site} </dev/null 2>/dev/null | openssl x509 -noout -serial -ext subjectAltName"
+        );
 
     /// <summary>Starts a test CA that resolves names through the nodes' DNS.</summary>
     private async Task<Process> AuthorityAsync()
     {
-        var (key, certificate, settings) = (Nodes[0].PathOf("pebble.key"), Nodes[0].PathOf("pebble.pem"), Nodes[0].PathOf("pebble.json"));
-        RunOn(Authority, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key, "-out", certificate, "-subj", "/CN=authority", "-addext", $"subjectAltName=IP:{AuthorityAddress}");
-        await File.WriteAllTextAsync(settings, JsonSerializer.Serialize(new
-        {
-            pebble = new
-            {
-                listenAddress = $"{AuthorityAddress}:14000",
-                managementListenAddress = $"{AuthorityAddress}:15000",
-                certificate,
-                privateKey = key,
-                httpPort = 80,
-                tlsPort = 443,
-                certificateValidityPeriod = (long)TimeSpan.FromDays(DaysValid).TotalSeconds,
-            },
-        }));
-        var authority = Start(Authority, "env", ["PEBBLE_VA_NOSLEEP=1", "pebble", "-config", settings, "-dnsserver", "10.77.0.1:53"]);
+        var (key, certificate, settings) = (
+            Nodes[0].PathOf("pebble.key"),
+            Nodes[0].PathOf("pebble.pem"),
+            Nodes[0].PathOf("pebble.json")
+        );
+        RunOn(
+            Authority,
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:prime256v1",
+            "-nodes",
+            "-keyout",
+            key,
+            "-out",
+            certificate,
+            "-subj",
+            "/CN=authority",
+            "-addext",
+            $"subjectAltName=IP:{AuthorityAddress}"
+        );
+        await File.WriteAllTextAsync(
+            settings,
+            JsonSerializer.Serialize(
+                new
+                {
+                    pebble = new
+                    {
+                        listenAddress = $"{AuthorityAddress}:14000",
+                        managementListenAddress = $"{AuthorityAddress}:15000",
+                        certificate,
+                        privateKey = key,
+                        httpPort = 80,
+                        tlsPort = 443,
+                        certificateValidityPeriod = (long)TimeSpan.FromDays(DaysValid).TotalSeconds,
+                    },
+                }
+            )
+        );
+        var authority = Start(
+            Authority,
+            "env",
+            ["PEBBLE_VA_NOSLEEP=1", "pebble", "-config", settings, "-dnsserver", "10.77.0.1:53"]
+        );
         authority.OutputDataReceived += (_, line) => Nodes[0].Log.Add($"authority: {line.Data}");
         authority.BeginOutputReadLine();
         await Until.Holds("the authority has a root", async () =>
@@ -160,8 +248,12 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task<string> SiteAsync()
     {
-        var site = (await File.ReadAllTextAsync(ExampleTests.Example("nginx"))).Replace("component: nginx", "component: nginx\ncount: 3", StringComparison.Ordinal).Replace("www.example:", $"{Site}:", StringComparison.Ordinal);
-        var api = site.Replace("component: nginx", "component: api", StringComparison.Ordinal).Replace("\"nginx on", "\"api on", StringComparison.Ordinal).Replace($"{Site}:", $"{Site}/api:", StringComparison.Ordinal);
+        var site = (await File.ReadAllTextAsync(ExampleTests.Example("nginx")))
+            .Replace("component: nginx", "component: nginx\ncount: 3", StringComparison.Ordinal)
+            .Replace("www.example:", $"{Site}:", StringComparison.Ordinal);
+        var api = site.Replace("component: nginx", "component: api", StringComparison.Ordinal)
+            .Replace("\"nginx on", "\"api on", StringComparison.Ordinal)
+            .Replace($"{Site}:", $"{Site}/api:", StringComparison.Ordinal);
         var file = Nodes[0].PathOf("site.yaml");
         await File.WriteAllTextAsync(file, $"{site}\n---\n{api}");
         return file;
@@ -174,13 +266,32 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task<string> ExampleAsync()
     {
         var file = Nodes[0].PathOf("https.yaml");
-        await File.WriteAllTextAsync(Path.Combine(PathOverrideDirectory, ".curlrc"), $"resolve = \"{Site}:80:10.77.0.1\"\ncacert = \"{Nodes[0].PathOf("pebble.pem")}\"\n");
-        await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(ExampleTests.Example("https"))).Replace("--dns.disable-cp", "--dns.disable-cp --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal).Replace("wait 1s", "wait 1s --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal).Replace("  EMAIL:", $"  PATH: {PathOverrideDirectory}:{AppContext.BaseDirectory}:/usr/sbin:/usr/bin:/sbin:/bin\n  CURL_HOME: {PathOverrideDirectory}\n  LEGO_CA_CERTIFICATES: {Nodes[0].PathOf("pebble.pem")}\n  EMAIL:", StringComparison.Ordinal));
+        await File.WriteAllTextAsync(
+            Path.Combine(PathOverrideDirectory, ".curlrc"),
+            $"resolve = \"{Site}:80:10.77.0.1\"\ncacert = \"{Nodes[0].PathOf("pebble.pem")}\"\n"
+        );
+        await File.WriteAllTextAsync(
+            file,
+            (await File.ReadAllTextAsync(ExampleTests.Example("https")))
+                .Replace("--dns.disable-cp", "--dns.disable-cp --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal)
+                .Replace("wait 1s", "wait 1s --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal)
+                .Replace(
+                    "  EMAIL:",
+                    $"  PATH: {PathOverrideDirectory}:{AppContext.BaseDirectory}:/usr/sbin:/usr/bin:/sbin:/bin\n  CURL_HOME: {PathOverrideDirectory}\n  LEGO_CA_CERTIFICATES: {Nodes[0].PathOf("pebble.pem")}\n  EMAIL:",
+                    StringComparison.Ordinal
+                )
+        );
         return file;
     }
 
     private Process Start(int host, string program, IEnumerable<string> arguments) =>
-        Process.Start(new ProcessStartInfo("nsenter", [$"--net={_network.Namespace(host)}", program, .. arguments]) { RedirectStandardOutput = true })!;
+        Process.Start(
+            new ProcessStartInfo("nsenter", [$"--net={_network.Namespace(host)}", program, .. arguments])
+            {
+                RedirectStandardOutput = true,
+            }
+        )!;
 
-    private string RunOn(int host, string program, params string[] arguments) => Shell.TryRun("nsenter", [$"--net={_network.Namespace(host)}", program, .. arguments]).Text;
+    private string RunOn(int host, string program, params string[] arguments) =>
+        Shell.TryRun("nsenter", [$"--net={_network.Namespace(host)}", program, .. arguments]).Text;
 }

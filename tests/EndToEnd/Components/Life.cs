@@ -10,5 +10,6 @@ internal sealed record Life(string Instance, string Node, long Generation, int P
 {
     public bool Overlaps(Life other) => First <= other.Last && other.First <= Last;
 
-    public override string ToString() => $"{Instance} generation {Generation} on {Node} (pid {Pid}) from {First / 1_000_000} to {Last / 1_000_000} ms";
+    public override string ToString() =>
+        $"{Instance} generation {Generation} on {Node} (pid {Pid}) from {First / 1_000_000} to {Last / 1_000_000} ms";
 }

@@ -21,9 +21,17 @@ public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(o
 
         // The shell computes the marker strings, so that they appear only in the output and not in the component files, which
         // every node has.
-        await ApplyAsync("counter", "a", "echo mark-$((1000*1000)); i=0; while :; do echo count $i; i=$((i+1)); sleep 0.05; done");
+        await ApplyAsync(
+            "counter",
+            "a",
+            "echo mark-$((1000*1000)); i=0; while :; do echo count $i; i=$((i+1)); sleep 0.05; done"
+        );
         var before = Received(Nodes[2]);
-        await ApplyAsync("flood", "a", $"yes mark-$((1000*1000)) {new string('x', 200)} | head -c {FloodBytes}; echo flood-$((1000*1000)); exec sleep 100000");
+        await ApplyAsync(
+            "flood",
+            "a",
+            $"yes mark-$((1000*1000)) {new string('x', 200)} | head -c {FloodBytes}; echo flood-$((1000*1000)); exec sleep 100000"
+        );
         await WaitUntilFoundAsync(Nodes[0], "flood-1000000", "flood");
         Assert.InRange(Received(Nodes[2]) - before, 0, MaxCrossDatacenterBytes);
 
@@ -56,30 +64,58 @@ public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(o
     private async Task FormAsync()
     {
         var network = Own(new LabNetwork(3));
-        await Nodes.FormAsync([.. network.Habitats.Select((habitat, i) => habitat with
-        {
-            Environment = new Dictionary<string, string> { ["PRYVD_DATACENTER"] = i < 2 ? "a" : "b", ["PRYVD_DUTIES"] = i == 0 ? "manager,worker,logs" : "manager,worker" },
-        })]);
+        await Nodes.FormAsync([
+            .. network.Habitats.Select(
+                (habitat, i) =>
+                    habitat with
+                    {
+                        Environment = new Dictionary<string, string>
+                        {
+                            ["PRYVD_DATACENTER"] = i < 2 ? "a" : "b",
+                            ["PRYVD_DUTIES"] = i == 0 ? "manager,worker,logs" : "manager,worker",
+                        },
+                    }
+            ),
+        ]);
     }
 
     private async Task ApplyAsync(string name, string datacenter, string script)
     {
         var file = Nodes[0].PathOf($"{name}.yaml");
-        await File.WriteAllTextAsync(file, $"component: {name}\ncommand: [/bin/sh, -c, \"{script}\"]\nconstraints: [{{ tag: datacenter, is: {datacenter} }}]\n");
+        await File.WriteAllTextAsync(
+            file,
+            $"component: {name}\ncommand: [/bin/sh, -c, \"{script}\"]\nconstraints: [{{ tag: datacenter, is: {datacenter} }}]\n"
+        );
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--detach")).Ok();
     }
 
-    private async Task WaitUntilFoundAsync(Node node, string text, string component) => Measured($"{text} is found", await Until.Holds(
-        $"{node.Name} finds '{text}'", async () => (await node.Cli("logs", "--search", component, "--grep", text)).Out.Contains(text, StringComparison.Ordinal), Timeout));
+    private async Task WaitUntilFoundAsync(Node node, string text, string component) =>
+        Measured(
+            $"{text} is found",
+            await Until.Holds(
+                $"{node.Name} finds '{text}'",
+                async () =>
+                    (await node.Cli("logs", "--search", component, "--grep", text)).Out.Contains(text, StringComparison.Ordinal),
+                Timeout
+            )
+        );
 
-    private async Task<IEnumerable<int>> NumbersAsync() => (await Nodes[0].Cli("logs", "--search", "counter", "--grep", "count ", "-n", "0")).Ok().Out
-        .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => int.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
+    private async Task<IEnumerable<int>> NumbersAsync() =>
+        (await Nodes[0].Cli("logs", "--search", "counter", "--grep", "count ", "-n", "0"))
+            .Ok()
+            .Out.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => int.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
 
     private async Task<int> LastAsync() => (await NumbersAsync()).Last();
 
     /// <summary>Returns the total bytes that the node's machine has received.</summary>
-    private static long Received(Node node) => File.ReadLines($"/proc/{node.ProcessId}/net/dev").Skip(2)
-        .Select(line => line.Split([' ', ':'], StringSplitOptions.RemoveEmptyEntries)).Where(fields => fields[0] != "lo").Sum(fields => long.Parse(fields[1], CultureInfo.InvariantCulture));
+    private static long Received(Node node) =>
+        File.ReadLines($"/proc/{node.ProcessId}/net/dev")
+            .Skip(2)
+            .Select(line => line.Split([' ', ':'], StringSplitOptions.RemoveEmptyEntries))
+            .Where(fields => fields[0] != "lo")
+            .Sum(fields => long.Parse(fields[1], CultureInfo.InvariantCulture));
 
-    private static IEnumerable<string> FilesWith(Node node, string text) => Shell.TryRun("grep", "-rlF", "--", text, node.DataDir).Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private static IEnumerable<string> FilesWith(Node node, string text) =>
+        Shell.TryRun("grep", "-rlF", "--", text, node.DataDir).Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

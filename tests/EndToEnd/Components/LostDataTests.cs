@@ -21,7 +21,14 @@ public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output
         (await apiNode.Cli("component", "adopt", "keeper/0", "--from", "/nowhere")).Refused(5, "has its data");
 
         await MoveHomeAwayAsync(apiNode, home, node.PathOf("moved"));
-        foreach (var result in new[] { await apiNode.Cli("component", "list"), await apiNode.Cli("component", "show", "keeper"), await apiNode.Cli("component", "explain", "keeper/0") })
+        foreach (
+            var result in new[]
+            {
+                await apiNode.Cli("component", "list"),
+                await apiNode.Cli("component", "show", "keeper"),
+                await apiNode.Cli("component", "explain", "keeper/0"),
+            }
+        )
         {
             var text = string.Concat((result.Ok().Out + result.Error).Where(character => !char.IsWhiteSpace(character)));
             Assert.Contains("pryvdcomponentadoptkeeper/0--fromFOLDER", text, StringComparison.Ordinal);
@@ -40,7 +47,11 @@ public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output
         Assert.Equal("kept\n", await File.ReadAllTextAsync(Path.Combine(home, "kept")));
 
         node.Kill();
-        (await apiNode.Cli("component", "forget-data", "keeper/0", "--yes")).Refused(5, "it cannot be reached", "Try again when the node is back.");
+        (await apiNode.Cli("component", "forget-data", "keeper/0", "--yes")).Refused(
+            5,
+            "it cannot be reached",
+            "Try again when the node is back."
+        );
     }
 
     [Fact]
@@ -56,8 +67,16 @@ public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output
         }
 
         Assert.Contains("a later keeper/2 continues with it", await ApplyAsync(1), StringComparison.Ordinal);
-        await Until.Holds("two are removed", async () =>
-            (await Nodes[0].CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").GetArrayLength() == 1, Timeout);
+        await Until.Holds(
+            "two are removed",
+            async () =>
+                (await Nodes[0].CliJson("component", "show", "keeper"))
+                    .Ok()
+                    .Json.GetProperty("component")
+                    .GetProperty("instances")
+                    .GetArrayLength() == 1,
+            Timeout
+        );
         Assert.Contains("and it continues with that data", await ApplyAsync(3), StringComparison.Ordinal);
         foreach (var node in Nodes.Nodes)
         {
@@ -69,7 +88,10 @@ public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output
     private async Task<string> ApplyAsync(int count)
     {
         var file = Nodes[0].PathOf("keeper.yaml");
-        await File.WriteAllTextAsync(file, $"component: keeper\ncount: {count}\ncommand: [/bin/sh, -c, 'mkdir -p $PRYVD_DATA; echo kept >> $PRYVD_DATA/kept; exec sleep 100000']\n");
+        await File.WriteAllTextAsync(
+            file,
+            $"component: keeper\ncount: {count}\ncommand: [/bin/sh, -c, 'mkdir -p $PRYVD_DATA; echo kept >> $PRYVD_DATA/kept; exec sleep 100000']\n"
+        );
         return (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok().Out;
     }
 
@@ -82,8 +104,14 @@ public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output
         await WaitForStateAsync("data_lost");
     }
 
-    private Task WaitForStateAsync(string state) => Until.Holds($"it is {state}", async () => await InstanceFieldAsync("state") == state, Timeout);
+    private Task WaitForStateAsync(string state) =>
+        Until.Holds($"it is {state}", async () => await InstanceFieldAsync("state") == state, Timeout);
 
     private async Task<string?> InstanceFieldAsync(string field) =>
-        (await Nodes[0].CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances")[0].GetProperty(field).GetString();
+        (await Nodes[0].CliJson("component", "show", "keeper"))
+            .Ok()
+            .Json.GetProperty("component")
+            .GetProperty("instances")[0]
+            .GetProperty(field)
+            .GetString();
 }

@@ -24,7 +24,10 @@ public sealed class LostQuorumComponentTests(ITestOutputHelper output) : Beating
         network.CutBoth(0, 2);
         network.CutBoth(1, 2);
         await Until.Holds("all that is leased has ended", () => Task.FromResult(Beats.Alive(Leased).Count == 0));
-        Measured("cut to the end of the last leased instance", TimeSpan.FromMicroseconds((Beats.Lives(Leased).Max(life => life.Last) - cutAt) / 1000.0));
+        Measured(
+            "cut to the end of the last leased instance",
+            TimeSpan.FromMicroseconds((Beats.Lives(Leased).Max(life => life.Last) - cutAt) / 1000.0)
+        );
         await Until.Holds("long enough", () =>
         {
             Assert.Empty(Beats.Alive(Leased));

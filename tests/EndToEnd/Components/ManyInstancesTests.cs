@@ -17,7 +17,10 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
     private const string CommandTimeout = "30s";
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(20);
     private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(50);
-    private static readonly int Many = int.Parse(Environment.GetEnvironmentVariable("MANY") ?? "1000", CultureInfo.InvariantCulture);
+    private static readonly int Many = int.Parse(
+        Environment.GetEnvironmentVariable("MANY") ?? "1000",
+        CultureInfo.InvariantCulture
+    );
 
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(10) };
     private readonly ConcurrentQueue<string> _failures = new();
@@ -28,14 +31,17 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
     public async Task Leased_instances_answer_while_a_thousand_others_are_started_updated_and_deleted()
     {
         await Nodes.FormOneAsync();
-        await ApplyAsync("served", $$"""
+        await ApplyAsync(
+            "served",
+            $$"""
             count: {{Leased}}
             command: [python3, -m, http.server, "${PRYVD_PORT_HTTP}", --bind, "${PRYVD_ADDRESS}"]
             ports: { http: auto }
             checks: [{ http: / }]
             routes: { served.example: http }
             home: anywhere
-            """);
+            """
+        );
         var guard = NodeProcesses.Guard(Nodes[0]);
         using var stop = new CancellationTokenSource();
         var load = (await TargetsAsync()).Select(target => SendRequestsAsync(target, stop.Token)).ToList();
@@ -64,15 +70,23 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
     private async Task DeleteManyAsync()
     {
         (await Nodes[0].Cli("component", "delete", "many", "--yes", "--timeout", CommandTimeout)).Ok();
-        await Until.Holds("nothing of them runs", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Count <= Leased), Timeout);
+        await Until.Holds(
+            "nothing of them runs",
+            () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Count <= Leased),
+            Timeout
+        );
     }
 
-    private Task ApplyManyAsync(string text) => ApplyAsync("many", $$"""
-        count: {{Many}}
-        command: [sleep, "86400"]
-        environment: { TEXT: {{text}} }
-        update: { parallel: 100, healthy_for: 1s }
-        """);
+    private Task ApplyManyAsync(string text) =>
+        ApplyAsync(
+            "many",
+            $$"""
+            count: {{Many}}
+            command: [sleep, "86400"]
+            environment: { TEXT: {{text}} }
+            update: { parallel: 100, healthy_for: 1s }
+            """
+        );
 
     private async Task ApplyAsync(string name, string keys)
     {
@@ -86,12 +100,23 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
                 Assert.True(result.ExitCode is 0 or 1, $"{result}");
                 return result.ExitCode == 0;
             },
-            Timeout);
+            Timeout
+        );
     }
 
     private async Task<IReadOnlyList<Uri>> TargetsAsync() =>
-        [.. (await Nodes[0].CliJson("route", "list")).Ok().Json.GetProperty("routes").EnumerateArray().First().GetProperty("targets").EnumerateArray()
-            .Select(target => new Uri($"http://{target.GetProperty("address").GetString()}:{target.GetProperty("port").GetInt32()}/"))];
+        [
+            .. (await Nodes[0].CliJson("route", "list"))
+                .Ok()
+                .Json.GetProperty("routes")
+                .EnumerateArray()
+                .First()
+                .GetProperty("targets")
+                .EnumerateArray()
+                .Select(target => new Uri(
+                    $"http://{target.GetProperty("address").GetString()}:{target.GetProperty("port").GetInt32()}/"
+                )),
+        ];
 
     private async Task SendRequestsAsync(Uri target, CancellationToken stop)
     {

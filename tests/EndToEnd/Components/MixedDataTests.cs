@@ -99,8 +99,9 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
     private async Task ScaleAsync()
     {
         await ApplyAsync(_format, count: 0);
-        await WaitAsync(
-            "the instance is removed", async () => (await ShowAsync()).GetProperty("instances").GetArrayLength() == 0);
+        await WaitAsync("the instance is removed", async () =>
+            (await ShowAsync()).GetProperty("instances").GetArrayLength() == 0
+        );
         await ApplyAsync(_format);
     }
 
@@ -137,8 +138,9 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
 
         // A failover is allowed only if the standby has the restored data by now. Otherwise the instance waits for its home.
         var wait = Stopwatch.StartNew();
-        await WaitAsync("a failover had its chance", async () => await HomeAsync() != home
-            || wait.Elapsed > TimeSpan.FromSeconds(5));
+        await WaitAsync("a failover had its chance", async () =>
+            await HomeAsync() != home || wait.Elapsed > TimeSpan.FromSeconds(5)
+        );
         await home.StartAsync();
         _dropped.Add(replaced);
         await RequireWritesUpToAsync(saved[^1], "a restore and a power cut");
@@ -193,7 +195,9 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
         var present = Records(HomeFile(await HomeAsync())).Select(record => record.Id).ToHashSet();
         var missing = acknowledged.Where(record => !present.Contains(record) && !_dropped.Contains(record)).ToList();
         Assert.True(
-            missing.TrueForAll(record => record > last), $"after {after}, {missing.Count} acknowledged records are missing");
+            missing.TrueForAll(record => record > last),
+            $"after {after}, {missing.Count} acknowledged records are missing"
+        );
         Assert.False(present.Overlaps(_dropped), $"after {after}, dropped records are back");
         Assert.DoesNotContain("newer", await File.ReadAllTextAsync(Ledger), StringComparison.Ordinal);
         _dropped.UnionWith(missing);
@@ -215,7 +219,8 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
             return component.GetProperty("instances").EnumerateArray().ToList() is [var instance]
                 && instance.GetProperty("state").GetString() == "healthy"
                 && instance.GetProperty("spec_version").GetInt64() == component.GetProperty("version").GetInt64()
-                && Acknowledged() is var all && all.Count > before
+                && Acknowledged() is var all
+                && all.Count > before
                 && Records(HomeFile(NodeOf(instance))).Contains((all[^1], _format));
         });
         var acknowledged = Acknowledged();
@@ -225,7 +230,7 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
 
     private static bool IsUpdating(JsonElement component) =>
         component.GetProperty("update") is { ValueKind: JsonValueKind.Object } update
-            && update.GetProperty("state").GetString() == "updating";
+        && update.GetProperty("state").GetString() == "updating";
 
     /// <summary>Waits until a complete standby is of a later moment than now, when the record is already acknowledged.</summary>
     private async Task WaitForStandbyAsync(long record)
@@ -235,13 +240,16 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
             (await TryShowAsync())?.GetProperty("instances")[0].GetProperty("standby")
                 is { ValueKind: JsonValueKind.Object } standby
             && standby.GetProperty("moment").GetString() is { } moment
-            && DateTimeOffset.Parse(moment, CultureInfo.InvariantCulture) > now.AddMilliseconds(250));
+            && DateTimeOffset.Parse(moment, CultureInfo.InvariantCulture) > now.AddMilliseconds(250)
+        );
     }
 
     private async Task ApplyAsync(int format, bool fails = false, int count = 1)
     {
         var file = Nodes[0].PathOf("ledger.yaml");
-        await File.WriteAllTextAsync(file, $$"""
+        await File.WriteAllTextAsync(
+            file,
+            $$"""
             component: {{Component}}
             count: {{count}}
             command: [/usr/bin/python3, {{Shell.Script("ledger.py")}}, {{Ledger}}, "{{format}}"{{(fails ? ", fail" : "")}}]
@@ -249,7 +257,8 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
             standby: 1s
             update: { rollback: data, healthy_for: 3s, deadline: 60s }
 
-            """);
+            """
+        );
         await RunAsync("component", "apply", file, "--yes", "--detach");
     }
 
@@ -290,21 +299,29 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
     /// <summary>Null while there is no leader.</summary>
     private async Task<JsonElement?> TryShowAsync() =>
         await Nodes.Running.First().CliJson("component", "show", Component) is { ExitCode: 0 } shown
-            ? shown.Json.GetProperty("component") : null;
+            ? shown.Json.GetProperty("component")
+            : null;
 
     private async Task<List<long>> OpenJobsAsync()
     {
         var listed = await Until.Found(
-            "jobs are listed", async () => await Nodes.Running.First().CliJson("job", "list") is { ExitCode: 0 } result
-                ? result : null, Timeout);
-        return [.. listed.Json.GetProperty("jobs").EnumerateArray()
-            .Where(job => job.GetProperty("state").GetString() is not ("done" or "failed" or "cancelled"))
-            .Select(job => job.GetProperty("id").GetInt64())];
+            "jobs are listed",
+            async () => await Nodes.Running.First().CliJson("job", "list") is { ExitCode: 0 } result ? result : null,
+            Timeout
+        );
+        return
+        [
+            .. listed
+                .Json.GetProperty("jobs")
+                .EnumerateArray()
+                .Where(job => job.GetProperty("state").GetString() is not ("done" or "failed" or "cancelled"))
+                .Select(job => job.GetProperty("id").GetInt64()),
+        ];
     }
 
     private async Task<bool> IsDeadAsync(Node node) =>
-        (await Nodes.Running.First().TryStatusAsync())?.Members.FirstOrDefault(
-            member => member.Name == node.Name)?.State == "dead";
+        (await Nodes.Running.First().TryStatusAsync())?.Members.FirstOrDefault(member => member.Name == node.Name)?.State
+        == "dead";
 
     private static Task<TimeSpan> WaitAsync(string what, Func<Task<bool>> condition) =>
         Until.Holds(what, condition, Timeout, PollInterval);

@@ -6,12 +6,26 @@ namespace EndToEnd.Components;
 internal static class NodeProcesses
 {
     /// <summary>Returns the pids of a node's instances, found by their environment.</summary>
-    public static IReadOnlyList<int> Components(Node node, string instance = "") => [.. ProcFiles.Pids()
-        .Where(pid => Environment(pid) is var all && all.Contains($"PRYVD_SOCKET={node.Socket}") && (instance.Length == 0 || all.Contains($"PRYVD_INSTANCE={instance}")))];
+    public static IReadOnlyList<int> Components(Node node, string instance = "") =>
+        [
+            .. ProcFiles
+                .Pids()
+                .Where(pid =>
+                    Environment(pid) is var all
+                    && all.Contains($"PRYVD_SOCKET={node.Socket}")
+                    && (instance.Length == 0 || all.Contains($"PRYVD_INSTANCE={instance}"))
+                ),
+        ];
 
     /// <summary>Finds the guard by its command line, because .NET cannot read a file that the guard has locked.</summary>
-    public static int? Guard(Node node) => ProcFiles.Pids().Where(pid => ProcFiles.Read(pid, "cmdline").Contains($"\0guard\0--data-dir\0{node.DataDir}\0", StringComparison.Ordinal))
-        .Select(pid => (int?)pid).FirstOrDefault();
+    public static int? Guard(Node node) =>
+        ProcFiles
+            .Pids()
+            .Where(pid =>
+                ProcFiles.Read(pid, "cmdline").Contains($"\0guard\0--data-dir\0{node.DataDir}\0", StringComparison.Ordinal)
+            )
+            .Select(pid => (int?)pid)
+            .FirstOrDefault();
 
     /// <summary>Simulates a power loss: kills the daemon, the guard and the instances.</summary>
     public static void KillAll(Node node)
@@ -38,12 +52,20 @@ internal static class NodeProcesses
     /// </summary>
     private static List<int> InstanceProcesses(Node node)
     {
-        var leaders = Components(node).Concat(ProcFiles.Pids().Where(pid => ProcFiles.Read(pid, "cmdline").Contains($"{node.DataDir}/", StringComparison.Ordinal))).ToHashSet();
+        var leaders = Components(node)
+            .Concat(
+                ProcFiles
+                    .Pids()
+                    .Where(pid => ProcFiles.Read(pid, "cmdline").Contains($"{node.DataDir}/", StringComparison.Ordinal))
+            )
+            .ToHashSet();
         return [.. ProcFiles.Pids().Where(pid => leaders.Contains(pid) || leaders.Contains(SessionOf(pid)))];
     }
 
     private static int SessionOf(int pid) =>
-        ProcFiles.Read(pid, "stat").Split(')')[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var session, ..] ? int.Parse(session, System.Globalization.CultureInfo.InvariantCulture) : 0;
+        ProcFiles.Read(pid, "stat").Split(')')[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var session, ..]
+            ? int.Parse(session, System.Globalization.CultureInfo.InvariantCulture)
+            : 0;
 
     /// <summary>Simulates a frozen machine: suspends the daemon, the guard and the instances.</summary>
     public static void PauseAll(Node node)
@@ -62,7 +84,8 @@ internal static class NodeProcesses
         Signals.Send(guard, Signals.Continue);
     }
 
-    public static bool IsAlive(int pid) => Directory.Exists($"/proc/{pid}") && !ProcFiles.Read(pid, "stat").Contains(") Z ", StringComparison.Ordinal);
+    public static bool IsAlive(int pid) =>
+        Directory.Exists($"/proc/{pid}") && !ProcFiles.Read(pid, "stat").Contains(") Z ", StringComparison.Ordinal);
 
     private static string[] Environment(int pid) => ProcFiles.Read(pid, "environ").Split('\0');
 }

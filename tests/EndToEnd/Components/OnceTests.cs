@@ -12,9 +12,14 @@ public sealed class OnceTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await Nodes.FormOneAsync();
         var file = Nodes[0].PathOf("job.yaml");
-        await File.WriteAllTextAsync(file, "component: job\nrun: once\ncommand: [/bin/sh, -c, 'echo ran >>\"$PRYVD_DATA/ran\"; exit $(($(wc -l <\"$PRYVD_DATA/ran\") % 2))']\nrestart: { first_delay: 10ms }\n");
+        await File.WriteAllTextAsync(
+            file,
+            "component: job\nrun: once\ncommand: [/bin/sh, -c, 'echo ran >>\"$PRYVD_DATA/ran\"; exit $(($(wc -l <\"$PRYVD_DATA/ran\") % 2))']\nrestart: { first_delay: 10ms }\n"
+        );
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok();
-        await Until.Holds("it has failed once and is done", async () => (await Nodes[0].Cli("component", "list")).Ok().Out.Contains("done    1/1", StringComparison.Ordinal));
+        await Until.Holds("it has failed once and is done", async () =>
+            (await Nodes[0].Cli("component", "list")).Ok().Out.Contains("done    1/1", StringComparison.Ordinal)
+        );
         Assert.Equal(2, Runs());
 
         Assert.Equal(0, await Nodes[0].TerminateAsync());

@@ -20,8 +20,13 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     /// <summary>The path that must exist for each kind of program. SQLite is part of Python.</summary>
     private static readonly (string Kind, string Needs)[] Kinds =
     [
-        ("sqlite-delete", Python), ("sqlite-wal", Python), ("git", "/usr/bin/git"), ("redis", "/usr/bin/redis-server"),
-        ("postgres", "/usr/lib/postgresql"), ("mariadb", "/usr/sbin/mariadbd"), ("lmdb", "/usr/lib/python3/dist-packages/lmdb"),
+        ("sqlite-delete", Python),
+        ("sqlite-wal", Python),
+        ("git", "/usr/bin/git"),
+        ("redis", "/usr/bin/redis-server"),
+        ("postgres", "/usr/lib/postgresql"),
+        ("mariadb", "/usr/sbin/mariadbd"),
+        ("lmdb", "/usr/lib/python3/dist-packages/lmdb"),
     ];
 
     [ResticFact]
@@ -32,7 +37,8 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     [ResticFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
-    public Task S5_all_kinds_of_databases_are_backed_up_consistently_while_they_write() => BackUpDuringWritesAsync([.. Kinds.Where(item => Path.Exists(item.Needs)).Select(item => item.Kind)]);
+    public Task S5_all_kinds_of_databases_are_backed_up_consistently_while_they_write() =>
+        BackUpDuringWritesAsync([.. Kinds.Where(item => Path.Exists(item.Needs)).Select(item => item.Kind)]);
 
     [ContainerFact]
     [Trait("Length", "Long")]
@@ -41,21 +47,27 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     {
         var containers = Own(ContainerEngine.New(disk: 512));
         ProgramImage.Build(containers, "localhost/programs:1");
-        await Nodes.FormAsync(new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = containers.Socket } });
+        await Nodes.FormAsync(
+            new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = containers.Socket } }
+        );
         const string loop = "n=0; while :; do n=$((n+1))";
-        await ApplyAsync($$"""
+        await ApplyAsync(
+            $$"""
             component: redis
             image: localhost/programs:1
             command: [sh, -c, 'cd /data; busybox mkdir -p server; redis-server --port 0 --unixsocket /tmp/s --dir server --appendonly yes >/dev/null & {{loop}}; until [ "$(redis-cli -s /tmp/s set $n 1234567890)" = OK ]; do sleep 0.1; done; echo $n >>acked; done']
             stop: { grace: 100ms }
-            """);
-        await ApplyAsync($$"""
+            """
+        );
+        await ApplyAsync(
+            $$"""
             component: postgres
             image: localhost/programs:1
             user: core
             command: [sh, -c, 'cd /data; initdb -A trust -U a -D server >/dev/null; postgres -D server -c listen_addresses= -c unix_socket_directories=/tmp -c max_wal_size=32MB & until psql -h /tmp -U a -c "create table numbers (n integer primary key, filling text)" postgres; do sleep 0.2; done; {{loop}}; psql -h /tmp -U a -qc "insert into numbers select m, repeat(m::text, 400) from generate_series($n * 10 - 9, $n * 10) m" postgres && echo $n >>acked; done']
             stop: { grace: 100ms }
-            """);
+            """
+        );
         await BackUpAndVerifyAsync([("redis", "redis"), ("postgres", "postgres")], "/data");
     }
 
@@ -67,7 +79,9 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
         File.SetUnixFileMode(Path.GetFullPath(Nodes[0].PathOf("..")), (UnixFileMode)0b111_001_001);
         foreach (var kind in kinds)
         {
-            await ApplyAsync($"component: {kind}\ncommand: [{Python}, {Script}, write, {kind}, .]\nstop: {{ grace: 100ms }}\n{(kind == "postgres" ? "user: nobody\n" : "")}");
+            await ApplyAsync(
+                $"component: {kind}\ncommand: [{Python}, {Script}, write, {kind}, .]\nstop: {{ grace: 100ms }}\n{(kind == "postgres" ? "user: nobody\n" : "")}"
+            );
         }
 
         await BackUpAndVerifyAsync([.. kinds.Select(kind => (kind, kind))], "");
@@ -87,7 +101,11 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
         foreach (var (component, _) in components)
         {
             var acked = $"{Nodes[0].DataDir}/homes/{component}/0{dataPath}/acked";
-            await Until.Holds($"{component} writes", () => Task.FromResult(File.Exists(acked) && new FileInfo(acked).Length > 50), Timeout);
+            await Until.Holds(
+                $"{component} writes",
+                () => Task.FromResult(File.Exists(acked) && new FileInfo(acked).Length > 50),
+                Timeout
+            );
         }
 
         (await Nodes[0].Cli("backup", "setup", Nodes[0].PathOf("backups"))).Ok();
@@ -96,12 +114,16 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
             Output.WriteLine((await Nodes[0].Cli("backup", "create", $"{component}/0")).Ok().Out);
         }
 
-        Assert.All((await Nodes[0].CliJson("backup", "list")).Ok().Json.GetProperty("backups").EnumerateArray(), copy => Assert.True(copy.GetProperty("one_moment").GetBoolean(), $"{copy}"));
+        Assert.All((await Nodes[0].CliJson("backup", "list")).Ok().Json.GetProperty("backups").EnumerateArray(), copy =>
+            Assert.True(copy.GetProperty("one_moment").GetBoolean(), $"{copy}")
+        );
         foreach (var (component, kind) in components)
         {
             var copy = Nodes[0].PathOf($"back-{component}");
             (await Nodes[0].Cli("backup", "restore", $"{component}/0", "--to", copy, "--yes")).Ok();
-            using var check = Process.Start(new ProcessStartInfo(Python, [Script, "check", kind, copy + dataPath]) { RedirectStandardOutput = true })!;
+            using var check = Process.Start(
+                new ProcessStartInfo(Python, [Script, "check", kind, copy + dataPath]) { RedirectStandardOutput = true }
+            )!;
             var output = await check.StandardOutput.ReadToEndAsync();
             await check.WaitForExitAsync();
             Output.WriteLine($"{component}: {output}");

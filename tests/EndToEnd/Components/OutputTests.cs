@@ -16,8 +16,17 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await Nodes.FormOneAsync();
         var node = Nodes[0];
-        await ApplyAsync("wide", "count: 2", "printf 'a\\\\tb\\\\n'; head -c 150000 /dev/zero | tr '\\\\0' x; echo; echo ${ZIP}; exec sleep 100000", "environment: { ZIP: 01234 }");
-        await Until.Holds("all is written", async () => (await node.Cli("logs", "wide/1")).Out.Contains("01234", StringComparison.Ordinal), Timeout);
+        await ApplyAsync(
+            "wide",
+            "count: 2",
+            "printf 'a\\\\tb\\\\n'; head -c 150000 /dev/zero | tr '\\\\0' x; echo; echo ${ZIP}; exec sleep 100000",
+            "environment: { ZIP: 01234 }"
+        );
+        await Until.Holds(
+            "all is written",
+            async () => (await node.Cli("logs", "wide/1")).Out.Contains("01234", StringComparison.Ordinal),
+            Timeout
+        );
 
         var lines = (await node.Cli("logs", "wide/1")).Ok().Out.TrimEnd('\n').Split('\n');
         Assert.Equal("a\tb", lines[0]);
@@ -26,16 +35,36 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
 
         // Lines are sorted by time, so the order of the two instances is arbitrary.
         string[] last = ["wide/0  01234", "wide/1  01234"];
-        await Until.Holds("all instances have written", async () => last.SequenceEqual((await node.Cli("logs", "wide", "-n", "1")).Out.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal)), Timeout);
-        var head = await PryvdProgram.RunAsync(["logs", "wide", "-f", "--socket", node.Socket], commandPrefix: ["/bin/sh", "-c", "\"$0\" \"$@\" | head -n 1"]);
+        await Until.Holds(
+            "all instances have written",
+            async () =>
+                last.SequenceEqual(
+                    (await node.Cli("logs", "wide", "-n", "1")).Out.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal)
+                ),
+            Timeout
+        );
+        var head = await PryvdProgram.RunAsync(
+            ["logs", "wide", "-f", "--socket", node.Socket],
+            commandPrefix: ["/bin/sh", "-c", "\"$0\" \"$@\" | head -n 1"]
+        );
         Assert.Matches("^wide/[01]  a\tb\n$", head.Ok().Out);
-        Assert.Matches(@"^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z  01234\n$", (await node.Cli("logs", "wide/0", "-n", "1", "-t")).Ok().Out);
+        Assert.Matches(
+            @"^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z  01234\n$",
+            (await node.Cli("logs", "wide/0", "-n", "1", "-t")).Ok().Out
+        );
 
         await ApplyAsync("nowhere", "constraints: [{ tag: moon }]", "exec sleep 1", "");
         Assert.Contains("nowhere/0 has not run yet", (await node.Cli("logs", "nowhere/0")).Ok().Out, StringComparison.Ordinal);
         using (var waiting = new CliLines(node, "logs", "nowhere/0", "-f"))
         {
-            await Until.Holds("a follower of the logs is told why there is no output", () => Task.FromResult(waiting.Lines.Any(line => line.Contains("nowhere/0 is not running", StringComparison.Ordinal))), Timeout);
+            await Until.Holds(
+                "a follower of the logs is told why there is no output",
+                () =>
+                    Task.FromResult(
+                        waiting.Lines.Any(line => line.Contains("nowhere/0 is not running", StringComparison.Ordinal))
+                    ),
+                Timeout
+            );
             await ApplyAsync("nowhere", "", "echo here; exec sleep 100000", "");
             await Until.Holds("its output follows once it runs", () => Task.FromResult(waiting.Lines.Contains("here")), Timeout);
         }
@@ -58,7 +87,13 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         // R17: 'pryvd exec' works from another node, with a real terminal at both ends.
         var visit = await PryvdProgram.RunAsync(
             ["--socket", Nodes.Nodes.First(node => node.Name != first).Socket, "exec", "roamer"],
-            commandPrefix: ["/bin/sh", "-c", "printf 'test -t 0 && test -t 2 && echo on=$PRYVD_NODE; exit 7\\n' | script -qec \"$0 $*\" /dev/null"]);
+            commandPrefix:
+            [
+                "/bin/sh",
+                "-c",
+                "printf 'test -t 0 && test -t 2 && echo on=$PRYVD_NODE; exit 7\\n' | script -qec \"$0 $*\" /dev/null",
+            ]
+        );
         Assert.Equal(7, visit.ExitCode);
         Assert.Contains($"on={first}", visit.Out, StringComparison.Ordinal);
 
@@ -75,12 +110,18 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
 
         var before = local.Lines.Count(line => line == $"on {first}");
         await Until.Holds("it is back", async () => await NodeOfAsync("roamer/0", "") == first, Timeout);
-        await Until.Holds("its new lines there are shown", () => Task.FromResult(local.Lines.Count(line => line == $"on {first}") > before + 10), Timeout);
+        await Until.Holds(
+            "its new lines there are shown",
+            () => Task.FromResult(local.Lines.Count(line => line == $"on {first}") > before + 10),
+            Timeout
+        );
 
-        Task ShowAsync(string name) => Until.Holds(
-            $"both show lines of {name}",
-            () => Task.FromResult(local.Lines.Contains($"on {name}") && remote.Lines.Contains($"roamer/0  on {name}")),
-            Timeout);
+        Task ShowAsync(string name) =>
+            Until.Holds(
+                $"both show lines of {name}",
+                () => Task.FromResult(local.Lines.Contains($"on {name}") && remote.Lines.Contains($"roamer/0  on {name}")),
+                Timeout
+            );
     }
 
     /// <summary>Invariant 10, for the daemon's own log.</summary>
@@ -92,20 +133,47 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         const int hangUp = 1;
         var folder = Directory.CreateTempSubdirectory("pryvd-pipe-");
         var pipe = Path.Combine(folder.FullName, "log");
-        using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = (int)Timeout.TotalMilliseconds };
+        using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified)
+        {
+            ReceiveTimeout = (int)Timeout.TotalMilliseconds,
+        };
         systemd.Bind(new UnixDomainSocketEndPoint(pipe + ".notify"));
-        var node = Nodes.Add(habitat: new Habitat { CommandPrefix = ["/bin/sh", "-c", "export NOTIFY_SOCKET=\"$0.notify\"; mkfifo \"$0\" && exec 3<>\"$0\" && exec \"$@\" >&3 3>&-", pipe] });
+        var node = Nodes.Add(
+            habitat: new Habitat
+            {
+                CommandPrefix =
+                [
+                    "/bin/sh",
+                    "-c",
+                    "export NOTIFY_SOCKET=\"$0.notify\"; mkfifo \"$0\" && exec 3<>\"$0\" && exec \"$@\" >&3 3>&-",
+                    pipe,
+                ],
+            }
+        );
         await node.StartAsync();
         await Nodes.InitAsync();
 
         // Each call is rejected and logs about half a kilobyte. The first batch fills the pipe and blocks the writer thread. The
         // second batch exceeds what the log can queue.
-        var file = new Pryv.V1.ComponentFile { Name = "x.yaml", Yaml = string.Concat(Enumerable.Range(0, 4).Select(i => $"unknown{i}: 1\n")) };
+        var file = new Pryv.V1.ComponentFile
+        {
+            Name = "x.yaml",
+            Yaml = string.Concat(Enumerable.Range(0, 4).Select(i => $"unknown{i}: 1\n")),
+        };
         foreach (var count in calls)
         {
-            await Parallel.ForEachAsync(Enumerable.Range(0, count), new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (_, stop) =>
-                await Assert.ThrowsAsync<Grpc.Core.RpcException>(async () => await node.Components.ApplyComponentsAsync(
-                    new Pryv.V1.ApplyComponentsRequest { Files = { file } }, deadline: DateTime.UtcNow + Timeout, cancellationToken: stop)));
+            await Parallel.ForEachAsync(
+                Enumerable.Range(0, count),
+                new ParallelOptions { MaxDegreeOfParallelism = 32 },
+                async (_, stop) =>
+                    await Assert.ThrowsAsync<Grpc.Core.RpcException>(async () =>
+                        await node.Components.ApplyComponentsAsync(
+                            new Pryv.V1.ApplyComponentsRequest { Files = { file } },
+                            deadline: DateTime.UtcNow + Timeout,
+                            cancellationToken: stop
+                        )
+                    )
+            );
             (await node.Cli("var", "set", $"answered={count}", "--timeout", "5s")).Ok();
         }
 
@@ -116,7 +184,10 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
 
         using var log = new StreamReader(new FileStream(pipe, FileMode.Open, FileAccess.Read));
         var logged = 0;
-        while (await log.ReadLineAsync().WaitAsync(Timeout) is { } line && !line.Contains("entries of the log are missing here", StringComparison.Ordinal))
+        while (
+            await log.ReadLineAsync().WaitAsync(Timeout) is { } line
+            && !line.Contains("entries of the log are missing here", StringComparison.Ordinal)
+        )
         {
             logged += line.Contains("ApplyComponents", StringComparison.Ordinal) ? 1 : 0;
         }
@@ -129,9 +200,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
     private static void WaitForNotification(Socket systemd, string prefix)
     {
         var buffer = new byte[4096];
-        while (!Encoding.UTF8.GetString(buffer, 0, systemd.Receive(buffer)).StartsWith(prefix, StringComparison.Ordinal))
-        {
-        }
+        while (!Encoding.UTF8.GetString(buffer, 0, systemd.Receive(buffer)).StartsWith(prefix, StringComparison.Ordinal)) { }
     }
 
     private async Task ApplyAsync(string name, string more, string script, string last)
@@ -142,9 +211,25 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Waits until the instance is healthy on a node other than the given one, and returns that node's name.</summary>
-    private Task<string> NodeOfAsync(string instance, string previous) => Until.Found($"{instance} is healthy elsewhere than on '{previous}'", async () =>
-    {
-        var reply = await Nodes[0].Components.GetComponentAsync(new Pryv.V1.GetComponentRequest { Name = instance.Split('/')[0], Mode = new Pryv.V1.ReadMode { Stale = true } });
-        return reply.Component.Instances.FirstOrDefault(item => item.Id == instance && item.State == "healthy" && item.Node != previous)?.Node;
-    }, Timeout);
+    private Task<string> NodeOfAsync(string instance, string previous) =>
+        Until.Found(
+            $"{instance} is healthy elsewhere than on '{previous}'",
+            async () =>
+            {
+                var reply = await Nodes[0]
+                    .Components.GetComponentAsync(
+                        new Pryv.V1.GetComponentRequest
+                        {
+                            Name = instance.Split('/')[0],
+                            Mode = new Pryv.V1.ReadMode { Stale = true },
+                        }
+                    );
+                return reply
+                    .Component.Instances.FirstOrDefault(item =>
+                        item.Id == instance && item.State == "healthy" && item.Node != previous
+                    )
+                    ?.Node;
+            },
+            Timeout
+        );
 }

@@ -23,7 +23,8 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
 
     [LabFact("ip", "nft")]
     [Trait("requirement", "H4")]
-    public Task H4_leased_instances_of_a_partitioned_leader_stop_before_they_start_elsewhere() => CutAsync(Side.Both, isLeader: true);
+    public Task H4_leased_instances_of_a_partitioned_leader_stop_before_they_start_elsewhere() =>
+        CutAsync(Side.Both, isLeader: true);
 
     [LabTheory("ip", "nft")]
     [Trait("Length", "Long")]
@@ -48,7 +49,10 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
         var next = await WaitUntilElsewhereAsync(leased.Instance, victim);
         await WaitUntilElsewhereAsync(loose.Instance, victim);
         var ended = Beats.Lives(leased.Instance).Single(life => life.Pid == leased.Pid);
-        Measured("cut to the end of the leased instance on the cut node", TimeSpan.FromMicroseconds((ended.Last - cutAt) / 1000.0));
+        Measured(
+            "cut to the end of the leased instance on the cut node",
+            TimeSpan.FromMicroseconds((ended.Last - cutAt) / 1000.0)
+        );
         Measured("from there to its start elsewhere", TimeSpan.FromMicroseconds((next.First - ended.Last) / 1000.0));
         Assert.True(next.Generation > leased.Generation, "the fencing token grows");
         Beats.RequireNeverTwo(Leased);
@@ -66,7 +70,11 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
         Beats.RequireNeverTwo(Leased);
         Beats.RequireNeverTwo(Waiter);
         Assert.Single(Beats.Lives(waiter.Instance));
-        await Until.Holds("what is not the node's own any more is cleaned up", () => Task.FromResult(!Directory.Exists(ScratchOf(victim, leased.Instance)) && !Directory.Exists(ScratchOf(victim, loose.Instance))));
+        await Until.Holds("what is not the node's own any more is cleaned up", () =>
+            Task.FromResult(
+                !Directory.Exists(ScratchOf(victim, leased.Instance)) && !Directory.Exists(ScratchOf(victim, loose.Instance))
+            )
+        );
         Assert.True(Directory.Exists(HomeOf(victim, waiter.Instance)));
         await Nodes.SameDigestAsync();
     }

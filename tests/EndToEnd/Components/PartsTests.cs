@@ -111,7 +111,14 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
 
         Assert.Equal(target, (await LocateAsync("one")).Node);
         var home = Path.Combine(Nodes.Nodes.Single(node => node.Name == target).DataDir, "homes/one/0");
-        await Until.Holds("the worker has done all", async () => written.Select(number => $"{number}").All((await File.ReadAllLinesAsync(Path.Combine(home, "files/list"))).Contains), Timeout);
+        await Until.Holds(
+            "the worker has done all",
+            async () =>
+                written
+                    .Select(number => $"{number}")
+                    .All((await File.ReadAllLinesAsync(Path.Combine(home, "files/list"))).Contains),
+            Timeout
+        );
         var stored = Query(podman, "one", "select number from notes");
         Assert.All(written, number => Assert.Contains($"{number}", stored));
         Assert.Equal(["1"], Query(podman, "two", "select number from notes"));
@@ -128,7 +135,9 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
 
         // An import note would start with its position in the file. There must be none, because the whole project is supported as
         // written.
-        var imported = (await PryvdProgram.RunAsync(["component", "import", "compose.yaml"], commandPrefix: ["env", "-C", folder])).Ok();
+        var imported = (
+            await PryvdProgram.RunAsync(["component", "import", "compose.yaml"], commandPrefix: ["env", "-C", folder])
+        ).Ok();
         Assert.DoesNotContain("compose.yaml:", imported.Error, StringComparison.Ordinal);
         await File.WriteAllTextAsync($"{folder}/{name}.yaml", imported.Out);
         (await Nodes[0].Cli("component", "apply", $"{folder}/{name}.yaml", "--yes", "--timeout", "40s")).Ok();
@@ -136,22 +145,36 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static string[] Query(ContainerEngine podman, string component, string query)
     {
-        var container = podman.Run("ps", "--format", "{{.Names}}").Split('\n').Single(name => name.EndsWith($"-{component}-0-db", StringComparison.Ordinal));
+        var container = podman
+            .Run("ps", "--format", "{{.Names}}")
+            .Split('\n')
+            .Single(name => name.EndsWith($"-{component}-0-db", StringComparison.Ordinal));
         return podman.Run("exec", container, "psql", "-h", "localhost", "-U", "core", "-Atc", query, "postgres").Split('\n');
     }
 
     private async Task<(string Node, string Address)> LocateAsync(string component)
     {
         JsonElement instance = default;
-        await Until.Holds($"{component}/0 is healthy", async () =>
-        {
-            instance = (await Nodes[0].CliJson("component", "show", component)).Ok().Json.GetProperty("component").GetProperty("instances")[0];
-            return instance.GetProperty("state").GetString() == "healthy";
-        }, Timeout);
-        return (instance.GetProperty("node").GetString()!, $"http://{instance.GetProperty("address").GetString()}:{instance.GetProperty("ports").GetProperty("web").GetInt32()}");
+        await Until.Holds(
+            $"{component}/0 is healthy",
+            async () =>
+            {
+                instance = (await Nodes[0].CliJson("component", "show", component))
+                    .Ok()
+                    .Json.GetProperty("component")
+                    .GetProperty("instances")[0];
+                return instance.GetProperty("state").GetString() == "healthy";
+            },
+            Timeout
+        );
+        return (
+            instance.GetProperty("node").GetString()!,
+            $"http://{instance.GetProperty("address").GetString()}:{instance.GetProperty("ports").GetProperty("web").GetInt32()}"
+        );
     }
 
-    private static async Task WriteAsync(HttpClient http, string address, int number) => await Until.Holds("a write is taken", () => TryWriteAsync(http, address, number), Timeout);
+    private static async Task WriteAsync(HttpClient http, string address, int number) =>
+        await Until.Holds("a write is taken", () => TryWriteAsync(http, address, number), Timeout);
 
     private static async Task<bool> TryWriteAsync(HttpClient http, string address, int number)
     {

@@ -7,7 +7,8 @@ namespace EndToEnd.Components;
 /// <summary>R11: a compose project on a real container engine is updated and rolled back.</summary>
 public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const string Service = "{ image: 'localhost/tiny:1', command: [sh, -c, 'echo $$DB_PASSWORD$$GREETING >>/data/seen; exec sleep 1000'], environment: [DB_PASSWORD, GREETING], restart: always, stop_grace_period: 100ms, volumes: ['SOURCE:/data'] }";
+    private const string Service =
+        "{ image: 'localhost/tiny:1', command: [sh, -c, 'echo $$DB_PASSWORD$$GREETING >>/data/seen; exec sleep 1000'], environment: [DB_PASSWORD, GREETING], restart: always, stop_grace_period: 100ms, volumes: ['SOURCE:/data'] }";
 
     [ContainerFact]
     public async Task Each_version_has_its_password_and_each_service_its_own_data()
@@ -22,7 +23,12 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
         Assert.Equal("second", RecordedValues("shop/0/forgejo-data"));
 
         (await Nodes[0].Cli("component", "rollback", "shop", "--to", "1", "--yes", "--timeout", "60s")).Ok();
-        await Until.Holds("the first version has its password again", () => Task.FromResult(RecordedValues("shop/0/gitea-data") == "first second first" && RecordedValues("shop/0/grafana-data").EndsWith("second first", StringComparison.Ordinal)));
+        await Until.Holds("the first version has its password again", () =>
+            Task.FromResult(
+                RecordedValues("shop/0/gitea-data") == "first second first"
+                    && RecordedValues("shop/0/grafana-data").EndsWith("second first", StringComparison.Ordinal)
+            )
+        );
         Assert.Contains("localhost/tiny:1", podman.Run("ps", "--format", "{{.Image}}"), StringComparison.Ordinal);
     }
 
@@ -36,20 +42,46 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
         var podman = await StartAsync();
         var folder = Directory.CreateDirectory(Nodes[0].PathOf("wiki")).FullName;
         await File.WriteAllTextAsync($"{folder}/.env", "DB_PASSWORD=development\n");
-        await File.WriteAllTextAsync($"{folder}/compose.yaml", $"services:\n  db: {Service.Replace("SOURCE", "files", StringComparison.Ordinal)}\nvolumes: {{ files: }}\n");
+        await File.WriteAllTextAsync(
+            $"{folder}/compose.yaml",
+            $"services:\n  db: {Service.Replace("SOURCE", "files", StringComparison.Ordinal)}\nvolumes: {{ files: }}\n"
+        );
         podman.Run(
-            "run", "-d", "--name", "wiki_db", "--stop-timeout", "1", "-v", "wiki_files:/data", "-e", "DB_PASSWORD=real", "-e", "GREETING=hello", "--label", "com.docker.compose.project=wiki", "--label", "com.docker.compose.service=db",
-            "localhost/tiny:1", "sh", "-c", "echo $DB_PASSWORD$GREETING >>/data/seen; exec sleep 1000");
+            "run",
+            "-d",
+            "--name",
+            "wiki_db",
+            "--stop-timeout",
+            "1",
+            "-v",
+            "wiki_files:/data",
+            "-e",
+            "DB_PASSWORD=real",
+            "-e",
+            "GREETING=hello",
+            "--label",
+            "com.docker.compose.project=wiki",
+            "--label",
+            "com.docker.compose.service=db",
+            "localhost/tiny:1",
+            "sh",
+            "-c",
+            "echo $DB_PASSWORD$GREETING >>/data/seen; exec sleep 1000"
+        );
 
         (await Nodes[0].Cli("component", "take-over", $"{folder}/compose.yaml", "--yes", "--timeout", "60s")).Ok();
 
-        await Until.Holds("the program has the variables of the project", () => Task.FromResult(RecordedValues("wiki/0/files") == "realhello realhello"));
+        await Until.Holds("the program has the variables of the project", () =>
+            Task.FromResult(RecordedValues("wiki/0/files") == "realhello realhello")
+        );
     }
 
     private async Task<ContainerEngine> StartAsync()
     {
         var podman = Own(ContainerEngine.New());
-        await Nodes.FormAsync(new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = podman.Socket } });
+        await Nodes.FormAsync(
+            new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = podman.Socket } }
+        );
         TinyImage.Write(Nodes[0].PathOf("tiny.tar"), "localhost/tiny:1");
         podman.Run("load", "-i", Nodes[0].PathOf("tiny.tar"));
         return podman;
@@ -58,10 +90,14 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
     private async Task ApplyAsync(string folder, string password, params string[] services)
     {
         await File.WriteAllTextAsync($"{folder}/.env", $"DB_PASSWORD={password}\n");
-        await File.WriteAllTextAsync($"{folder}/compose.yaml", $"services:\n{string.Concat(services.Select(name => $"  {name}: {Service.Replace("SOURCE", $"./{name}/data", StringComparison.Ordinal)}\n"))}");
+        await File.WriteAllTextAsync(
+            $"{folder}/compose.yaml",
+            $"services:\n{string.Concat(services.Select(name => $"  {name}: {Service.Replace("SOURCE", $"./{name}/data", StringComparison.Ordinal)}\n"))}"
+        );
         (await Nodes[0].Cli("component", "apply", $"{folder}/compose.yaml", "--yes", "--timeout", "60s")).Ok();
     }
 
     /// <summary>Returns the values that a service's program wrote at each start.</summary>
-    private string RecordedValues(string home) => string.Join(' ', File.ReadAllLines(Path.Combine(Nodes[0].DataDir, "homes", home, "seen")));
+    private string RecordedValues(string home) =>
+        string.Join(' ', File.ReadAllLines(Path.Combine(Nodes[0].DataDir, "homes", home, "seen")));
 }

@@ -8,9 +8,10 @@ namespace EndToEnd.Components;
 /// </summary>
 public sealed class PryvFactAttribute : FactAttribute
 {
-    public PryvFactAttribute() => Skip = File.Exists(Archive)
-        ? LabNeeds.FindSkipReason(["ip", "nft", "nginx", "python3", "curl", "restic"])
-        : $"no Pryv.io archive at '{Archive}': build one as examples/pryv.io/README.md describes, and run make e2e-pryv PRYV_CORE=core.tar.gz";
+    public PryvFactAttribute() =>
+        Skip = File.Exists(Archive)
+            ? LabNeeds.FindSkipReason(["ip", "nft", "nginx", "python3", "curl", "restic"])
+            : $"no Pryv.io archive at '{Archive}': build one as examples/pryv.io/README.md describes, and run make e2e-pryv PRYV_CORE=core.tar.gz";
 
     public static string Archive => Environment.GetEnvironmentVariable("PRYV_CORE") ?? "";
 }

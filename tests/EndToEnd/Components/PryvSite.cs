@@ -28,10 +28,17 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
     public static async Task FormAsync(TestCluster nodes, LabNetwork network, int machines)
     {
         var names = Path.GetTempFileName();
-        await File.WriteAllTextAsync(names, $"127.0.0.1 localhost\n10.77.0.1 {Domain} {string.Join(' ', Hosts.Select(host => $"{host}.{Domain}"))}\n");
+        await File.WriteAllTextAsync(
+            names,
+            $"127.0.0.1 localhost\n10.77.0.1 {Domain} {string.Join(' ', Hosts.Select(host => $"{host}.{Domain}"))}\n"
+        );
         File.SetUnixFileMode(names, Readable);
         string[] inside = ["unshare", "--mount", "sh", "-c", $"mount --bind {names} /etc/hosts && exec \"$0\" \"$@\""];
-        await nodes.FormAsync([.. network.Habitats.Take(machines).Select(habitat => habitat with { CommandPrefix = [.. habitat.CommandPrefix, .. inside] })]);
+        await nodes.FormAsync([
+            .. network
+                .Habitats.Take(machines)
+                .Select(habitat => habitat with { CommandPrefix = [.. habitat.CommandPrefix, .. inside] }),
+        ]);
         File.Delete(names);
     }
 
@@ -41,8 +48,28 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
         // Components that run as their own users must be able to reach their folders.
         File.SetUnixFileMode(Path.GetFullPath(nodes[0].PathOf("..")), Executable);
         Directory.CreateDirectory(Folder);
-        Shell.Run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", $"{Certificate}.key", "-out", Certificate, "-subj", $"/CN={Domain}", "-addext", $"subjectAltName=DNS:{Domain},DNS:*.{Domain}");
-        await File.WriteAllTextAsync($"{Certificate}.all", await File.ReadAllTextAsync(Certificate) + await File.ReadAllTextAsync($"{Certificate}.key"));
+        Shell.Run(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:prime256v1",
+            "-nodes",
+            "-keyout",
+            $"{Certificate}.key",
+            "-out",
+            Certificate,
+            "-subj",
+            $"/CN={Domain}",
+            "-addext",
+            $"subjectAltName=DNS:{Domain},DNS:*.{Domain}"
+        );
+        await File.WriteAllTextAsync(
+            $"{Certificate}.all",
+            await File.ReadAllTextAsync(Certificate) + await File.ReadAllTextAsync($"{Certificate}.key")
+        );
         (await nodes[0].Cli("var", "set", "--secret", $"https.pem=@{Certificate}.all")).Ok();
         (await nodes[0].Cli("var", "set", $"https.hosts={Domain} *.{Domain}", $"https.email=ops@{Domain}")).Ok();
         (await nodes[0].Cli("var", "generate", "pryv.platform", "--certificate", "platform")).Ok();
@@ -60,27 +87,70 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
         foreach (var file in Directory.EnumerateFiles(Path.GetDirectoryName(ExampleTests.Example("pryv.io", "pryv"))!))
         {
             var text = await File.ReadAllTextAsync(file);
-            var adapted = text.Replace("count: 3", $"count: {cores}", StringComparison.Ordinal).Replace("NODE_ENV: production", $"NODE_ENV: production\n      NODE_EXTRA_CA_CERTS: {Certificate}", StringComparison.Ordinal);
+            var adapted = text.Replace("count: 3", $"count: {cores}", StringComparison.Ordinal)
+                .Replace(
+                    "NODE_ENV: production",
+                    $"NODE_ENV: production\n      NODE_EXTRA_CA_CERTS: {Certificate}",
+                    StringComparison.Ordinal
+                );
             await File.WriteAllTextAsync(Path.Combine(Folder, Path.GetFileName(file)), edit?.Invoke(adapted) ?? adapted);
         }
 
         File.SetUnixFileMode(Path.Combine(Folder, "database.sh"), Executable);
-        await RunAsync("component", "apply", Path.Combine(Folder, "pryv.yaml"), ExampleTests.Example("https"), "--yes", "--timeout", "5m");
+        await RunAsync(
+            "component",
+            "apply",
+            Path.Combine(Folder, "pryv.yaml"),
+            ExampleTests.Example("https"),
+            "--yes",
+            "--timeout",
+            "5m"
+        );
     }
 
     /// <summary>
     /// Waits until the service info of every core contains the text. Cores read their configuration at startup and restart one at
     /// a time.
     /// </summary>
-    public Task WaitForServiceInfoAsync(int cores, string text) => Until.Holds($"all cores say {text}", () => Task.FromResult(Enumerable.Range(0, cores).All(core =>
-        Shell.TryRun("nsenter", [$"--net={network.Namespace(machines)}", "curl", "-s", "--max-time", "5", "--cacert", Certificate, "--resolve", $"core-{core}.{Domain}:443:10.77.0.1", $"https://core-{core}.{Domain}/service/info"]).Text.Contains(text, StringComparison.Ordinal))), Timeout);
+    public Task WaitForServiceInfoAsync(int cores, string text) =>
+        Until.Holds(
+            $"all cores say {text}",
+            () =>
+                Task.FromResult(
+                    Enumerable
+                        .Range(0, cores)
+                        .All(core =>
+                            Shell
+                                .TryRun(
+                                    "nsenter",
+                                    [
+                                        $"--net={network.Namespace(machines)}",
+                                        "curl",
+                                        "-s",
+                                        "--max-time",
+                                        "5",
+                                        "--cacert",
+                                        Certificate,
+                                        "--resolve",
+                                        $"core-{core}.{Domain}:443:10.77.0.1",
+                                        $"https://core-{core}.{Domain}/service/info",
+                                    ]
+                                )
+                                .Text.Contains(text, StringComparison.Ordinal)
+                        )
+                ),
+            Timeout
+        );
 
     /// <summary>Runs a CLI command that may take minutes.</summary>
     public async Task RunAsync(params string[] arguments)
     {
         using var process = PryvdProgram.Start([.. arguments, "--socket", nodes.Running.First().Socket]);
         using var timeout = new CancellationTokenSource(Timeout);
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(timeout.Token), process.StandardError.ReadToEndAsync(timeout.Token));
+        var (output, error) = (
+            process.StandardOutput.ReadToEndAsync(timeout.Token),
+            process.StandardError.ReadToEndAsync(timeout.Token)
+        );
         await process.WaitForExitAsync(timeout.Token);
         new CommandResult($"pryvd {string.Join(' ', arguments)}", process.ExitCode, await output, await error).Ok();
     }
@@ -93,7 +163,10 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
 
     public void Fill(string user, int events)
     {
-        using var filling = Process.Start("nsenter", ClientArguments("fill", user, EventsOf(user), events.ToString(CultureInfo.InvariantCulture)));
+        using var filling = Process.Start(
+            "nsenter",
+            ClientArguments("fill", user, EventsOf(user), events.ToString(CultureInfo.InvariantCulture))
+        );
         Assert.True(filling.WaitForExit(FillTimeout) && filling.ExitCode == 0, $"{user} could not write {events} events");
     }
 
@@ -106,15 +179,22 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
     public string Read(string user, string token) => Client("read", user, token).Trim();
 
     /// <summary>Deletes an account through the admin interface of Pryv.io.</summary>
-    public async Task DeleteAccountAsync(string user) => Client("delete", user, (await nodes[0].Cli("var", "get", "pryv.admin_key", "--reveal")).Ok().Out.Trim());
+    public async Task DeleteAccountAsync(string user) =>
+        Client("delete", user, (await nodes[0].Cli("var", "get", "pryv.admin_key", "--reveal")).Ok().Out.Trim());
 
     /// <summary>Starts a process that writes events for the user until it is killed.</summary>
-    public Process Write(string user) => Process.Start(new ProcessStartInfo("nsenter", ClientArguments("write", user, EventsOf(user))) { RedirectStandardOutput = true })!;
+    public Process Write(string user) =>
+        Process.Start(
+            new ProcessStartInfo("nsenter", ClientArguments("write", user, EventsOf(user))) { RedirectStandardOutput = true }
+        )!;
 
     /// <summary>Returns the longest time without an acknowledged write since the given time.</summary>
     public TimeSpan LongestGap(string user, DateTimeOffset since)
     {
-        var times = File.ReadLines(EventsOf(user)).Select(line => long.Parse(line.Split(' ')[0], CultureInfo.InvariantCulture)).Where(time => time >= since.ToUnixTimeMilliseconds()).ToList();
+        var times = File.ReadLines(EventsOf(user))
+            .Select(line => long.Parse(line.Split(' ')[0], CultureInfo.InvariantCulture))
+            .Where(time => time >= since.ToUnixTimeMilliseconds())
+            .ToList();
         return TimeSpan.FromMilliseconds(times.Zip(times.Skip(1), (before, after) => after - before).Max());
     }
 
@@ -123,8 +203,13 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
     private string Client(params string[] arguments) => Shell.Run(Timeout, "nsenter", [.. ClientArguments(arguments)]);
 
     private IEnumerable<string> ClientArguments(params string[] arguments) =>
-    [
-        $"--net={network.Namespace(machines)}", "python3", Shell.Script("pryv.py"), Certificate,
-        string.Join(',', nodes.Running.Select(node => node.Listen.Address)), Domain, .. arguments,
-    ];
+        [
+            $"--net={network.Namespace(machines)}",
+            "python3",
+            Shell.Script("pryv.py"),
+            Certificate,
+            string.Join(',', nodes.Running.Select(node => node.Listen.Address)),
+            Domain,
+            .. arguments,
+        ];
 }

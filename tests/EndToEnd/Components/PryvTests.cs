@@ -47,7 +47,11 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
         Output.WriteLine(string.Join(", ", new[] { "annie", "benno", "celia" }.Select(_site.Register)));
         _site.Fill("annie", 10_000);
         _site.Fill("celia", 10);
-        await Until.Holds("the cluster knows where all live", async () => (await HomeOfAsync("annie")).Length > 0 && (await HomeOfAsync("celia")).Length > 0, Timeout);
+        await Until.Holds(
+            "the cluster knows where all live",
+            async () => (await HomeOfAsync("annie")).Length > 0 && (await HomeOfAsync("celia")).Length > 0,
+            Timeout
+        );
 
         // The first machine must survive, because it runs the stand-in for the platform database.
         var home = await HomeOfAsync("annie");
@@ -84,7 +88,10 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
         NodeProcesses.KillAll(lost);
         (await Nodes[0].Cli("node", "decommission", lost.Name, "--yes")).Ok();
         await _site.RunAsync("backup", "restore", "--lost", "--yes");
-        Measured($"from the loss of a machine until {core} was back from its backup on another", Stopwatch.GetElapsedTime(started));
+        Measured(
+            $"from the loss of a machine until {core} was back from its backup on another",
+            Stopwatch.GetElapsedTime(started)
+        );
     }
 
     private void AssertReadsNothing(string user, string token)
@@ -95,10 +102,17 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     private async Task<Dictionary<string, string>> NodesOfCoresAsync() =>
-        (await Nodes[0].CliJson("component", "show", "core")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray().ToDictionary(item => item.GetProperty("id").GetString()!, item => item.GetProperty("node").GetString()!);
+        (await Nodes[0].CliJson("component", "show", "core"))
+            .Ok()
+            .Json.GetProperty("component")
+            .GetProperty("instances")
+            .EnumerateArray()
+            .ToDictionary(item => item.GetProperty("id").GetString()!, item => item.GetProperty("node").GetString()!);
 
     private async Task<string> HomeOfAsync(string user) =>
-        (await Nodes.Running.First().CliJson("user", "show", user)) is { ExitCode: 0 } shown ? shown.Json.GetProperty("homes")[0].GetProperty("instance").GetString()! : "";
+        (await Nodes.Running.First().CliJson("user", "show", user)) is { ExitCode: 0 } shown
+            ? shown.Json.GetProperty("homes")[0].GetProperty("instance").GetString()!
+            : "";
 
     private async Task FormAsync()
     {

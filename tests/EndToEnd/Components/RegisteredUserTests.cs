@@ -15,17 +15,24 @@ public sealed class RegisteredUserTests(ITestOutputHelper output) : ClusterTest(
 
         // The hook returns two names at a time, so that the node has to call it again.
         await File.WriteAllTextAsync(users, "ana\nben\ncarl@example.com\nno name\n");
-        await File.WriteAllTextAsync(file, $$"""
+        await File.WriteAllTextAsync(
+            file,
+            $$"""
             component: shop
             count: 2
             command: [sleep, "1000"]
             hooks:
               users: [sh, -c, 'test "$PRYVD_ORDINAL" = 0 || exit 0; awk -v since="$PRYVD_SINCE" "\$0 > since" {{users}} | head -n 2']
-            """);
+            """
+        );
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "30s")).Ok();
         (await Nodes[0].Cli("user", "add", "zoe", "--component", "shop", "--to", "shop/1")).Ok();
 
-        await Until.Holds("all are known", async () => await HomeAsync("ana") == "shop/0" && await HomeAsync("ben") == "shop/0" && await HomeAsync("carl@example.com") == "shop/0");
+        await Until.Holds("all are known", async () =>
+            await HomeAsync("ana") == "shop/0"
+            && await HomeAsync("ben") == "shop/0"
+            && await HomeAsync("carl@example.com") == "shop/0"
+        );
         await File.AppendAllTextAsync(users, "zoe\nzora\n");
         await Until.Holds("the next one is known, too", async () => await HomeAsync("zora") == "shop/0");
         Assert.Equal("shop/1", await HomeAsync("zoe"));
@@ -39,12 +46,15 @@ public sealed class RegisteredUserTests(ITestOutputHelper output) : ClusterTest(
         await Nodes.FormOneAsync();
         var (users, slow, file) = (Nodes[0].PathOf("users"), Nodes[0].PathOf("slow"), Nodes[0].PathOf("shop.yaml"));
         await File.WriteAllTextAsync(users, "ana\nben\n");
-        await File.WriteAllTextAsync(file, $$"""
+        await File.WriteAllTextAsync(
+            file,
+            $$"""
             component: shop
             command: [sleep, "1000"]
             hooks:
               users: [sh, -c, 'names=$(awk -v since="$PRYVD_SINCE" "\$0 > since" {{users}}); while [ -e {{slow}} ]; do : >{{slow}}.begun; sleep 0.1; done; echo "$names"']
-            """);
+            """
+        );
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "30s")).Ok();
         await Until.Holds("both are known", async () => await HomeAsync("ana") is not null && await HomeAsync("ben") is not null);
 
@@ -58,5 +68,7 @@ public sealed class RegisteredUserTests(ITestOutputHelper output) : ClusterTest(
     }
 
     private async Task<string?> HomeAsync(string user) =>
-        await Nodes[0].CliJson("user", "show", user) is { ExitCode: 0 } shown ? shown.Json.GetProperty("homes")[0].GetProperty("instance").GetString() : null;
+        await Nodes[0].CliJson("user", "show", user) is { ExitCode: 0 } shown
+            ? shown.Json.GetProperty("homes")[0].GetProperty("instance").GetString()
+            : null;
 }

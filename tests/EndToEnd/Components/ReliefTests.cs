@@ -14,7 +14,15 @@ public sealed class ReliefTests(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>Gives each daemon its own /proc/loadavg, backed by a file next to its data folder.</summary>
     private static readonly Habitat Machine = new()
     {
-        CommandPrefix = ["/usr/bin/unshare", "--mount", "/bin/sh", "-c", "load=${4%/data}/load; echo 0.1 >$load; mount --bind $load /proc/loadavg; exec \"$@\"", "sh"],
+        CommandPrefix =
+        [
+            "/usr/bin/unshare",
+            "--mount",
+            "/bin/sh",
+            "-c",
+            "load=${4%/data}/load; echo 0.1 >$load; mount --bind $load /proc/loadavg; exec \"$@\"",
+            "sh",
+        ],
     };
 
     /// <summary>
@@ -49,26 +57,51 @@ public sealed class ReliefTests(ITestOutputHelper output) : ClusterTest(output)
 
         await File.WriteAllTextAsync(busy.PathOf("load"), "99.0\n");
         var reason = $"node {busy.Name} is short of resources: its score is 10 of 100; node ";
-        await Until.Holds("the plans say what would move", async () =>
-            (await PlannedAsync("node")).Contains(reason, StringComparison.Ordinal) && (await PlannedAsync("user")).Contains(reason, StringComparison.Ordinal), Timeout);
+        await Until.Holds(
+            "the plans say what would move",
+            async () =>
+                (await PlannedAsync("node")).Contains(reason, StringComparison.Ordinal)
+                && (await PlannedAsync("user")).Contains(reason, StringComparison.Ordinal),
+            Timeout
+        );
         Assert.Empty((await Nodes[0].CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray());
 
         (await Nodes[0].Cli("var", "set", "pryvd.users.moves_per_hour=1", "pryvd.instances.moves_per_hour=1")).Ok();
-        await Until.Holds("the user has moved", async () => (await Nodes[0].CliJson("user", "show", "ana")).Ok().Out.Contains("keeper/1", StringComparison.Ordinal), Timeout);
+        await Until.Holds(
+            "the user has moved",
+            async () => (await Nodes[0].CliJson("user", "show", "ana")).Ok().Out.Contains("keeper/1", StringComparison.Ordinal),
+            Timeout
+        );
         Assert.Contains(Nodes.Nodes, node => File.Exists(Path.Combine(HomeOf(node, 1), "user-ana")));
-        await Until.Holds("the instance has moved", () => Task.FromResult(Nodes.Others(busy).Any(node => Directory.Exists(HomeOf(node, 0)))), Timeout);
+        await Until.Holds(
+            "the instance has moved",
+            () => Task.FromResult(Nodes.Others(busy).Any(node => Directory.Exists(HomeOf(node, 0)))),
+            Timeout
+        );
         await Until.Holds("it runs", async () => (await ShownAsync()).GetProperty("state").GetString() == "healthy", Timeout);
-        Assert.All(new[] { "user-move", "move" }, kind => Assert.Contains(Jobs(kind), job => job.GetProperty("cause").GetString()!.Contains(reason, StringComparison.Ordinal)));
+        Assert.All(new[] { "user-move", "move" }, kind =>
+            Assert.Contains(Jobs(kind), job => job.GetProperty("cause").GetString()!.Contains(reason, StringComparison.Ordinal))
+        );
         Assert.Contains(reason, (await Nodes[0].Cli("component", "explain", "keeper/0")).Ok().Out, StringComparison.Ordinal);
         Assert.Contains(reason, (await Nodes[0].CliJson("event", "list")).Ok().Out, StringComparison.Ordinal);
 
-        IEnumerable<JsonElement> Jobs(string kind) => Nodes[0].CliJson("job", "list").Result.Json.GetProperty("jobs").EnumerateArray().Where(job => job.GetProperty("kind").GetString() == kind);
+        IEnumerable<JsonElement> Jobs(string kind) =>
+            Nodes[0]
+                .CliJson("job", "list")
+                .Result.Json.GetProperty("jobs")
+                .EnumerateArray()
+                .Where(job => job.GetProperty("kind").GetString() == kind);
     }
 
     private async Task<string> PlannedAsync(string what) => (await Nodes[0].Cli(what, "plan")).Ok().Out;
 
     private async Task<JsonElement> ShownAsync() =>
-        (await Nodes[0].CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray().Single(item => item.GetProperty("id").GetString() == "keeper/0");
+        (await Nodes[0].CliJson("component", "show", "keeper"))
+            .Ok()
+            .Json.GetProperty("component")
+            .GetProperty("instances")
+            .EnumerateArray()
+            .Single(item => item.GetProperty("id").GetString() == "keeper/0");
 
     private static string HomeOf(Node node, int ordinal) => Path.Combine(node.DataDir, "homes", "keeper", $"{ordinal}");
 }

@@ -26,7 +26,10 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await PrepareAsync();
         (await Nodes[0].Cli("var", "set", $"pryvd.dead_timeout_ms={DeadTimeout.TotalMilliseconds:F0}")).Ok();
         IDatabase[] databases = [new Postgres(), new Redis()];
-        (await Nodes[0].Cli(["component", "apply", .. databases.Select(database => Example(database.Example)), "--yes", "--detach"])).Ok();
+        (
+            await Nodes[0]
+                .Cli(["component", "apply", .. databases.Select(database => Example(database.Example)), "--yes", "--detach"])
+        ).Ok();
         foreach (var database in databases)
         {
             await WaitUntilHealthyAsync(database);
@@ -55,7 +58,10 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await PrepareAsync();
         (await Nodes[0].Cli("var", "set", $"pryvd.dead_timeout_ms={DeadTimeout.TotalMilliseconds:F0}")).Ok();
         IDatabase[] databases = [new Postgres(), new Redis()];
-        (await Nodes[0].Cli(["component", "apply", .. databases.Select(database => Example(database.Example)), "--yes", "--detach"])).Ok();
+        (
+            await Nodes[0]
+                .Cli(["component", "apply", .. databases.Select(database => Example(database.Example)), "--yes", "--detach"])
+        ).Ok();
         foreach (var database in databases)
         {
             await WaitUntilHealthyAsync(database);
@@ -67,14 +73,24 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
 
             await LosePowerAsync(database, writer, [.. Nodes.Nodes]);
             var previous = await PrimaryAsync(database);
-            await LosePowerAsync(database, writer, [.. Nodes.Nodes.OrderBy(node => node.Name == previous.Node == database.KnowsPositionAtRest)]);
+            await LosePowerAsync(
+                database,
+                writer,
+                [.. Nodes.Nodes.OrderBy(node => node.Name == previous.Node == database.KnowsPositionAtRest)]
+            );
             await writer.StopAsync();
             foreach (var copy in await CopiesAsync(database))
             {
-                await Until.Holds($"{copy.Id} has all {writer.Acknowledged.Count} writes that were acknowledged", async () => (await ReadAsync(database, copy)).IsSupersetOf(writer.Acknowledged), Timeout);
+                await Until.Holds(
+                    $"{copy.Id} has all {writer.Acknowledged.Count} writes that were acknowledged",
+                    async () => (await ReadAsync(database, copy)).IsSupersetOf(writer.Acknowledged),
+                    Timeout
+                );
             }
 
-            Output.WriteLine($"{database.Component}: {writer.Acknowledged.Count} writes were acknowledged while each machine and all at once lost their power, and all copies have them");
+            Output.WriteLine(
+                $"{database.Component}: {writer.Acknowledged.Count} writes were acknowledged while each machine and all at once lost their power, and all copies have them"
+            );
         }
     }
 
@@ -112,7 +128,10 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.FormThreeAsync();
         await PrepareAsync();
         IDatabase[] databases = [new Postgres(), new Redis()];
-        (await Nodes[0].Cli(["component", "apply", .. databases.Select(database => Example(database.Example)), "--yes", "--detach"])).Ok();
+        (
+            await Nodes[0]
+                .Cli(["component", "apply", .. databases.Select(database => Example(database.Example)), "--yes", "--detach"])
+        ).Ok();
         (await Nodes[0].Cli("backup", "setup", Nodes[0].PathOf("backups"))).Ok();
         foreach (var database in databases)
         {
@@ -125,11 +144,18 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     {
         var instance = $"{database.Component}/0";
         await using var writer = new Writer(database, Nodes);
-        await Until.Holds($"{database.Component} has taken some writes", () => Task.FromResult(writer.Acknowledged.Count > 9), Timeout);
+        await Until.Holds(
+            $"{database.Component} has taken some writes",
+            () => Task.FromResult(writer.Acknowledged.Count > 9),
+            Timeout
+        );
         var before = writer.Acknowledged;
         var requestedAt = Stopwatch.GetTimestamp();
         (await Nodes[0].Cli("backup", "create", instance)).Ok();
-        Measured($"{database.Component}: longest time without an acknowledged write during a backup", writer.LongestGap(requestedAt));
+        Measured(
+            $"{database.Component}: longest time without an acknowledged write during a backup",
+            writer.LongestGap(requestedAt)
+        );
         await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         await writer.StopAsync();
         var last = writer.Acknowledged.Max();
@@ -147,8 +173,14 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await next.StopAsync();
         foreach (var copy in await CopiesAsync(database))
         {
-            await Until.Holds($"{copy.Id} has the data of the backup and what came since", async () =>
-                await ReadAsync(database, copy) is var stored && stored.IsSupersetOf(restored.Concat(next.Acknowledged)) && !stored.Contains(last), Timeout);
+            await Until.Holds(
+                $"{copy.Id} has the data of the backup and what came since",
+                async () =>
+                    await ReadAsync(database, copy) is var stored
+                    && stored.IsSupersetOf(restored.Concat(next.Acknowledged))
+                    && !stored.Contains(last),
+                Timeout
+            );
         }
     }
 
@@ -180,11 +212,18 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         }
 
         await using var writer = new Writer(database, Nodes);
-        await Until.Holds($"{database.Component} has taken some writes", () => Task.FromResult(writer.Acknowledged.Count > 9), Timeout);
+        await Until.Holds(
+            $"{database.Component} has taken some writes",
+            () => Task.FromResult(writer.Acknowledged.Count > 9),
+            Timeout
+        );
         var killedAt = Stopwatch.GetTimestamp();
         NodeProcesses.KillAll(victim);
         var took = Stopwatch.GetElapsedTime(killedAt, await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout));
-        Measured($"{database.Component}: node of the primary killed to the next acknowledged write, dead timeout {DeadTimeout.TotalSeconds} s", took);
+        Measured(
+            $"{database.Component}: node of the primary killed to the next acknowledged write, dead timeout {DeadTimeout.TotalSeconds} s",
+            took
+        );
         Assert.True(took <= DeadTimeout + Margin, $"{database.Component} took writes again after {took.TotalMilliseconds:F0} ms");
         await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         await writer.StopAsync();
@@ -193,14 +232,22 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         var stored = await database.ReadAsync(target.Address, target.Port);
         Assert.DoesNotContain(writer.Acknowledged, number => !stored.Contains(number));
         Output.WriteLine($"{database.Component}: {writer.Acknowledged.Count} writes were acknowledged, and all are there");
-        Assert.Contains("it is the most up-to-date copy, at position", (await Nodes.Running.First().CliJson("event", "list")).Ok().Out, StringComparison.Ordinal);
+        Assert.Contains(
+            "it is the most up-to-date copy, at position",
+            (await Nodes.Running.First().CliJson("event", "list")).Ok().Out,
+            StringComparison.Ordinal
+        );
 
         // The old primary becomes a follower and gets the writes that it missed.
         await victim.StartAsync();
         await Nodes.VotersAsync(3);
         await WaitUntilHealthyAsync(database);
         Assert.Equal("follower", (await CopiesAsync(database)).Single(copy => copy.Id == previous.Id).Role);
-        await Until.Holds($"{previous.Id} has all that {database.Component} has", async () => (await ReadAsync(database, previous)).SetEquals(stored), Timeout);
+        await Until.Holds(
+            $"{previous.Id} has all that {database.Component} has",
+            async () => (await ReadAsync(database, previous)).SetEquals(stored),
+            Timeout
+        );
     }
 
     /// <summary>
@@ -209,23 +256,37 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     /// </summary>
     private async Task SwitchOverAsync(IDatabase database, bool isDrained)
     {
-        var (previous, successor) = (await PrimaryAsync(database), (await CopiesAsync(database)).First(copy => copy.Role == "follower"));
+        var (previous, successor) = (
+            await PrimaryAsync(database),
+            (await CopiesAsync(database)).First(copy => copy.Role == "follower")
+        );
         await using var writer = new Writer(database, Nodes);
         await Until.Holds($"{database.Component} takes writes", () => Task.FromResult(writer.Acknowledged.Count > 4), Timeout);
         var requestedAt = Stopwatch.GetTimestamp();
-        (await Nodes[0].Cli(isDrained ? ["node", "drain", previous.Node] : ["component", "switchover", $"{database.Component}/0", "--to", successor.Node])).Ok();
+        (
+            await Nodes[0]
+                .Cli(
+                    isDrained
+                        ? ["node", "drain", previous.Node]
+                        : ["component", "switchover", $"{database.Component}/0", "--to", successor.Node]
+                )
+        ).Ok();
         var primary = await PrimaryAsync(database);
         Assert.True(isDrained ? primary.Node != previous.Node : primary.Id == successor.Id);
         await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         await writer.StopAsync();
-        Measured($"{database.Component}: longest time without an acknowledged write during {(isDrained ? "a drain" : "a switchover")}", writer.LongestGap(requestedAt));
+        Measured(
+            $"{database.Component}: longest time without an acknowledged write during {(isDrained ? "a drain" : "a switchover")}",
+            writer.LongestGap(requestedAt)
+        );
         _ = isDrained ? (await Nodes[0].Cli("node", "restore", previous.Node)).Ok() : null;
         await WaitUntilHealthyAsync(database);
         var stored = await ReadAsync(database, await PrimaryAsync(database));
         Assert.DoesNotContain(writer.Acknowledged, number => !stored.Contains(number));
     }
 
-    private async Task<Copy> PrimaryAsync(IDatabase database) => (await CopiesAsync(database)).Single(copy => copy.Role == "primary");
+    private async Task<Copy> PrimaryAsync(IDatabase database) =>
+        (await CopiesAsync(database)).Single(copy => copy.Role == "primary");
 
     private static async Task<IReadOnlySet<long>> ReadAsync(IDatabase database, Copy copy)
     {
@@ -240,18 +301,33 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Waits until all copies are healthy, and one is the primary.</summary>
-    private Task WaitUntilHealthyAsync(IDatabase database) => Until.Holds($"all copies of {database.Component} are healthy", async () =>
-        await CopiesAsync(database) is { Count: > 1 } copies && copies.All(copy => copy.State == "healthy") && copies.Count(copy => copy.Role == "primary") == 1, Timeout);
+    private Task WaitUntilHealthyAsync(IDatabase database) =>
+        Until.Holds(
+            $"all copies of {database.Component} are healthy",
+            async () =>
+                await CopiesAsync(database) is { Count: > 1 } copies
+                && copies.All(copy => copy.State == "healthy")
+                && copies.Count(copy => copy.Role == "primary") == 1,
+            Timeout
+        );
 
     private async Task<IReadOnlyList<Copy>> CopiesAsync(IDatabase database)
     {
         var shown = await Nodes.Running.First().CliJson("component", "show", database.Component);
-        return shown.ExitCode != 0 ? [] : [.. shown.Json.GetProperty("component").GetProperty("instances").EnumerateArray().Select(ParseCopy)];
+        return shown.ExitCode != 0
+            ? []
+            : [.. shown.Json.GetProperty("component").GetProperty("instances").EnumerateArray().Select(ParseCopy)];
     }
 
-    private static Copy ParseCopy(JsonElement instance) => new(
-        instance.GetProperty("id").GetString()!, instance.GetProperty("node").GetString() ?? "", instance.GetProperty("role").GetString() ?? "", instance.GetProperty("state").GetString()!,
-        instance.GetProperty("address").GetString() ?? "", instance.GetProperty("ports").EnumerateObject().Select(port => port.Value.GetInt32()).FirstOrDefault());
+    private static Copy ParseCopy(JsonElement instance) =>
+        new(
+            instance.GetProperty("id").GetString()!,
+            instance.GetProperty("node").GetString() ?? "",
+            instance.GetProperty("role").GetString() ?? "",
+            instance.GetProperty("state").GetString()!,
+            instance.GetProperty("address").GetString() ?? "",
+            instance.GetProperty("ports").EnumerateObject().Select(port => port.Value.GetInt32()).FirstOrDefault()
+        );
 
     /// <summary>Returns the path of an example in the checkout that the tests were built from.</summary>
     private static string Example(string path)

@@ -24,7 +24,8 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
             ports: { http: auto }
             checks: [{ http: /, every: 200ms }]
 
-            """);
+            """
+        );
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "60s")).Ok();
         var before = Runs();
         var urls = await UrlsAsync();

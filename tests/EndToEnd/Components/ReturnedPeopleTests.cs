@@ -72,15 +72,24 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         Assert.Single(Directory.GetDirectories(previous, "0.moved-*"));
 
         // The instance fails to start with the newest backup, so the restore is rolled back.
-        (await Nodes[0].Cli("backup", "restore", "keeper/0", "--yes", "--timeout", "40s")).Refused(1, "has its previous data again");
+        (await Nodes[0].Cli("backup", "restore", "keeper/0", "--yes", "--timeout", "40s")).Refused(
+            1,
+            "has its previous data again"
+        );
         await AssertUsersAsync("ana 1", "cleo 2", "dora 2");
         (await Nodes[0].Cli("backup", "restore", "keeper/0", "--at", $"{good:O}", "--yes", "--timeout", "40s")).Ok();
         await AssertUsersAsync("ana 1", "cleo 2");
 
         await WriteAsync("user-dora", "2");
         var written = DateTimeOffset.UtcNow;
-        await Until.Holds("its standby has all that", async () => (await InstanceAsync()).GetProperty("standby") is { ValueKind: JsonValueKind.Object } standby
-            && standby.GetProperty("moment").GetString() is { } snapshotTime && DateTimeOffset.Parse(snapshotTime, System.Globalization.CultureInfo.InvariantCulture) > written, Timeout);
+        await Until.Holds(
+            "its standby has all that",
+            async () =>
+                (await InstanceAsync()).GetProperty("standby") is { ValueKind: JsonValueKind.Object } standby
+                && standby.GetProperty("moment").GetString() is { } snapshotTime
+                && DateTimeOffset.Parse(snapshotTime, System.Globalization.CultureInfo.InvariantCulture) > written,
+            Timeout
+        );
         var home = await NodeAsync();
         NodeProcesses.KillAll(home);
         await Until.Holds("it runs elsewhere", async () => await NodeAsync() != home, Timeout);
@@ -149,10 +158,15 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         var homes = await HomesAsync();
         var before = homes.ToDictionary(home => home, UserPositionIn);
         (await Nodes[0].Cli("user", "add", $"other{++_last}", "--to", "keeper/0")).Ok();
-        await Until.Holds("the data says who has come", () => Task.FromResult(homes.All(home => string.CompareOrdinal(UserPositionIn(home), before[home]) > 0)), Timeout);
+        await Until.Holds(
+            "the data says who has come",
+            () => Task.FromResult(homes.All(home => string.CompareOrdinal(UserPositionIn(home), before[home]) > 0)),
+            Timeout
+        );
     }
 
-    private static string UserPositionIn(string home) => JsonDocument.Parse(File.ReadAllText(Path.Combine(home, ".pryvd-home"))).RootElement.GetProperty("Given").GetString()!;
+    private static string UserPositionIn(string home) =>
+        JsonDocument.Parse(File.ReadAllText(Path.Combine(home, ".pryvd-home"))).RootElement.GetProperty("Given").GetString()!;
 
     private async Task WriteAsync(string name, string text)
     {
@@ -166,7 +180,15 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
     private async Task AssertUsersAsync(params string[] users)
     {
         await WaitForStateAsync("healthy");
-        Assert.All(await HomesAsync(), home => Assert.Equal(users, Directory.GetFiles(home, "user-*").Select(path => $"{Path.GetFileName(path)["user-".Length..]} {File.ReadAllText(path)}").Order(StringComparer.Ordinal)));
+        Assert.All(await HomesAsync(), home =>
+            Assert.Equal(
+                users,
+                Directory
+                    .GetFiles(home, "user-*")
+                    .Select(path => $"{Path.GetFileName(path)["user-".Length..]} {File.ReadAllText(path)}")
+                    .Order(StringComparer.Ordinal)
+            )
+        );
     }
 
     private async Task ApplyAsync(string text)
@@ -185,7 +207,8 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         await WaitForStateAsync("data_lost");
     }
 
-    private Task<CommandResult> AdoptAsync(params string[] more) => Nodes[0].Cli(["component", "adopt", "keeper/0", "--from", Nodes[0].PathOf("away"), .. more]);
+    private Task<CommandResult> AdoptAsync(params string[] more) =>
+        Nodes[0].Cli(["component", "adopt", "keeper/0", "--from", Nodes[0].PathOf("away"), .. more]);
 
     private async Task<Node> NodeAsync()
     {
@@ -194,13 +217,33 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
     }
 
     private async Task<IReadOnlyList<string>> HomesAsync() =>
-        [.. (await InstancesAsync()).Select(instance => Path.Combine(Nodes.Nodes.Single(node => node.Name == instance.GetProperty("node").GetString()).DataDir, "homes", instance.GetProperty("id").GetString()!))];
+        [
+            .. (await InstancesAsync()).Select(instance =>
+                Path.Combine(
+                    Nodes.Nodes.Single(node => node.Name == instance.GetProperty("node").GetString()).DataDir,
+                    "homes",
+                    instance.GetProperty("id").GetString()!
+                )
+            ),
+        ];
 
     /// <summary>Returns the copy that accepts writes.</summary>
-    private async Task<JsonElement> InstanceAsync() => (await InstancesAsync()).First(instance => instance.GetProperty("role").GetString() != "follower");
+    private async Task<JsonElement> InstanceAsync() =>
+        (await InstancesAsync()).First(instance => instance.GetProperty("role").GetString() != "follower");
 
     private async Task<IReadOnlyList<JsonElement>> InstancesAsync() =>
-        [.. (await Nodes.Running.First().CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()];
+        [
+            .. (await Nodes.Running.First().CliJson("component", "show", "keeper"))
+                .Ok()
+                .Json.GetProperty("component")
+                .GetProperty("instances")
+                .EnumerateArray(),
+        ];
 
-    private Task WaitForStateAsync(string state) => Until.Holds($"it is {state}", async () => (await InstancesAsync()).All(instance => instance.GetProperty("state").GetString() == state), Timeout);
+    private Task WaitForStateAsync(string state) =>
+        Until.Holds(
+            $"it is {state}",
+            async () => (await InstancesAsync()).All(instance => instance.GetProperty("state").GetString() == state),
+            Timeout
+        );
 }

@@ -25,7 +25,9 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         node.Kill();
         Assert.All(before[node.Name], pid => Assert.True(NodeProcesses.IsAlive(pid)));
         await node.StartAsync();
-        var found = await Until.Holds("the daemon finds its running instances", () => Task.FromResult(node.Log.Read().Any(l => l.Contains("was found and keeps running", StringComparison.Ordinal))));
+        var found = await Until.Holds("the daemon finds its running instances", () =>
+            Task.FromResult(node.Log.Read().Any(l => l.Contains("was found and keeps running", StringComparison.Ordinal)))
+        );
         Measured("from the answering socket to the runs found again", found);
         Assert.True(found < TimeSpan.FromSeconds(10), "the machine may be busy; the measured time is for the reader");
         await HealthyAsync("web", 3);
@@ -53,9 +55,19 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         var output = (await leaving.Cli("leave", "--purge", "--yes")).Ok();
         Assert.Contains("The data of its instances stays in", output.Out, StringComparison.Ordinal);
         Assert.NotEmpty(Directory.GetDirectories(Path.Combine(leaving.DataDir, "homes", "web")));
-        await Until.Holds("what ran there has ended", () => Task.FromResult(pids.All(pid => !NodeProcesses.IsAlive(pid))), Timeout);
-        await Until.Holds("its home is not called healthy", async () =>
-            (await Nodes[0].Cli("component", "show", "web", "-o", "json")).Ok().Out.Contains("data_lost", StringComparison.Ordinal), Timeout);
+        await Until.Holds(
+            "what ran there has ended",
+            () => Task.FromResult(pids.All(pid => !NodeProcesses.IsAlive(pid))),
+            Timeout
+        );
+        await Until.Holds(
+            "its home is not called healthy",
+            async () =>
+                (await Nodes[0].Cli("component", "show", "web", "-o", "json"))
+                    .Ok()
+                    .Out.Contains("data_lost", StringComparison.Ordinal),
+            Timeout
+        );
         Assert.NotEmpty(NodeProcesses.Components(Nodes[0]));
     }
 
@@ -89,7 +101,10 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await Nodes.FormOneAsync();
         var file = Nodes[0].PathOf("shop.yaml");
-        await File.WriteAllTextAsync(file, "component: shop\ncommand: [sh, -c, 'echo start >>\"$PRYVD_DATA/rows\"; exec sleep 1000']\n");
+        await File.WriteAllTextAsync(
+            file,
+            "component: shop\ncommand: [sh, -c, 'echo start >>\"$PRYVD_DATA/rows\"; exec sleep 1000']\n"
+        );
         var rows = Path.Combine(Nodes[0].DataDir, "homes/shop/0/rows");
         await ApplyAsync(file);
         (await Nodes[0].Cli("component", "delete", "shop", "--yes")).Ok();
@@ -118,15 +133,29 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
 
         NodeProcesses.KillAll(dead);
         var killed = Stopwatch.GetTimestamp();
-        await Until.Holds("mover/0 is healthy elsewhere", async () => (await InstancesAsync("mover", apiNode)).Any(i => i.GetProperty("node").GetString() != home && IsHealthy(i)), Timeout);
+        await Until.Holds(
+            "mover/0 is healthy elsewhere",
+            async () =>
+                (await InstancesAsync("mover", apiNode)).Any(i => i.GetProperty("node").GetString() != home && IsHealthy(i)),
+            Timeout
+        );
         Measured("node death to its instance healthy elsewhere, at a dead timeout of 2 s", Stopwatch.GetElapsedTime(killed));
-        Assert.Contains(await InstancesAsync("waiter", apiNode), i => i.GetProperty("node").GetString() == home && i.GetProperty("state").GetString() == "unknown");
+        Assert.Contains(await InstancesAsync("waiter", apiNode), i =>
+            i.GetProperty("node").GetString() == home && i.GetProperty("state").GetString() == "unknown"
+        );
 
         await dead.StartAsync();
         await HealthyAsync("waiter", 3);
         Assert.Empty(NodeProcesses.Components(dead, "mover/0"));
-        var waited = (await InstancesAsync("waiter")).Single(i => i.GetProperty("node").GetString() == home).GetProperty("id").GetString()!;
-        await Until.Holds("what waited runs again", () => Task.FromResult(NodeProcesses.Components(dead, waited).Count == 1), Timeout);
+        var waited = (await InstancesAsync("waiter"))
+            .Single(i => i.GetProperty("node").GetString() == home)
+            .GetProperty("id")
+            .GetString()!;
+        await Until.Holds(
+            "what waited runs again",
+            () => Task.FromResult(NodeProcesses.Components(dead, waited).Count == 1),
+            Timeout
+        );
     }
 
     [Fact]
@@ -138,7 +167,10 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         await ApplyAsync(Web("mover", 2, "anywhere"));
         await ApplyAsync(Web("waiter", 2, "wait"));
         Assert.DoesNotContain("n3", await HomesAsync("mover"));
-        var waiting = (await InstancesAsync("waiter")).Single(i => i.GetProperty("node").GetString() == "n2").GetProperty("id").GetString()!;
+        var waiting = (await InstancesAsync("waiter"))
+            .Single(i => i.GetProperty("node").GetString() == "n2")
+            .GetProperty("id")
+            .GetString()!;
 
         var drained = await Nodes[0].CliJson("node", "drain", "n2", "--timeout", "40s", "--cause", "a new disk");
         Assert.Equal(0, drained.ExitCode);
@@ -146,7 +178,18 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(["n1", "n1"], await HomesAsync("mover"));
         Assert.NotEmpty(NodeProcesses.Components(Nodes[1], waiting));
         var shown = (await Nodes[0].CliJson("node", "show", "n2")).Json;
-        Assert.Equal(("draining", "a new disk"), (shown.GetProperty("state").GetString(), shown.GetProperty("history").EnumerateArray().Last(step => step.GetProperty("to").GetString() == "draining").GetProperty("cause").GetString()));
+        Assert.Equal(
+            ("draining", "a new disk"),
+            (
+                shown.GetProperty("state").GetString(),
+                shown
+                    .GetProperty("history")
+                    .EnumerateArray()
+                    .Last(step => step.GetProperty("to").GetString() == "draining")
+                    .GetProperty("cause")
+                    .GetString()
+            )
+        );
 
         (await Nodes[0].Cli("node", "restore", "n3")).Ok();
         (await Nodes[0].Cli("node", "drain", "n1", "--timeout", "40s")).Ok();
@@ -166,22 +209,36 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         await File.WriteAllTextAsync(file, "component: crash\ncommand: [sh, -c, \"exit 3\"]\n");
 
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--detach")).Ok();
-        await Until.Holds("crash/0 is in a crash loop", async () => (await InstancesAsync("crash")).Any(i => i.GetProperty("state").GetString() == "crash_loop"), Timeout);
+        await Until.Holds(
+            "crash/0 is in a crash loop",
+            async () => (await InstancesAsync("crash")).Any(i => i.GetProperty("state").GetString() == "crash_loop"),
+            Timeout
+        );
 
         var instance = (await InstancesAsync("crash")).Single();
         Assert.Contains("exited with code 3", instance.GetProperty("detail").GetString(), StringComparison.Ordinal);
         (await Nodes[0].Cli("component", "delete", "crash", "--yes")).Ok();
-        await Until.Holds("nothing of it is left", async () => (await Nodes[0].Cli("component", "show", "crash")).ExitCode == 4, Timeout);
+        await Until.Holds(
+            "nothing of it is left",
+            async () => (await Nodes[0].Cli("component", "show", "crash")).ExitCode == 4,
+            Timeout
+        );
     }
 
     private static bool IsHealthy(JsonElement instance) => instance.GetProperty("state").GetString() == "healthy";
 
-    private async Task ApplyAsync(string file) => (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok();
+    private async Task ApplyAsync(string file) =>
+        (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok();
 
-    private Task HealthyAsync(string component, int count) => Until.Holds(
-        $"{count} healthy instances of {component}", async () => (await InstancesAsync(component)).Count(IsHealthy) == count, Timeout);
+    private Task HealthyAsync(string component, int count) =>
+        Until.Holds(
+            $"{count} healthy instances of {component}",
+            async () => (await InstancesAsync(component)).Count(IsHealthy) == count,
+            Timeout
+        );
 
-    private async Task<IReadOnlyList<string?>> HomesAsync(string component) => [.. (await InstancesAsync(component)).Select(i => i.GetProperty("node").GetString())];
+    private async Task<IReadOnlyList<string?>> HomesAsync(string component) =>
+        [.. (await InstancesAsync(component)).Select(i => i.GetProperty("node").GetString())];
 
     private async Task<IReadOnlyList<JsonElement>> InstancesAsync(string component, Node? node = null)
     {
@@ -212,7 +269,8 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
                 every: {{every}}
             home: {{home}}
 
-            """);
+            """
+        );
         return yaml;
     }
 
@@ -224,10 +282,14 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
             return;
         }
 
-        using var content = new MemoryStream("#!/bin/sh\necho $PRYVD_INSTANCE > \"$PRYVD_DATA/started\"\nexec sleep 100000\n"u8.ToArray());
+        using var content = new MemoryStream(
+            "#!/bin/sh\necho $PRYVD_INSTANCE > \"$PRYVD_DATA/started\"\nexec sleep 100000\n"u8.ToArray()
+        );
         using var file = File.Create(path);
         using var gzip = new GZipStream(file, CompressionLevel.Fastest);
         using var tar = new TarWriter(gzip);
-        tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, "bin/serve") { DataStream = content, Mode = (UnixFileMode)0b111_101_101 });
+        tar.WriteEntry(
+            new PaxTarEntry(TarEntryType.RegularFile, "bin/serve") { DataStream = content, Mode = (UnixFileMode)0b111_101_101 }
+        );
     }
 }

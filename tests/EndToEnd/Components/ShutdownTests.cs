@@ -12,7 +12,10 @@ public sealed class ShutdownTests(ITestOutputHelper output) : ClusterTest(output
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>A daemon that is the first process of its PID namespace treats SIGTERM as the shutdown of its machine.</summary>
-    private static readonly Habitat Container = new() { CommandPrefix = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"] };
+    private static readonly Habitat Container = new()
+    {
+        CommandPrefix = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"],
+    };
 
     [LabFact("rsync")]
     [Trait("requirement", "S8")]
@@ -25,14 +28,17 @@ public sealed class ShutdownTests(ITestOutputHelper output) : ClusterTest(output
         (await other.Cli("var", "set", "pryvd.standby.after=2s", "pryvd.hold_ms=10000")).Ok();
         (await other.Cli("node", "cordon", other.Name)).Ok();
         var file = other.PathOf("notes.yaml");
-        await File.WriteAllTextAsync(file, """
+        await File.WriteAllTextAsync(
+            file,
+            """
             component: notes
             command: [/bin/sh, -c, 'trap "echo last >$PRYVD_DATA/record; exit" TERM; while sleep 0.1; do :; done']
             home: standby
             standby: 15m
             update: { healthy_for: 0s }
 
-            """);
+            """
+        );
         (await other.Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok();
         (await other.Cli("node", "restore", other.Name)).Ok();
         await Until.Holds("there is a standby", async () => (await InstanceAsync(other)).Standby?.MomentMs > 0, Timeout);
@@ -44,7 +50,8 @@ public sealed class ShutdownTests(ITestOutputHelper output) : ClusterTest(output
         await Until.Holds(
             "the instance has failed over",
             async () => await InstanceAsync(other) is { State: "healthy" } instance && instance.Node == other.Name,
-            Timeout);
+            Timeout
+        );
         Assert.Equal("last\n", await File.ReadAllTextAsync(Path.Combine(other.DataDir, "homes", "notes", "0", "record")));
     }
 

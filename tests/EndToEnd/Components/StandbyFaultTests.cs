@@ -65,7 +65,10 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         }
     }
 
-    private static int Number(string variable, int defaultValue) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : defaultValue;
+    private static int Number(string variable, int defaultValue) =>
+        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number)
+            ? number
+            : defaultValue;
 
     private async Task SetUpAsync()
     {
@@ -83,13 +86,16 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         foreach (var database in Databases)
         {
             var file = Nodes[0].PathOf($"{database}.yaml");
-            await File.WriteAllTextAsync(file, $"""
+            await File.WriteAllTextAsync(
+                file,
+                $"""
                 component: {database}
                 command: [{Python}, {Script}, write, sqlite-wal, ., {AcknowledgementFile(database)}]
                 home: {(database == "leased" ? "standby" : "wait")}
                 standby: 1s
                 stop: {"{ grace: 100ms }"}
-                """);
+                """
+            );
             (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "60s")).Ok();
         }
 
@@ -127,18 +133,23 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         foreach (var each in Databases)
         {
             var all = await PairAsync(each);
-            await Until.Holds($"{each} writes again", () => Task.FromResult(AcknowledgedWrites(each).LastOrDefault().AtMs > killed + 100), Timeout);
+            await Until.Holds(
+                $"{each} writes again",
+                () => Task.FromResult(AcknowledgedWrites(each).LastOrDefault().AtMs > killed + 100),
+                Timeout
+            );
             await RequireNewerAsync(all, killed);
             await RequireConsistentAsync(all);
         }
     }
 
-    private async Task<Node> VictimAsync(Victim victim, Pair pair) => victim switch
-    {
-        Victim.Leader => await Nodes.LeaderAsync(),
-        Victim.HomeDaemon or Victim.HomeGuard or Victim.HomeMachine => pair.Home,
-        _ => pair.Standby,
-    };
+    private async Task<Node> VictimAsync(Victim victim, Pair pair) =>
+        victim switch
+        {
+            Victim.Leader => await Nodes.LeaderAsync(),
+            Victim.HomeDaemon or Victim.HomeGuard or Victim.HomeMachine => pair.Home,
+            _ => pair.Standby,
+        };
 
     /// <summary>
     /// Waits until a new round reaches the step. A round with nothing to copy has no steps, but these databases write
@@ -147,14 +158,18 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     private static async Task ReachAsync(Pair pair, Step step)
     {
         var (pauseFolder, began) = (Path.Combine(pair.Home.DataDir, "guard/held"), DateTime.UtcNow);
-        bool IsPaused() => Directory.EnumerateFiles(pauseFolder).Any(file => Path.GetFileName(file).StartsWith(pair.Database, StringComparison.Ordinal));
-        bool IsNew(string pattern) => new DirectoryInfo(pair.Folder).EnumerateFiles(pattern).Any(file => file.LastWriteTimeUtc > began);
+        bool IsPaused() =>
+            Directory
+                .EnumerateFiles(pauseFolder)
+                .Any(file => Path.GetFileName(file).StartsWith(pair.Database, StringComparison.Ordinal));
+        bool IsNew(string pattern) =>
+            new DirectoryInfo(pair.Folder).EnumerateFiles(pattern).Any(file => file.LastWriteTimeUtc > began);
         await ReachAsync(step, () => step switch
-        {
-            Step.Listed => IsNew("work/now"),
-            Step.Copied => IsNew("*.touched"),
-            _ => IsPaused(),
-        });
+            {
+                Step.Listed => IsNew("work/now"),
+                Step.Copied => IsNew("*.touched"),
+                _ => IsPaused(),
+            });
         if (step == Step.Resumed)
         {
             await ReachAsync(step, () => !IsPaused());
@@ -163,9 +178,19 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
 
     /// <summary>Polls as fast as possible, because the steps are short.</summary>
     private static Task ReachAsync(Step step, Func<bool> isReached) =>
-        Until.Holds($"a round has come to the step {step}", () => Task.FromResult(isReached()), Timeout, TimeSpan.FromMilliseconds(1));
+        Until.Holds(
+            $"a round has come to the step {step}",
+            () => Task.FromResult(isReached()),
+            Timeout,
+            TimeSpan.FromMilliseconds(1)
+        );
 
-    private static async Task RequireNewerAsync(Pair pair, long after) => await Until.Holds($"a round of {pair.Database} is complete", () => Task.FromResult(ReadCompleteCopy(pair.Folder)?.MomentMs > after), Timeout);
+    private static async Task RequireNewerAsync(Pair pair, long after) =>
+        await Until.Holds(
+            $"a round of {pair.Database} is complete",
+            () => Task.FromResult(ReadCompleteCopy(pair.Folder)?.MomentMs > after),
+            Timeout
+        );
 
     private async Task RequireConsistentAsync(Pair pair)
     {
@@ -180,15 +205,22 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
             complete = ReadCompleteCopy(pair.Folder) ?? throw new InvalidOperationException("there is no complete copy");
             using var copying = Process.Start("cp", ["-a", $"{pair.Folder}/{complete.Tree}", copy]);
             await copying.WaitForExitAsync();
-        }
-        while (ReadCompleteCopy(pair.Folder) != complete);
+        } while (ReadCompleteCopy(pair.Folder) != complete);
 
-        using var check = Process.Start(new ProcessStartInfo(Python, [Script, "check", "sqlite-wal", copy]) { RedirectStandardOutput = true })!;
+        using var check = Process.Start(
+            new ProcessStartInfo(Python, [Script, "check", "sqlite-wal", copy]) { RedirectStandardOutput = true }
+        )!;
         var output = (await check.StandardOutput.ReadToEndAsync()).Trim();
         await check.WaitForExitAsync();
         Assert.True(check.ExitCode == 0, $"the standby of {pair.Database} is broken: {output}");
-        var before = AcknowledgedWrites(pair.Database).Where(line => line.AtMs < complete.MomentMs).Select(line => line.Number).LastOrDefault();
-        Assert.True(long.Parse(output, CultureInfo.InvariantCulture) >= before, $"the standby of {pair.Database} has {output} numbers, and {before} were acknowledged before its moment");
+        var before = AcknowledgedWrites(pair.Database)
+            .Where(line => line.AtMs < complete.MomentMs)
+            .Select(line => line.Number)
+            .LastOrDefault();
+        Assert.True(
+            long.Parse(output, CultureInfo.InvariantCulture) >= before,
+            $"the standby of {pair.Database} has {output} numbers, and {before} were acknowledged before its moment"
+        );
     }
 
     private static (string Tree, long MomentMs)? ReadCompleteCopy(string folder)
@@ -206,23 +238,27 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     private async Task<Pair> PairAsync(string database)
     {
         Pair? pair = null;
-        await Until.Holds($"{database} has a standby", async () =>
-        {
-            var shown = await Nodes.Running.First().CliJson("component", "show", $"{database}/0");
-            if (shown.ExitCode != 0)
+        await Until.Holds(
+            $"{database} has a standby",
+            async () =>
             {
-                return false;
-            }
+                var shown = await Nodes.Running.First().CliJson("component", "show", $"{database}/0");
+                if (shown.ExitCode != 0)
+                {
+                    return false;
+                }
 
-            var instance = shown.Json.GetProperty("component").GetProperty("instances")[0];
-            if (instance.GetProperty("standby") is not { ValueKind: JsonValueKind.Object } standby)
-            {
-                return false;
-            }
+                var instance = shown.Json.GetProperty("component").GetProperty("instances")[0];
+                if (instance.GetProperty("standby") is not { ValueKind: JsonValueKind.Object } standby)
+                {
+                    return false;
+                }
 
-            pair = new Pair(database, Named(instance.GetProperty("node")), Named(standby.GetProperty("node")));
-            return Directory.Exists(pair.Folder);
-        }, Timeout);
+                pair = new Pair(database, Named(instance.GetProperty("node")), Named(standby.GetProperty("node")));
+                return Directory.Exists(pair.Folder);
+            },
+            Timeout
+        );
         return pair!;
     }
 
@@ -233,8 +269,18 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     private string AcknowledgementFile(string database) => Nodes[0].PathOf($"{database}.told");
 
     /// <summary>Returns the acknowledged writes with their times.</summary>
-    private List<(long AtMs, long Number)> AcknowledgedWrites(string database) => !File.Exists(AcknowledgementFile(database)) ? [] : [.. File.ReadAllLines(AcknowledgementFile(database)).Select(line => line.Split(' ')).Where(fields => fields.Length == 2)
-        .Select(fields => (long.Parse(fields[0], CultureInfo.InvariantCulture), long.Parse(fields[1], CultureInfo.InvariantCulture)))];
+    private List<(long AtMs, long Number)> AcknowledgedWrites(string database) =>
+        !File.Exists(AcknowledgementFile(database))
+            ? []
+            :
+            [
+                .. File.ReadAllLines(AcknowledgementFile(database))
+                    .Select(line => line.Split(' '))
+                    .Where(fields => fields.Length == 2)
+                    .Select(fields =>
+                        (long.Parse(fields[0], CultureInfo.InvariantCulture), long.Parse(fields[1], CultureInfo.InvariantCulture))
+                    ),
+            ];
 
     /// <param name="Home">The node that has the data.</param>
     /// <param name="Standby">The node that has the standby.</param>

@@ -21,7 +21,9 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
     public async Task No_acknowledged_write_is_lost_whether_the_take_over_succeeds_or_fails()
     {
         var podman = Own(ContainerEngine.New());
-        await Nodes.FormAsync(new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = podman.Socket } });
+        await Nodes.FormAsync(
+            new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = podman.Socket } }
+        );
         var node = Nodes[0];
         var (database, web) = (FreePort(), FreePort());
         TinyImage.Write(node.PathOf("tiny.tar"), "localhost/tiny:1");
@@ -30,7 +32,10 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
         Run(podman, "web", "/srv", Web, web);
         using var client = new Client(database);
 
-        await File.WriteAllTextAsync(node.PathOf("ill.yaml"), Wiki(database, web, "[test, -e, /nowhere]").Replace("exec httpd -f", "exec sleep 1000 #", StringComparison.Ordinal));
+        await File.WriteAllTextAsync(
+            node.PathOf("ill.yaml"),
+            Wiki(database, web, "[test, -e, /nowhere]").Replace("exec httpd -f", "exec sleep 1000 #", StringComparison.Ordinal)
+        );
         (await node.Cli("component", "take-over", node.PathOf("ill.yaml"), "--yes", "--timeout", "4s")).Refused(1);
         await client.WaitForWritesAsync();
         Assert.Equal("db running,web running", States(podman));
@@ -48,32 +53,53 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
         Assert.Subset(stored, acknowledged);
     }
 
-    private static void Run(ContainerEngine podman, string service, string target, string script, int port) => podman.Run(
-        "run", "-d", "--name", service, "--network", "host", "--stop-timeout", "1", "-v", $"wiki_files:{target}", "--label", "com.docker.compose.project=wiki", "--label", $"com.docker.compose.service={service}",
-        "localhost/tiny:1", "sh", "-c", At(script, port));
+    private static void Run(ContainerEngine podman, string service, string target, string script, int port) =>
+        podman.Run(
+            "run",
+            "-d",
+            "--name",
+            service,
+            "--network",
+            "host",
+            "--stop-timeout",
+            "1",
+            "-v",
+            $"wiki_files:{target}",
+            "--label",
+            "com.docker.compose.project=wiki",
+            "--label",
+            $"com.docker.compose.service={service}",
+            "localhost/tiny:1",
+            "sh",
+            "-c",
+            At(script, port)
+        );
 
-    private static string Wiki(int database, int web, string check) => $$"""
-        component: wiki
-        ports: { db: { part: db, node: {{database}} }, web: { part: web, node: {{web}} } }
-        parts:
-          db:
-            image: localhost/tiny:1
-            command: [sh, -c, '{{At(Database, database).Replace("'", "''", StringComparison.Ordinal)}}']
-            data: { files: /db }
-            network: node
-            stop: { grace: 100ms }
-            checks: [{ command: {{check}}, every: 200ms }]
-          web:
-            image: localhost/tiny:1
-            command: [sh, -c, '{{At(Web, web)}}']
-            data: { files: /srv }
-            network: node
-            stop: { grace: 100ms }
-        """;
+    private static string Wiki(int database, int web, string check) =>
+        $$"""
+            component: wiki
+            ports: { db: { part: db, node: {{database}} }, web: { part: web, node: {{web}} } }
+            parts:
+              db:
+                image: localhost/tiny:1
+                command: [sh, -c, '{{At(Database, database).Replace("'", "''", StringComparison.Ordinal)}}']
+                data: { files: /db }
+                network: node
+                stop: { grace: 100ms }
+                checks: [{ command: {{check}}, every: 200ms }]
+              web:
+                image: localhost/tiny:1
+                command: [sh, -c, '{{At(Web, web)}}']
+                data: { files: /srv }
+                network: node
+                stop: { grace: 100ms }
+            """;
 
-    private static string At(string script, int port) => script.Replace("PORT", port.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal);
+    private static string At(string script, int port) =>
+        script.Replace("PORT", port.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal);
 
-    private static string States(ContainerEngine podman) => podman.Run("inspect", "--format", "{{.Name}} {{.State.Status}}", "db", "web").ReplaceLineEndings(",");
+    private static string States(ContainerEngine podman) =>
+        podman.Run("inspect", "--format", "{{.Name}} {{.State.Status}}", "db", "web").ReplaceLineEndings(",");
 
     private static int FreePort()
     {
@@ -123,9 +149,17 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
             {
                 try
                 {
-                    if ((await _http.GetStringAsync($"http://127.0.0.1:{port}/cgi-bin/add?{number}")).Contains("kept", StringComparison.Ordinal))
+                    if (
+                        (await _http.GetStringAsync($"http://127.0.0.1:{port}/cgi-bin/add?{number}")).Contains(
+                            "kept",
+                            StringComparison.Ordinal
+                        )
+                    )
                     {
-                        LongestGap = Stopwatch.GetElapsedTime(last) is var gap && gap > LongestGap && _acknowledged.Count > 0 ? gap : LongestGap;
+                        LongestGap =
+                            Stopwatch.GetElapsedTime(last) is var gap && gap > LongestGap && _acknowledged.Count > 0
+                                ? gap
+                                : LongestGap;
                         last = Stopwatch.GetTimestamp();
                         lock (_acknowledged)
                         {

@@ -84,10 +84,15 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
             checks: [{ http: / }]
             restart: { first_delay: 100ms, last_delay: 500ms, loop_crashes: 3, loop_window: 6s }
             """,
-            "/usr/bin/python3, -m, http.server, \"${PRYVD_PORT_HTTP}\", --bind, 127.0.0.1");
+            "/usr/bin/python3, -m, http.server, \"${PRYVD_PORT_HTTP}\", --bind, 127.0.0.1"
+        );
         await Until.Holds("server/0 is in a crash loop", async () => await StateAsync("server") is ("crash_loop", _), Timeout);
         Assert.Contains("exited with code 1", (await StateAsync("server")).Detail, StringComparison.Ordinal);
-        Assert.Contains("Address already in use", (await Nodes[0].Cli("logs", "server/0", "-n", "5")).Ok().Out, StringComparison.Ordinal);
+        Assert.Contains(
+            "Address already in use",
+            (await Nodes[0].Cli("logs", "server/0", "-n", "5")).Ok().Out,
+            StringComparison.Ordinal
+        );
         await AssertOthersUnaffectedAsync(Nodes[0]);
 
         other.Stop();
@@ -109,7 +114,8 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
             prepare:
               - command: [sh, -c, "(sleep 100001 > /dev/null 2>&1 & echo $! >> {{started}}); sleep 100002"]
                 timeout: 1s
-            """);
+            """
+        );
         await FailedAsync("hanging", "Prepare step 1 of 1 (sh) did not finish within 1000 ms", Nodes[0].DataDir);
         await Until.Holds("it is tried again", () => Task.FromResult(File.ReadAllLines(started).Length >= 2), Timeout);
         await AssertOthersUnaffectedAsync(Nodes[0]);
@@ -126,14 +132,31 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task V5_logs_are_followed_from_another_node_without_gap_or_repeat_over_the_death_of_the_instances_daemon()
     {
         await Nodes.FormThreeAsync();
-        await ApplyAsync("counter", "constraints: [{ tag: node, is: n3 }]", "sh, -c, \"i=0; while :; do echo line $i; i=$((i+1)); sleep 0.02; done\"");
+        await ApplyAsync(
+            "counter",
+            "constraints: [{ tag: node, is: n3 }]",
+            "sh, -c, \"i=0; while :; do echo line $i; i=$((i+1)); sleep 0.02; done\""
+        );
         await HealthyAsync("counter");
-        await Until.Holds("there are old lines", async () => Numbers((await Nodes[0].Cli("logs", "counter/0", "-n", "20")).Out.Split('\n')).Count == 20, Timeout);
+        await Until.Holds(
+            "there are old lines",
+            async () => Numbers((await Nodes[0].Cli("logs", "counter/0", "-n", "20")).Out.Split('\n')).Count == 20,
+            Timeout
+        );
 
         using var logs = new CliLines(Nodes[0], "logs", "counter/0", "-f", "-n", "5");
         await Until.Holds("old and new lines are shown", () => Task.FromResult(Numbers(logs.Lines).Count > 20), Timeout);
         Nodes[2].Kill();
-        await Until.Holds("it is said that the node cannot be reached", () => Task.FromResult(logs.Lines.Any(l => l.StartsWith("[pryvd: ", StringComparison.Ordinal) && l.Contains("n3", StringComparison.Ordinal))), Timeout);
+        await Until.Holds(
+            "it is said that the node cannot be reached",
+            () =>
+                Task.FromResult(
+                    logs.Lines.Any(l =>
+                        l.StartsWith("[pryvd: ", StringComparison.Ordinal) && l.Contains("n3", StringComparison.Ordinal)
+                    )
+                ),
+            Timeout
+        );
         var last = Numbers(logs.Lines)[^1];
         await Nodes[2].StartAsync();
         await Until.Holds("the lines go on", () => Task.FromResult(Numbers(logs.Lines)[^1] > last + 50), Timeout);
@@ -145,7 +168,11 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
 
     /// <summary>Returns the numbers that the counter printed. The other lines are messages from pryvd.</summary>
     private static List<int> Numbers(IEnumerable<string> lines) =>
-        [.. lines.Where(line => line.StartsWith("line ", StringComparison.Ordinal)).Select(line => int.Parse(line[5..], CultureInfo.InvariantCulture))];
+        [
+            .. lines
+                .Where(line => line.StartsWith("line ", StringComparison.Ordinal))
+                .Select(line => int.Parse(line[5..], CultureInfo.InvariantCulture)),
+        ];
 
     /// <summary>Starts a healthy component that the failures must not affect.</summary>
     private async Task StartBystanderAsync(string node)
@@ -178,15 +205,24 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
     {
         // The instance is retried soon, so assert on the state that the wait observed.
         var (state, detail) = ("", "");
-        await Until.Holds($"{component}/0 has failed", async () => ((state, detail) = await StateAsync(component)).state == "failed", Timeout);
+        await Until.Holds(
+            $"{component}/0 has failed",
+            async () => ((state, detail) = await StateAsync(component)).state == "failed",
+            Timeout
+        );
         Assert.All(expectedTexts, text => Assert.Contains(text, detail, StringComparison.Ordinal));
     }
 
     private async Task<(string State, string Detail)> StateAsync(string component)
     {
         var shown = await Nodes[0].CliJson("component", "show", component);
-        var instance = shown.ExitCode == 0 ? shown.Json.GetProperty("component").GetProperty("instances").EnumerateArray().FirstOrDefault() : default;
-        return instance.ValueKind == JsonValueKind.Object ? (instance.GetProperty("state").GetString()!, instance.GetProperty("detail").GetString()!) : ("", "");
+        var instance =
+            shown.ExitCode == 0
+                ? shown.Json.GetProperty("component").GetProperty("instances").EnumerateArray().FirstOrDefault()
+                : default;
+        return instance.ValueKind == JsonValueKind.Object
+            ? (instance.GetProperty("state").GetString()!, instance.GetProperty("detail").GetString()!)
+            : ("", "");
     }
 
     private static void WriteArchive(string path)

@@ -78,15 +78,33 @@ public sealed class UpdateUnderLoadTests(ITestOutputHelper output) : ClusterTest
     /// </summary>
     private async Task<Process> ProxyAsync()
     {
-        var routes = (await Nodes[0].CliJson("route", "list")).Ok().Json.GetProperty("routes").EnumerateArray().First().GetProperty("targets").EnumerateArray();
-        var servers = string.Concat(routes.Select(target => $"server {target.GetProperty("address").GetString()}:{target.GetProperty("port").GetInt32()} max_fails=0; "));
+        var routes = (await Nodes[0].CliJson("route", "list"))
+            .Ok()
+            .Json.GetProperty("routes")
+            .EnumerateArray()
+            .First()
+            .GetProperty("targets")
+            .EnumerateArray();
+        var servers = string.Concat(
+            routes.Select(target =>
+                $"server {target.GetProperty("address").GetString()}:{target.GetProperty("port").GetInt32()} max_fails=0; "
+            )
+        );
         var folder = Directory.CreateDirectory(Nodes[0].PathOf("proxy")).FullName;
         var file = Path.Combine(folder, "nginx.conf");
-        await File.WriteAllTextAsync(file, Configuration(folder, $$"""
-            upstream site { {{servers}} }
-            server { listen {{_proxied}}; location / { proxy_pass http://site; proxy_next_upstream error timeout; } }
-            """));
-        var nginx = Process.Start(new ProcessStartInfo(File.Exists("/usr/sbin/nginx") ? "/usr/sbin/nginx" : "nginx", ["-p", folder, "-c", file]))!;
+        await File.WriteAllTextAsync(
+            file,
+            Configuration(
+                folder,
+                $$"""
+                upstream site { {{servers}} }
+                server { listen {{_proxied}}; location / { proxy_pass http://site; proxy_next_upstream error timeout; } }
+                """
+            )
+        );
+        var nginx = Process.Start(
+            new ProcessStartInfo(File.Exists("/usr/sbin/nginx") ? "/usr/sbin/nginx" : "nginx", ["-p", folder, "-c", file])
+        )!;
         await Until.Holds("nginx passes requests on", async () => await RequestAsync() == "one\n", TimeSpan.FromSeconds(20));
         return nginx;
     }
@@ -96,7 +114,9 @@ public sealed class UpdateUnderLoadTests(ITestOutputHelper output) : ClusterTest
         var file = Nodes[0].PathOf("site.yaml");
         var server = $"server {{ listen $PRYVD_BIND:$PRYVD_PORT_HTTP; location / {{ return 200 \\\"{text}\\n\\\"; }} }}";
         var configuration = Configuration("$PRYVD_DATA", server).ReplaceLineEndings(" ");
-        await File.WriteAllTextAsync(file, $$"""
+        await File.WriteAllTextAsync(
+            file,
+            $$"""
             component: site
             count: 3
             command:
@@ -110,15 +130,17 @@ public sealed class UpdateUnderLoadTests(ITestOutputHelper output) : ClusterTest
             routes: { site.example: http }
             update: { healthy_for: 1s }
 
-            """);
+            """
+        );
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "100s")).Ok();
     }
 
-    private static string Configuration(string folder, string servers) => $$"""
-        daemon off; master_process off; pid {{folder}}/nginx.pid; error_log stderr; events { worker_connections 1024; }
-        http { access_log off; client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
-        {{servers}} }
-        """;
+    private static string Configuration(string folder, string servers) =>
+        $$"""
+            daemon off; master_process off; pid {{folder}}/nginx.pid; error_log stderr; events { worker_connections 1024; }
+            http { access_log off; client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
+            {{servers}} }
+            """;
 
     private static int FreePort()
     {

@@ -58,7 +58,10 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
 
         var random = new Random(seed);
         var order = Nodes.Nodes.OrderBy(_ => random.Next()).ToList();
-        foreach (var (node, program) in ((Harness.Node, string?)[])[(order[0], null), (order[0], old), (order[1], null), (order[0], null), (order[2], null)])
+        foreach (
+            var (node, program) in ((Harness.Node, string?)[])
+                [(order[0], null), (order[0], old), (order[1], null), (order[0], null), (order[2], null)]
+        )
         {
             await StepAsync(writers, random, node, program);
         }
@@ -72,7 +75,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         }
 
         RequireNoRestart();
-        Output.WriteLine($"UPGRADED from {release}, seed {seed}: {writers.Acknowledged} writes, longest pause {_gaps.Max().TotalMilliseconds:F0} ms");
+        Output.WriteLine(
+            $"UPGRADED from {release}, seed {seed}: {writers.Acknowledged} writes, longest pause {_gaps.Max().TotalMilliseconds:F0} ms"
+        );
         Assert.True(_gaps.Max() < MaxWriteGap, $"nothing was written for {_gaps.Max()}");
     }
 
@@ -115,13 +120,23 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     private static async Task RefusedAsync(Harness.Node node)
     {
         await RestartAsync(node, isKilled: false, program: null);
-        await Until.Holds("the new version says why it does not run", async () => (await node.StatusAsync()).Problem.Contains($"runs pryvd {TooOld}, which is not compatible with", StringComparison.Ordinal));
+        await Until.Holds("the new version says why it does not run", async () =>
+            (await node.StatusAsync()).Problem.Contains(
+                $"runs pryvd {TooOld}, which is not compatible with",
+                StringComparison.Ordinal
+            )
+        );
         Assert.Contains($"Install {Oldest} here", (await node.StatusAsync()).Problem, StringComparison.Ordinal);
     }
 
     private static string Old(string release = Release)
     {
-        var old = Path.Combine(Environment.GetEnvironmentVariable("PRYVD_RELEASES") ?? Path.Combine(Pryvd.Tests.House.Repository.Root, "out/releases"), release, "pryvd");
+        var old = Path.Combine(
+            Environment.GetEnvironmentVariable("PRYVD_RELEASES")
+                ?? Path.Combine(Pryvd.Tests.House.Repository.Root, "out/releases"),
+            release,
+            "pryvd"
+        );
         Assert.True(File.Exists(old), $"{old} is missing; make e2e-upgrade builds it");
         return old;
     }
@@ -182,16 +197,21 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
 
     /// <summary>Transfers leadership to the node, so that both versions get to lead.</summary>
     private static Task<TimeSpan> LeadAsync(Harness.Node node) => Until.Holds($"{node.Name} leads", async () =>
-    {
-        try
         {
-            return (await node.Raft.TransferAsync(new TransferRequest { Node = node.Name }, deadline: DateTime.UtcNow + TimeSpan.FromSeconds(5))).Leader == node.Name;
-        }
-        catch (RpcException)
-        {
-            return await node.TryStatusAsync() is { } status && status.Leader == node.Name;
-        }
-    });
+            try
+            {
+                return (
+                        await node.Raft.TransferAsync(
+                            new TransferRequest { Node = node.Name },
+                            deadline: DateTime.UtcNow + TimeSpan.FromSeconds(5)
+                        )
+                    ).Leader == node.Name;
+            }
+            catch (RpcException)
+            {
+                return await node.TryStatusAsync() is { } status && status.Leader == node.Name;
+            }
+        });
 
     /// <summary>
     /// Moves an instance while the guards still run the previous release. They are not restarted, because the instances are their
@@ -200,17 +220,31 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     private async Task MoveAsync()
     {
         var file = Nodes[0].PathOf("mover.yaml");
-        await File.WriteAllTextAsync(file, "component: mover\nhome: move\ncommand: [/bin/sh, -c, 'echo here >> \"$PRYVD_DATA/starts\"; exec sleep 1000000']\n");
+        await File.WriteAllTextAsync(
+            file,
+            "component: mover\nhome: move\ncommand: [/bin/sh, -c, 'echo here >> \"$PRYVD_DATA/starts\"; exec sleep 1000000']\n"
+        );
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "40s")).Ok();
         (await Nodes[0].Cli("component", "move", "mover/0", "--timeout", "40s")).Ok();
-        await Until.Holds("one node has the home, and the instance has started there", () => Task.FromResult(
-            Nodes.Nodes.Select(node => Path.Combine(HomeOf(node, "mover/0"), "starts")).Where(File.Exists).ToList() is [var home] && File.ReadLines(home).Count() == 2));
+        await Until.Holds("one node has the home, and the instance has started there", () =>
+            Task.FromResult(
+                Nodes.Nodes.Select(node => Path.Combine(HomeOf(node, "mover/0"), "starts")).Where(File.Exists).ToList()
+                    is [var home]
+                    && File.ReadLines(home).Count() == 2
+            )
+        );
     }
 
-    private void RequireNoRestart() => Assert.All(
-        (string[])[Leased, Loose, Waiter],
-        component => Assert.True(Beats.Lives(component).Count == Nodes.Nodes.Count, $"{component} was restarted:\n{string.Join('\n', Beats.Lives(component))}"));
+    private void RequireNoRestart() =>
+        Assert.All((string[])[Leased, Loose, Waiter], component =>
+            Assert.True(
+                Beats.Lives(component).Count == Nodes.Nodes.Count,
+                $"{component} was restarted:\n{string.Join('\n', Beats.Lives(component))}"
+            )
+        );
 
     private static int Setting(string name, int defaultValue) =>
-        int.TryParse(Environment.GetEnvironmentVariable(name), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : defaultValue;
+        int.TryParse(Environment.GetEnvironmentVariable(name), NumberStyles.None, CultureInfo.InvariantCulture, out var set)
+            ? set
+            : defaultValue;
 }

@@ -73,13 +73,21 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         var to = from == "core/0" ? "core/1" : "core/0";
         await File.WriteAllTextAsync($"{BlockFile}-{hook}", "");
         (await Nodes.Running.First().Cli("user", "move", user, "--to", to, "--keep", "1ms", "--detach")).Ok();
-        await Until.Holds($"the job is at {step}", async () => (await JobAsync()).GetProperty("step").GetString() == step && File.Exists($"{BlockFile}-{hook}-reached"), Timeout);
+        await Until.Holds(
+            $"the job is at {step}",
+            async () => (await JobAsync()).GetProperty("step").GetString() == step && File.Exists($"{BlockFile}-{hook}-reached"),
+            Timeout
+        );
         var dead = victim == "leader" ? await Nodes.LeaderAsync() : await NodeOfAsync(victim == "target" ? to : from);
         NodeProcesses.KillAll(dead);
         File.Delete($"{BlockFile}-{hook}");
         File.Delete($"{BlockFile}-{hook}-reached");
         await dead.StartAsync();
-        await Until.Holds("the job has ended", async () => (await JobAsync()).GetProperty("state").GetString() is "done" or "failed", Timeout);
+        await Until.Holds(
+            "the job has ended",
+            async () => (await JobAsync()).GetProperty("state").GetString() is "done" or "failed",
+            Timeout
+        );
         Output.WriteLine($"{victim} at {step}: {(await JobAsync()).GetProperty("message").GetString()}");
     }
 
@@ -89,27 +97,50 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         var other = await HomeAsync(user) == "core/0" ? "core/1" : "core/0";
         (await Nodes[0].Cli("user", "replicate", user, "--to", other)).Ok();
         var copy = (await Nodes[0].CliJson("user", "show", user)).Ok().Json.GetProperty("homes")[0].GetProperty("replicas")[0];
-        var events = new Uri($"http://{copy.GetProperty("address").GetString()}:{copy.GetProperty("ports").GetProperty("http").GetInt32()}/users/{user}/events");
-        await Until.Holds("the copy has all events", async () => await writer.ReadAsync(events) is { } copied && copied.SequenceEqual((await writer.ReadAsync((await writer.FindAsync())!.Value.Events))!), Timeout);
+        var events = new Uri(
+            $"http://{copy.GetProperty("address").GetString()}:{copy.GetProperty("ports").GetProperty("http").GetInt32()}/users/{user}/events"
+        );
+        await Until.Holds(
+            "the copy has all events",
+            async () =>
+                await writer.ReadAsync(events) is { } copied
+                && copied.SequenceEqual((await writer.ReadAsync((await writer.FindAsync())!.Value.Events))!),
+            Timeout
+        );
         Assert.Equal(System.Net.HttpStatusCode.ServiceUnavailable, await writer.PostAsync(events, 0));
 
         // Rolling back a move to that instance deletes the copy, so replication starts again from scratch.
         await File.WriteAllTextAsync($"{BlockFile}-verify", "");
         (await Nodes[0].Cli("user", "move", user, "--to", other, "--detach")).Ok();
-        await Until.Holds("the move is at its last copy", () => Task.FromResult(File.Exists($"{BlockFile}-verify-reached")), Timeout);
+        await Until.Holds(
+            "the move is at its last copy",
+            () => Task.FromResult(File.Exists($"{BlockFile}-verify-reached")),
+            Timeout
+        );
         (await Nodes[0].Cli("job", "cancel", $"{(await JobAsync()).GetProperty("id")}", "--now")).Ok();
         File.Delete($"{BlockFile}-verify");
         File.Delete($"{BlockFile}-verify-reached");
-        await Until.Holds("the copy has all events again", async () => await writer.ReadAsync(events) is { } copied && copied.SequenceEqual((await writer.ReadAsync((await writer.FindAsync())!.Value.Events))!), Timeout);
+        await Until.Holds(
+            "the copy has all events again",
+            async () =>
+                await writer.ReadAsync(events) is { } copied
+                && copied.SequenceEqual((await writer.ReadAsync((await writer.FindAsync())!.Value.Events))!),
+            Timeout
+        );
         (await Nodes[0].Cli("user", "replicate", user, "--to", other, "--end")).Ok();
         await Until.Holds("the copy is deleted", async () => await writer.ReadAsync(events) is null, Timeout);
     }
 
-    private async Task<JsonElement> JobAsync() => (await Nodes.Running.First().CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray().First();
+    private async Task<JsonElement> JobAsync() =>
+        (await Nodes.Running.First().CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray().First();
 
     private async Task<Node> NodeOfAsync(string instance)
     {
-        var all = (await Nodes.Running.First().CliJson("component", "show", "core")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray();
+        var all = (await Nodes.Running.First().CliJson("component", "show", "core"))
+            .Ok()
+            .Json.GetProperty("component")
+            .GetProperty("instances")
+            .EnumerateArray();
         var name = all.Single(item => item.GetProperty("id").GetString() == instance).GetProperty("node").GetString();
         return Nodes.Nodes.Single(node => node.Name == name);
     }
@@ -121,7 +152,8 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         var example = await File.ReadAllTextAsync(ExampleTests.Example("core"));
         foreach (var hook in HookOf.Values)
         {
-            var blockingCommand = $"[/bin/sh, -c, 'while [ -e {BlockFile}-{hook} ]; do : > {BlockFile}-{hook}-reached; sleep 0.05; done; exec \"$PRYVD_ARTIFACT/core\" {hook}']";
+            var blockingCommand =
+                $"[/bin/sh, -c, 'while [ -e {BlockFile}-{hook} ]; do : > {BlockFile}-{hook}-reached; sleep 0.05; done; exec \"$PRYVD_ARTIFACT/core\" {hook}']";
             example = example.Replace($"[./core, {hook}]", blockingCommand, StringComparison.Ordinal);
         }
 
@@ -148,5 +180,11 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
     }
 
     private async Task<string> HomeAsync(string user) =>
-        (await Nodes.Running.First().CliJson("user", "show", user)).Ok().Json.GetProperty("homes").EnumerateArray().Single().GetProperty("instance").GetString()!;
+        (await Nodes.Running.First().CliJson("user", "show", user))
+            .Ok()
+            .Json.GetProperty("homes")
+            .EnumerateArray()
+            .Single()
+            .GetProperty("instance")
+            .GetString()!;
 }

@@ -7,7 +7,9 @@ public sealed class BrowserFactAttribute : FactAttribute
 {
     public const string Browser = "/usr/bin/chromium";
 
-    public BrowserFactAttribute() => Skip = File.Exists(Browser) || Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1"
-        ? null
-        : $"{Browser} not found: tests/install-clients.sh installs it";
+    public BrowserFactAttribute() =>
+        Skip =
+            File.Exists(Browser) || Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1"
+                ? null
+                : $"{Browser} not found: tests/install-clients.sh installs it";
 }

@@ -7,7 +7,13 @@ namespace EndToEnd.Dashboard;
 [Collection(nameof(RealDaemons))]
 public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<DashboardSite>
 {
-    private static readonly ViewPortOptions Phone = new() { Width = 390, Height = 844, IsMobile = true, HasTouch = true };
+    private static readonly ViewPortOptions Phone = new()
+    {
+        Width = 390,
+        Height = 844,
+        IsMobile = true,
+        HasTouch = true,
+    };
 
     /// <summary>Wide enough for a list and a panel side by side.</summary>
     private static readonly ViewPortOptions Desktop = new() { Width = 1280, Height = 800 };
@@ -21,202 +27,283 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     private readonly List<string> _errors = [];
 
     [BrowserFact]
-    public Task V1_the_start_page_shows_the_nodes_their_instances_and_the_leader() => WithPageAsync(async page =>
-    {
-        await ShowsAsync(page, "live, n1 leads");
-        await ShowsAsync(page, "2 nodes");
-        await ShowsAsync(page, "talker/0");
-        Assert.Equal("test · pryvd", await page.GetTitleAsync());
-        Assert.Equal("true", await ReadAsync(page, "document.getElementById('banner').hidden"));
-    });
-
-    [BrowserFact]
-    public Task V1_a_change_shows_within_a_second_without_a_reload() => WithPageAsync(async page =>
-    {
-        await ShowsAsync(page, "talker/0");
-        await page.EvaluateExpressionAsync("location.hash = 'vars'");
-        var times = new List<TimeSpan>();
-        foreach (var value in new[] { 101, 102, 103 })
+    public Task V1_the_start_page_shows_the_nodes_their_instances_and_the_leader() =>
+        WithPageAsync(async page =>
         {
-            (await site.Leader.Cli("var", "set", $"speed={value}")).Ok();
-            times.Add(await ShowsAsync(page, $"{value}"));
-        }
-
-        // Use the fastest time, because other work on the machine may delay a single update.
-        Assert.True(times.Min() < TimeSpan.FromSeconds(1), string.Join(", ", times));
-    });
+            await ShowsAsync(page, "live, n1 leads");
+            await ShowsAsync(page, "2 nodes");
+            await ShowsAsync(page, "talker/0");
+            Assert.Equal("test · pryvd", await page.GetTitleAsync());
+            Assert.Equal("true", await ReadAsync(page, "document.getElementById('banner').hidden"));
+        });
 
     [BrowserFact]
-    public Task V1_the_keyboard_reaches_everything() => WithPageAsync(async page =>
-    {
-        await ShowsAsync(page, "talker/0");
-        await page.Keyboard.PressAsync("/");
-        await page.Keyboard.TypeAsync("n2");
-        await page.Keyboard.PressAsync("ArrowDown");
-        await page.Keyboard.PressAsync("Enter");
-        await ShowsAsync(page, "History");
-        Assert.Equal("n2", await ReadAsync(page, "document.querySelector('#panel h2').textContent"));
-        await page.Keyboard.PressAsync("Escape");
-        Assert.Equal("true", await ReadAsync(page, "document.getElementById('panel').hidden"));
+    public Task V1_a_change_shows_within_a_second_without_a_reload() =>
+        WithPageAsync(async page =>
+        {
+            await ShowsAsync(page, "talker/0");
+            await page.EvaluateExpressionAsync("location.hash = 'vars'");
+            var times = new List<TimeSpan>();
+            foreach (var value in new[] { 101, 102, 103 })
+            {
+                (await site.Leader.Cli("var", "set", $"speed={value}")).Ok();
+                times.Add(await ShowsAsync(page, $"{value}"));
+            }
 
-        await page.FocusAsync("nav a");
-        await page.Keyboard.PressAsync("Tab");
-        await page.Keyboard.PressAsync("Enter");
-        await ShowsAsync(page, "1 component");
-    });
+            // Use the fastest time, because other work on the machine may delay a single update.
+            Assert.True(times.Min() < TimeSpan.FromSeconds(1), string.Join(", ", times));
+        });
+
+    [BrowserFact]
+    public Task V1_the_keyboard_reaches_everything() =>
+        WithPageAsync(async page =>
+        {
+            await ShowsAsync(page, "talker/0");
+            await page.Keyboard.PressAsync("/");
+            await page.Keyboard.TypeAsync("n2");
+            await page.Keyboard.PressAsync("ArrowDown");
+            await page.Keyboard.PressAsync("Enter");
+            await ShowsAsync(page, "History");
+            Assert.Equal("n2", await ReadAsync(page, "document.querySelector('#panel h2').textContent"));
+            await page.Keyboard.PressAsync("Escape");
+            Assert.Equal("true", await ReadAsync(page, "document.getElementById('panel').hidden"));
+
+            await page.FocusAsync("nav a");
+            await page.Keyboard.PressAsync("Tab");
+            await page.Keyboard.PressAsync("Enter");
+            await ShowsAsync(page, "1 component");
+        });
 
     /// <summary>n2 serves the page, but the metrics are on n1.</summary>
     [BrowserFact]
-    public Task V1_a_typed_address_shows_an_item_with_its_metrics() => WithPageAsync(async page =>
-    {
-        foreach (var (address, name, metric) in new[] { ("components/talker", "talker", ""), ("nodes/n1", "n1", "Memory"), ("nodes/talker/0", "talker/0", "Memory"), ("traffic/talker.example", "talker.example", "Requests") })
+    public Task V1_a_typed_address_shows_an_item_with_its_metrics() =>
+        WithPageAsync(async page =>
         {
-            await page.EvaluateExpressionAsync($"location.hash = '{address}'");
-            await Until.Holds($"{address} shows {name}", async () => await ReadAsync(page, "document.querySelector('#panel h2')?.textContent") == name);
-            await Until.Holds($"{address} has a picture of {metric}", async () => (await ReadAsync(page, "[...document.querySelectorAll('figure svg')].map(one => one.getAttribute('aria-label'))")).Contains(metric, StringComparison.Ordinal));
-        }
-    });
-
-    [BrowserFact]
-    public Task V1_no_screen_scrolls_sideways() => WithPageAsync(
-        async page =>
-        {
-            foreach (var screen in new[] { Phone, new() { Width = 768, Height = 1024 }, new() { Width = 820, Height = 1180 }, new() { Width = 1024, Height = 768 } })
-            {
-                await page.SetViewportAsync(screen);
-                await page.EvaluateExpressionAsync("location.hash = 'nodes'");
-                await ShowsAsync(page, "talker/0");
-                foreach (var location in new[] { "nodes", "components", "users", "traffic", "logs", "jobs", "events", "vars", "nodes/node:n2", "nodes/instance:talker%2F0", "components/component:talker" })
+            foreach (
+                var (address, name, metric) in new[]
                 {
-                    await page.EvaluateExpressionAsync($"location.hash = '{location}'");
-                    await page.EvaluateExpressionAsync("new Promise(requestAnimationFrame)");
-                    Assert.Equal($"{location} {screen.Width}", $"{location} {await ReadAsync(page, "document.documentElement.scrollWidth")}");
-                    Assert.Equal($"{location} false", $"{location} {await ReadAsync(page, "[...document.querySelectorAll('#summary div')].some(one => one.scrollWidth > one.clientWidth)")}");
+                    ("components/talker", "talker", ""),
+                    ("nodes/n1", "n1", "Memory"),
+                    ("nodes/talker/0", "talker/0", "Memory"),
+                    ("traffic/talker.example", "talker.example", "Requests"),
                 }
+            )
+            {
+                await page.EvaluateExpressionAsync($"location.hash = '{address}'");
+                await Until.Holds($"{address} shows {name}", async () =>
+                    await ReadAsync(page, "document.querySelector('#panel h2')?.textContent") == name
+                );
+                await Until.Holds($"{address} has a picture of {metric}", async () =>
+                    (
+                        await ReadAsync(
+                            page,
+                            "[...document.querySelectorAll('figure svg')].map(one => one.getAttribute('aria-label'))"
+                        )
+                    ).Contains(metric, StringComparison.Ordinal)
+                );
             }
-        },
-        expected: NoCollector);
+        });
 
     [BrowserFact]
-    public Task V1_actors_are_named_as_on_the_command_line() => WithPageAsync(async page =>
-    {
-        (await site.Leader.Cli("var", "set", "named=yes")).Ok();
-        await page.EvaluateExpressionAsync("location.hash = 'events'");
-        await ShowsAsync(page, "var/cluster/named");
-        Assert.Contains(Environment.UserName == "root" ? "root@n1" : "@n1", await ReadAsync(page, "document.body.innerText"), StringComparison.Ordinal);
-        await ShowsAsync(page, "0@n1", isWanted: false);
-    });
+    public Task V1_no_screen_scrolls_sideways() =>
+        WithPageAsync(
+            async page =>
+            {
+                foreach (
+                    var screen in new[]
+                    {
+                        Phone,
+                        new() { Width = 768, Height = 1024 },
+                        new() { Width = 820, Height = 1180 },
+                        new() { Width = 1024, Height = 768 },
+                    }
+                )
+                {
+                    await page.SetViewportAsync(screen);
+                    await page.EvaluateExpressionAsync("location.hash = 'nodes'");
+                    await ShowsAsync(page, "talker/0");
+                    foreach (
+                        var location in new[]
+                        {
+                            "nodes",
+                            "components",
+                            "users",
+                            "traffic",
+                            "logs",
+                            "jobs",
+                            "events",
+                            "vars",
+                            "nodes/node:n2",
+                            "nodes/instance:talker%2F0",
+                            "components/component:talker",
+                        }
+                    )
+                    {
+                        await page.EvaluateExpressionAsync($"location.hash = '{location}'");
+                        await page.EvaluateExpressionAsync("new Promise(requestAnimationFrame)");
+                        Assert.Equal(
+                            $"{location} {screen.Width}",
+                            $"{location} {await ReadAsync(page, "document.documentElement.scrollWidth")}"
+                        );
+                        Assert.Equal(
+                            $"{location} false",
+                            $"{location} {await ReadAsync(page, "[...document.querySelectorAll('#summary div')].some(one => one.scrollWidth > one.clientWidth)")}"
+                        );
+                    }
+                }
+            },
+            expected: NoCollector
+        );
 
     [BrowserFact]
-    public Task V1_the_page_follows_the_preferred_color_scheme() => WithPageAsync(async page =>
-    {
-        foreach (var (scheme, isDark) in new[] { ("light", false), ("dark", true) })
+    public Task V1_actors_are_named_as_on_the_command_line() =>
+        WithPageAsync(async page =>
         {
-            await page.EmulateMediaFeaturesAsync([new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = scheme }]);
-            Assert.Equal(isDark, await BrightnessAsync(page, "backgroundColor") < 128);
-            Assert.Equal(isDark, await BrightnessAsync(page, "color") > 128);
-        }
-    });
+            (await site.Leader.Cli("var", "set", "named=yes")).Ok();
+            await page.EvaluateExpressionAsync("location.hash = 'events'");
+            await ShowsAsync(page, "var/cluster/named");
+            Assert.Contains(
+                Environment.UserName == "root" ? "root@n1" : "@n1",
+                await ReadAsync(page, "document.body.innerText"),
+                StringComparison.Ordinal
+            );
+            await ShowsAsync(page, "0@n1", isWanted: false);
+        });
 
     [BrowserFact]
-    public Task V1_users_are_found_by_the_beginning_of_their_name() => WithPageAsync(async page =>
-    {
-        (await site.Leader.Cli("user", "add", "ana@example.com", "bob", "--component", "talker")).Ok();
-        await page.EvaluateExpressionAsync("location.hash = 'users'");
-        await ShowsAsync(page, "2 users");
-        await page.Keyboard.PressAsync("/");
-        await page.Keyboard.TypeAsync("an");
-        await ShowsAsync(page, "ana@example.com");
-        await ShowsAsync(page, "bob", isWanted: false);
-        await page.Keyboard.PressAsync("ArrowDown");
-        await page.Keyboard.PressAsync("Enter");
-        await ShowsAsync(page, "talker/0");
-    });
+    public Task V1_the_page_follows_the_preferred_color_scheme() =>
+        WithPageAsync(async page =>
+        {
+            foreach (var (scheme, isDark) in new[] { ("light", false), ("dark", true) })
+            {
+                await page.EmulateMediaFeaturesAsync([
+                    new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = scheme },
+                ]);
+                Assert.Equal(isDark, await BrightnessAsync(page, "backgroundColor") < 128);
+                Assert.Equal(isDark, await BrightnessAsync(page, "color") > 128);
+            }
+        });
+
+    [BrowserFact]
+    public Task V1_users_are_found_by_the_beginning_of_their_name() =>
+        WithPageAsync(async page =>
+        {
+            (await site.Leader.Cli("user", "add", "ana@example.com", "bob", "--component", "talker")).Ok();
+            await page.EvaluateExpressionAsync("location.hash = 'users'");
+            await ShowsAsync(page, "2 users");
+            await page.Keyboard.PressAsync("/");
+            await page.Keyboard.TypeAsync("an");
+            await ShowsAsync(page, "ana@example.com");
+            await ShowsAsync(page, "bob", isWanted: false);
+            await page.Keyboard.PressAsync("ArrowDown");
+            await page.Keyboard.PressAsync("Enter");
+            await ShowsAsync(page, "talker/0");
+        });
 
     [BrowserFact]
     [Trait("requirement", "T3")]
-    public Task V1_host_names_show_their_instances_and_response_times() => WithPageAsync(async page =>
-    {
-        await page.EvaluateExpressionAsync("location.hash = 'traffic'");
-        await ShowsAsync(page, "1 host name");
-        await ShowsAsync(page, "no errors");
-        await ShowsAsync(page, "Other host names");
-        Assert.Matches(@"talker\.example\s+talker/0\s+[\d.]+/s\s+no errors, [\d.]+ KB/s, half within 1\d ms", await ReadAsync(page, "document.body.innerText"));
-    });
+    public Task V1_host_names_show_their_instances_and_response_times() =>
+        WithPageAsync(async page =>
+        {
+            await page.EvaluateExpressionAsync("location.hash = 'traffic'");
+            await ShowsAsync(page, "1 host name");
+            await ShowsAsync(page, "no errors");
+            await ShowsAsync(page, "Other host names");
+            Assert.Matches(
+                @"talker\.example\s+talker/0\s+[\d.]+/s\s+no errors, [\d.]+ KB/s, half within 1\d ms",
+                await ReadAsync(page, "document.body.innerText")
+            );
+        });
 
     [BrowserFact]
     [Trait("requirement", "V3")]
-    public Task V1_collected_lines_are_found_by_their_text_and_shown_among_others() => WithPageAsync(
-        async page =>
-        {
-            await page.SetViewportAsync(Desktop);
-            await page.EvaluateExpressionAsync("location.hash = 'logs'");
-            await ShowsAsync(page, "talker/0");
-            await page.Keyboard.PressAsync("/");
-            await page.Keyboard.TypeAsync("document.title='taken'");
-            await ShowsAsync(page, "/pryv.v1.", isWanted: false);
-            await ShowsAsync(page, HostileShown);
-            await page.Keyboard.PressAsync("ArrowDown");
-            await page.Keyboard.PressAsync("Enter");
-            await ShowsAsync(page, "Surrounding lines");
-            Assert.Contains(HostileShown, await ReadAsync(page, "document.querySelector('#panel .lines [aria-current]').textContent"), StringComparison.Ordinal);
+    public Task V1_collected_lines_are_found_by_their_text_and_shown_among_others() =>
+        WithPageAsync(
+            async page =>
+            {
+                await page.SetViewportAsync(Desktop);
+                await page.EvaluateExpressionAsync("location.hash = 'logs'");
+                await ShowsAsync(page, "talker/0");
+                await page.Keyboard.PressAsync("/");
+                await page.Keyboard.TypeAsync("document.title='taken'");
+                await ShowsAsync(page, "/pryv.v1.", isWanted: false);
+                await ShowsAsync(page, HostileShown);
+                await page.Keyboard.PressAsync("ArrowDown");
+                await page.Keyboard.PressAsync("Enter");
+                await ShowsAsync(page, "Surrounding lines");
+                Assert.Contains(
+                    HostileShown,
+                    await ReadAsync(page, "document.querySelector('#panel .lines [aria-current]').textContent"),
+                    StringComparison.Ordinal
+                );
 
-            await page.TypeAsync("#summary input", "other/0");
-            await ShowsAsync(page, "Nothing was found.");
-            await page.Keyboard.PressAsync("Escape");
-            await page.SelectAsync("#summary select", "audit");
-            await ShowsAsync(page, "/pryv.v1.Components/ApplyComponents");
-            await HasOnlyTextAsync(page);
-        },
-        site.OperatorAddress);
+                await page.TypeAsync("#summary input", "other/0");
+                await ShowsAsync(page, "Nothing was found.");
+                await page.Keyboard.PressAsync("Escape");
+                await page.SelectAsync("#summary select", "audit");
+                await ShowsAsync(page, "/pryv.v1.Components/ApplyComponents");
+                await HasOnlyTextAsync(page);
+            },
+            site.OperatorAddress
+        );
 
     [BrowserFact]
     [Trait("requirement", "V3")]
-    public Task V1_collected_lines_stay_in_their_datacenter() => WithPageAsync(
-        async page =>
-        {
-            await page.EvaluateExpressionAsync("location.hash = 'logs'");
-            await ShowsAsync(page, "No node of datacenter b collects logs");
-            await ShowsAsync(page, "document.title", isWanted: false);
-        },
-        expected: NoCollector);
+    public Task V1_collected_lines_stay_in_their_datacenter() =>
+        WithPageAsync(
+            async page =>
+            {
+                await page.EvaluateExpressionAsync("location.hash = 'logs'");
+                await ShowsAsync(page, "No node of datacenter b collects logs");
+                await ShowsAsync(page, "document.title", isWanted: false);
+            },
+            expected: NoCollector
+        );
 
     [BrowserFact]
-    public Task V1_text_from_the_cluster_is_never_rendered_as_markup() => WithPageAsync(async page =>
-    {
-        (await site.Leader.Cli("var", "set", $"hostile={DashboardSite.Hostile}")).Ok();
-        foreach (var location in new[] { "vars", "vars/var:cluster:hostile", "events", "nodes/instance:talker%2F0" })
+    public Task V1_text_from_the_cluster_is_never_rendered_as_markup() =>
+        WithPageAsync(async page =>
         {
-            await page.EvaluateExpressionAsync($"location.hash = '{location}'");
-            await ShowsAsync(page, HostileShown);
-            await HasOnlyTextAsync(page);
-        }
-    });
+            (await site.Leader.Cli("var", "set", $"hostile={DashboardSite.Hostile}")).Ok();
+            foreach (var location in new[] { "vars", "vars/var:cluster:hostile", "events", "nodes/instance:talker%2F0" })
+            {
+                await page.EvaluateExpressionAsync($"location.hash = '{location}'");
+                await ShowsAsync(page, HostileShown);
+                await HasOnlyTextAsync(page);
+            }
+        });
 
     [BrowserFact]
-    public Task V1_without_a_leader_the_page_shows_a_warning_and_the_age_of_its_data() => WithPageAsync(async page =>
-    {
-        await ShowsAsync(page, "live, n1 leads");
-        site.Leader.Pause();
-        try
+    public Task V1_without_a_leader_the_page_shows_a_warning_and_the_age_of_its_data() =>
+        WithPageAsync(async page =>
         {
-            await ShowsAsync(page, "No leader: an election needs n1. Nothing can be changed. Running instances continue, except those with automatic failover, which stop. This is what n2 knew ");
-            Assert.Matches(@"knew \d+ s ago\.$", await ReadAsync(page, "document.getElementById('banner').textContent"));
-            await ShowsAsync(page, "talker/0");
-        }
-        finally
-        {
-            site.Leader.Resume();
-        }
+            await ShowsAsync(page, "live, n1 leads");
+            site.Leader.Pause();
+            try
+            {
+                await ShowsAsync(
+                    page,
+                    "No leader: an election needs n1. Nothing can be changed. Running instances continue, except those with automatic failover, which stop. This is what n2 knew "
+                );
+                Assert.Matches(@"knew \d+ s ago\.$", await ReadAsync(page, "document.getElementById('banner').textContent"));
+                await ShowsAsync(page, "talker/0");
+            }
+            finally
+            {
+                site.Leader.Resume();
+            }
 
-        await ShowsAsync(page, "live, n1 leads");
-        await ShowsAsync(page, "No leader:", isWanted: false);
-    });
+            await ShowsAsync(page, "live, n1 leads");
+            await ShowsAsync(page, "No leader:", isWanted: false);
+        });
 
     [BrowserFact]
     public async Task V1_only_operators_can_cancel_a_job()
     {
-        var job = (await site.Leader.CliJson("node", "roll", "--run", "true", "--approve", "--detach")).Ok().Json.GetProperty("job").GetInt64();
+        var job = (await site.Leader.CliJson("node", "roll", "--run", "true", "--approve", "--detach"))
+            .Ok()
+            .Json.GetProperty("job")
+            .GetInt64();
         await WithPageAsync(async page =>
         {
             await page.EvaluateExpressionAsync($"location.hash = 'jobs/job:{job}'");
@@ -233,7 +320,8 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 await page.ClickAsync("dialog .go");
                 await ShowsAsync(page, "cancelled");
             },
-            site.OperatorAddress);
+            site.OperatorAddress
+        );
         Assert.Contains("by ann at 127.0.0.1 on n1: OK", string.Join('\n', site.Leader.Log.Read()), StringComparison.Ordinal);
     }
 
@@ -264,36 +352,59 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 await ShowsAsync(page, "pryvd component restart idle", isWanted: false);
 
                 await ChooseAsync(page, "Edit");
-                await Until.Holds("the file is there", async () => (await ReadAsync(page, "document.querySelector('dialog textarea')?.value")).Contains("component: idle", StringComparison.Ordinal));
-                await page.EvaluateExpressionAsync("{ const file = document.querySelector('dialog textarea'); file.value = file.value.replace('infinity', '1000000'); file.dispatchEvent(new Event('input')); }");
+                await Until.Holds("the file is there", async () =>
+                    (await ReadAsync(page, "document.querySelector('dialog textarea')?.value")).Contains(
+                        "component: idle",
+                        StringComparison.Ordinal
+                    )
+                );
+                await page.EvaluateExpressionAsync(
+                    "{ const file = document.querySelector('dialog textarea'); file.value = file.value.replace('infinity', '1000000'); file.dispatchEvent(new Event('input')); }"
+                );
                 await page.ClickAsync("dialog .go");
                 await ShowsAsync(page, "What changes");
                 await page.ClickAsync("dialog .go");
-                await Until.Holds("it has a new version", async () => (await site.Leader.Cli("component", "export", "idle")).Ok().Out.Contains("1000000", StringComparison.Ordinal));
-                await Until.Holds("the versions beside it begin with that one", async () => await ReadAsync(page, "document.querySelector('#panel td')?.textContent") == "v2");
+                await Until.Holds("it has a new version", async () =>
+                    (await site.Leader.Cli("component", "export", "idle")).Ok().Out.Contains("1000000", StringComparison.Ordinal)
+                );
+                await Until.Holds("the versions beside it begin with that one", async () =>
+                    await ReadAsync(page, "document.querySelector('#panel td')?.textContent") == "v2"
+                );
             },
-            site.OperatorAddress);
+            site.OperatorAddress
+        );
     }
 
     [BrowserFact]
-    public Task V1_a_failed_run_is_named_and_leads_to_its_output() => WithPageAsync(async page =>
-    {
-        var file = site.Leader.PathOf("nightly.yaml");
-        await File.WriteAllTextAsync(file, "component: nightly\ncommand: [sh, -c, 'echo the disk is gone; exit 3']\nschedule: '0 3 1 1 *'\nconstraints: [{ tag: datacenter, is: a }]\n");
-        (await site.Leader.Cli("component", "apply", file, "--yes")).Ok();
-        await site.Leader.Cli("component", "trigger", "nightly");
-        await ShowsAsync(page, "last run failed");
-        await page.EvaluateExpressionAsync("location.hash = 'nodes/nightly/0'");
-        await ShowsAsync(page, "Last runs");
-        await ShowsAsync(page, "'pryvd component trigger nightly' runs it now");
-        await ShowsAsync(page, "the disk is gone");
-        await page.ClickAsync("#panel .runs button");
-        Assert.Contains("the disk is gone", await ReadAsync(page, "document.querySelector('#panel .lines [aria-current]').textContent"), StringComparison.Ordinal);
-        await ShowsAsync(page, "1970", isWanted: false);
-        (await site.Leader.Cli("component", "delete", "nightly", "--yes")).Ok();
-    });
+    public Task V1_a_failed_run_is_named_and_leads_to_its_output() =>
+        WithPageAsync(async page =>
+        {
+            var file = site.Leader.PathOf("nightly.yaml");
+            await File.WriteAllTextAsync(
+                file,
+                "component: nightly\ncommand: [sh, -c, 'echo the disk is gone; exit 3']\nschedule: '0 3 1 1 *'\nconstraints: [{ tag: datacenter, is: a }]\n"
+            );
+            (await site.Leader.Cli("component", "apply", file, "--yes")).Ok();
+            await site.Leader.Cli("component", "trigger", "nightly");
+            await ShowsAsync(page, "last run failed");
+            await page.EvaluateExpressionAsync("location.hash = 'nodes/nightly/0'");
+            await ShowsAsync(page, "Last runs");
+            await ShowsAsync(page, "'pryvd component trigger nightly' runs it now");
+            await ShowsAsync(page, "the disk is gone");
+            await page.ClickAsync("#panel .runs button");
+            Assert.Contains(
+                "the disk is gone",
+                await ReadAsync(page, "document.querySelector('#panel .lines [aria-current]').textContent"),
+                StringComparison.Ordinal
+            );
+            await ShowsAsync(page, "1970", isWanted: false);
+            (await site.Leader.Cli("component", "delete", "nightly", "--yes")).Ok();
+        });
 
-    private static Task ChooseAsync(IPage page, string action) => page.EvaluateExpressionAsync($"[...document.querySelectorAll('#panel .actions button')].find(one => one.textContent === '{action}').click()");
+    private static Task ChooseAsync(IPage page, string action) =>
+        page.EvaluateExpressionAsync(
+            $"[...document.querySelectorAll('#panel .actions button')].find(one => one.textContent === '{action}').click()"
+        );
 
     /// <summary>
     /// Opens the page and runs a test on it, then asserts that the page contacted no other host and logged no errors.
@@ -305,11 +416,17 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     {
         var address = at ?? site.Address;
         await using var page = await site.OpenAsync();
-        page.Console += (_, logged) => RecordError(logged.Message.Type is ConsoleType.Error or ConsoleType.Warning, logged.Message.Text);
+        page.Console += (_, logged) =>
+            RecordError(logged.Message.Type is ConsoleType.Error or ConsoleType.Warning, logged.Message.Text);
         page.PageError += (_, failure) => RecordError(true, failure.Message);
 
         // The browser loads its built-in images, such as the calendar icon, as data URLs.
-        page.Request += (_, sent) => RecordError(!sent.Request.Url.StartsWith(address, StringComparison.Ordinal) && !sent.Request.Url.StartsWith("data:", StringComparison.Ordinal), $"asked for {sent.Request.Url}");
+        page.Request += (_, sent) =>
+            RecordError(
+                !sent.Request.Url.StartsWith(address, StringComparison.Ordinal)
+                    && !sent.Request.Url.StartsWith("data:", StringComparison.Ordinal),
+                $"asked for {sent.Request.Url}"
+            );
         await page.AuthenticateAsync(new Credentials { Username = "ann", Password = DashboardSite.Token });
         await page.GoToAsync(address);
         await test(page);
@@ -328,9 +445,10 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     }
 
     /// <summary>Waits until the page shows the text, or no longer shows it.</summary>
-    private static Task<TimeSpan> ShowsAsync(IPage page, string text, bool isWanted = true) => Until.Holds(
-        $"the page {(isWanted ? "shows" : "does not show")} '{text}'",
-        async () => (await ReadAsync(page, "document.body.innerText")).Contains(text, StringComparison.Ordinal) == isWanted);
+    private static Task<TimeSpan> ShowsAsync(IPage page, string text, bool isWanted = true) =>
+        Until.Holds($"the page {(isWanted ? "shows" : "does not show")} '{text}'", async () =>
+            (await ReadAsync(page, "document.body.innerText")).Contains(text, StringComparison.Ordinal) == isWanted
+        );
 
     /// <summary>
     /// Asserts that text from the cluster has added no elements, invisible characters or bidirectional overrides to the page.
@@ -345,5 +463,9 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     private static Task<string> ReadAsync(IPage page, string script) => page.EvaluateExpressionAsync<string>($"String({script})");
 
     private static async Task<double> BrightnessAsync(IPage page, string property) =>
-        (await ReadAsync(page, $"getComputedStyle(document.body).{property}")).Split('(', ',', ')').Skip(1).Take(3).Average(part => double.Parse(part, System.Globalization.CultureInfo.InvariantCulture));
+        (await ReadAsync(page, $"getComputedStyle(document.body).{property}"))
+            .Split('(', ',', ')')
+            .Skip(1)
+            .Take(3)
+            .Average(part => double.Parse(part, System.Globalization.CultureInfo.InvariantCulture));
 }

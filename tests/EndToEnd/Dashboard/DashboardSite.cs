@@ -40,16 +40,41 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
         }
 
         // Name resolution is disabled, so that the browser can only reach this machine.
-        var browser = Puppeteer.LaunchAsync(new LaunchOptions
-        {
-            ExecutablePath = BrowserFactAttribute.Browser,
-            Args = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--ignore-certificate-errors", "--host-resolver-rules=\"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1\""],
-        });
+        var browser = Puppeteer.LaunchAsync(
+            new LaunchOptions
+            {
+                ExecutablePath = BrowserFactAttribute.Browser,
+                Args =
+                [
+                    "--no-sandbox",
+                    "--disable-gpu",
+                    "--disable-dev-shm-usage",
+                    "--ignore-certificate-errors",
+                    "--host-resolver-rules=\"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1\"",
+                ],
+            }
+        );
         var (guarded, open) = (FreePort(), FreePort());
         _nodes.Add();
         await Task.WhenAll(
-            Leader.StartAsync("--datacenter", "a", "--duty", "manager", "--duty", "worker", "--duty", "logs", "--http", guarded, "--http-certificate", Write("http.pem", Certificate()), "--http-token-file", Write("tokens", $"ann operate {Token}\n")),
-            _nodes.Add().StartAsync("--datacenter", "b", "--http", open));
+            Leader.StartAsync(
+                "--datacenter",
+                "a",
+                "--duty",
+                "manager",
+                "--duty",
+                "worker",
+                "--duty",
+                "logs",
+                "--http",
+                guarded,
+                "--http-certificate",
+                Write("http.pem", Certificate()),
+                "--http-token-file",
+                Write("tokens", $"ann operate {Token}\n")
+            ),
+            _nodes.Add().StartAsync("--datacenter", "b", "--http", open)
+        );
         (await Follower.JoinAsync(Leader, await _nodes.InitAsync())).Ok();
         await RunAsync();
         (Address, OperatorAddress) = ($"http://{open}/", $"https://{guarded}/");
@@ -71,7 +96,9 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
     private async Task RunAsync()
     {
         var text = Write("hostile", Hostile + "\n");
-        var file = Write("talker.yaml", $$"""
+        var file = Write(
+            "talker.yaml",
+            $$"""
             component: talker
             command:
               - /bin/sh
@@ -87,7 +114,8 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
             routes: { talker.example: http }
             traffic: access.json
 
-            """);
+            """
+        );
         (await Leader.Cli("component", "apply", file, "--yes")).Ok();
     }
 
@@ -102,7 +130,10 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
     private static string Certificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var certificate = new CertificateRequest("CN=n1", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        using var certificate = new CertificateRequest("CN=n1", key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UtcNow.AddDays(-1),
+            DateTimeOffset.UtcNow.AddDays(1)
+        );
         return $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
     }
 
@@ -117,6 +148,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
     {
         public void WriteLine(string message) => sink.OnMessage(new DiagnosticMessage(message));
 
-        public void WriteLine(string format, params object[] args) => WriteLine(string.Format(System.Globalization.CultureInfo.InvariantCulture, format, args));
+        public void WriteLine(string format, params object[] args) =>
+            WriteLine(string.Format(System.Globalization.CultureInfo.InvariantCulture, format, args));
     }
 }

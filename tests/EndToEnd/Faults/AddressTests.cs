@@ -77,11 +77,16 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
             network.Readdress(host, $"fd00:77::{host + 1}/64");
         }
 
-        await Nodes.FormAsync([.. network.Habitats.Select((habitat, host) => habitat with
-        {
-            Listen = new IPEndPoint(IPAddress.Parse($"fd00:77::{host + 1}"), 7411),
-            Bound = new IPEndPoint(IPAddress.IPv6Any, 7411),
-        })]);
+        await Nodes.FormAsync([
+            .. network.Habitats.Select(
+                (habitat, host) =>
+                    habitat with
+                    {
+                        Listen = new IPEndPoint(IPAddress.Parse($"fd00:77::{host + 1}"), 7411),
+                        Bound = new IPEndPoint(IPAddress.IPv6Any, 7411),
+                    }
+            ),
+        ]);
         network.Readdress(1, "fd00:77::102/64");
 
         await ReadyAtAsync("[fd00:77::1]", "[fd00:77::102]", "[fd00:77::3]");
@@ -129,14 +134,24 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
         try
         {
             await WriteHostsFileAsync(hosts, "10.77.0.");
-            await Nodes.FormAsync([.. network.Habitats.Select((habitat, host) => WithHostsFile(habitat, hosts) with
-            {
-                Environment = new Dictionary<string, string> { [setting] = setting == "PRYVD_PEERS" ? "n1.test,n2.test,n3.test" : $"n{host + 1}.test" },
-            })]);
+            await Nodes.FormAsync([
+                .. network.Habitats.Select(
+                    (habitat, host) =>
+                        WithHostsFile(habitat, hosts) with
+                        {
+                            Environment = new Dictionary<string, string>
+                            {
+                                [setting] = setting == "PRYVD_PEERS" ? "n1.test,n2.test,n3.test" : $"n{host + 1}.test",
+                            },
+                        }
+                ),
+            ]);
             Enumerable.Range(0, 3).ToList().ForEach(host => network.Readdress(host, $"10.77.0.{host + 101}/24"));
             await WriteHostsFileAsync(hosts, "10.77.0.10");
 
-            await ReadyAtAsync([.. Enumerable.Range(1, 3).Select(host => setting == "PRYVD_PEERS" ? $"10.77.0.{host + 100}" : $"n{host}.test")]);
+            await ReadyAtAsync([
+                .. Enumerable.Range(1, 3).Select(host => setting == "PRYVD_PEERS" ? $"10.77.0.{host + 100}" : $"n{host}.test"),
+            ]);
         }
         finally
         {
@@ -158,16 +173,24 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
         {
             await File.WriteAllTextAsync(hosts, "127.0.0.1 localhost\n127.0.1.1 n1.test\n");
             var habitat = WithHostsFile(network.Habitats[0], hosts);
-            var node = Nodes.Add(habitat: habitat with { Environment = new Dictionary<string, string> { ["PRYVD_ADVERTISE"] = "n1.test" } });
+            var node = Nodes.Add(
+                habitat: habitat with
+                {
+                    Environment = new Dictionary<string, string> { ["PRYVD_ADVERTISE"] = "n1.test" },
+                }
+            );
             await node.StartAsync();
             await Nodes.InitAsync();
-            await File.WriteAllTextAsync(node.PathOf("web.yaml"), """
+            await File.WriteAllTextAsync(
+                node.PathOf("web.yaml"),
+                """
                 component: web
                 command: [sh, -c, 'exec python3 -m http.server --bind "$PRYVD_BIND" 8080']
                 ports: { http: 8080 }
                 checks: [{ http: /, every: 500ms }]
 
-                """);
+                """
+            );
             (await node.Cli("component", "apply", node.PathOf("web.yaml"), "--yes", "--timeout", "40s")).Ok();
             Assert.True(Answers("10.77.0.1"), "the other host cannot reach it");
 
@@ -179,19 +202,31 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
             File.Delete(hosts);
         }
 
-        bool Answers(string address) => network.Try(
-            1, "python3", "-c", $"import urllib.request as web; web.urlopen('http://{address}:8080/', timeout=2)");
+        bool Answers(string address) =>
+            network.Try(1, "python3", "-c", $"import urllib.request as web; web.urlopen('http://{address}:8080/', timeout=2)");
     }
 
     /// <summary>Returns an environment in which the given file replaces /etc/hosts.</summary>
-    private static Habitat WithHostsFile(Habitat habitat, string hosts) => habitat with
-    {
-        Bound = Everywhere,
-        CommandPrefix = [.. habitat.CommandPrefix, "unshare", "--mount", "sh", "-c", $"mount --bind {hosts} /etc/hosts && exec \"$0\" \"$@\""],
-    };
+    private static Habitat WithHostsFile(Habitat habitat, string hosts) =>
+        habitat with
+        {
+            Bound = Everywhere,
+            CommandPrefix =
+            [
+                .. habitat.CommandPrefix,
+                "unshare",
+                "--mount",
+                "sh",
+                "-c",
+                $"mount --bind {hosts} /etc/hosts && exec \"$0\" \"$@\"",
+            ],
+        };
 
     private static Task WriteHostsFileAsync(string hosts, string start) =>
-        File.WriteAllLinesAsync(hosts, Enumerable.Range(1, 3).Select(host => $"{start}{host} n{host}.test").Prepend("127.0.0.1 localhost"));
+        File.WriteAllLinesAsync(
+            hosts,
+            Enumerable.Range(1, 3).Select(host => $"{start}{host} n{host}.test").Prepend("127.0.0.1 localhost")
+        );
 
     private async Task<LabNetwork> FormAsync()
     {
@@ -202,13 +237,22 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task ReadyAtAsync(params string[] hosts)
     {
-        await Until.Holds($"all are ready at {string.Join(", ", hosts)}", async () =>
-        {
-            var statuses = await Task.WhenAll(Nodes.Nodes.Select(node => node.TryStatusAsync()));
-            return statuses.All(status => status is { Quorum: true }
-                && status.Members.All(member => member is { State: "ready", Role: "voter" })
-                && status.Members.Select(member => member.Address).Order(StringComparer.Ordinal).SequenceEqual(hosts.Select(host => $"{host}:7411").Order(StringComparer.Ordinal)));
-        }, Timeout);
+        await Until.Holds(
+            $"all are ready at {string.Join(", ", hosts)}",
+            async () =>
+            {
+                var statuses = await Task.WhenAll(Nodes.Nodes.Select(node => node.TryStatusAsync()));
+                return statuses.All(status =>
+                    status is { Quorum: true }
+                    && status.Members.All(member => member is { State: "ready", Role: "voter" })
+                    && status
+                        .Members.Select(member => member.Address)
+                        .Order(StringComparer.Ordinal)
+                        .SequenceEqual(hosts.Select(host => $"{host}:7411").Order(StringComparer.Ordinal))
+                );
+            },
+            Timeout
+        );
         await WriteAsync(Nodes[0]);
         await Nodes.SameDigestAsync();
     }

@@ -56,12 +56,24 @@ internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetw
         log($"fault {fault} at {nodes[node].Name}");
         switch (fault)
         {
-            case 0 or 1: Kill(node); break;
-            case 2: Freeze(node); break;
-            case 3: network.Isolate(node); break;
-            case 4: network.Cut(node, Other(node)); break;
-            case 5: network.Unplug(node); break;
-            default: Enumerable.Range(0, nodes.Count).Where(_ => _random.Next(2) == 0).ToList().ForEach(Kill); break;
+            case 0 or 1:
+                Kill(node);
+                break;
+            case 2:
+                Freeze(node);
+                break;
+            case 3:
+                network.Isolate(node);
+                break;
+            case 4:
+                network.Cut(node, Other(node));
+                break;
+            case 5:
+                network.Unplug(node);
+                break;
+            default:
+                Enumerable.Range(0, nodes.Count).Where(_ => _random.Next(2) == 0).ToList().ForEach(Kill);
+                break;
         }
     }
 

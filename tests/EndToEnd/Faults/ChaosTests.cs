@@ -14,7 +14,9 @@ namespace EndToEnd.Faults;
 public sealed class ChaosTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly int Seed = int.Parse(Setting("CHAOS_SEED", "1"), CultureInfo.InvariantCulture);
-    private static readonly TimeSpan Time = TimeSpan.FromMinutes(double.Parse(Setting("CHAOS_MINUTES", "0.5"), CultureInfo.InvariantCulture));
+    private static readonly TimeSpan Time = TimeSpan.FromMinutes(
+        double.Parse(Setting("CHAOS_MINUTES", "0.5"), CultureInfo.InvariantCulture)
+    );
 
     [LabFact("ip", "nft")]
     public async Task Under_random_faults_operations_stay_linearizable_and_the_cluster_recovers()

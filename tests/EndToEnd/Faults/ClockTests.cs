@@ -71,7 +71,8 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
     {
         (await Nodes[0].Cli("var", "set", "pryvd.raft.election_ms=3000", "pryvd.raft.heartbeat_ms=100")).Ok();
         await Until.Holds("all have the new timing", async () =>
-            (await Task.WhenAll(Nodes.Nodes.Select(n => n.StatusAsync()))).All(s => s.Timing.ElectionMinMs == 3000));
+            (await Task.WhenAll(Nodes.Nodes.Select(n => n.StatusAsync()))).All(s => s.Timing.ElectionMinMs == 3000)
+        );
     }
 
     private async Task<Node> MakeLeaderAsync(Node node)
@@ -87,16 +88,23 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Waits until the timestamps in the node's log show the clock offset.</summary>
-    private static Task WaitForClockOffsetAsync(Node node, TimeSpan offset) => Until.Holds($"{node.Name} sees its clock {offset} off", () =>
-    {
-        var shown = node.Log.Read().Select(line => line.Split(' ')[0]).LastOrDefault(word => TimeSpan.TryParse(word, CultureInfo.InvariantCulture, out _));
-        var difference = (DateTime.UtcNow + offset).TimeOfDay - TimeSpan.Parse(shown ?? "0", CultureInfo.InvariantCulture);
-        return Task.FromResult(Math.Abs(difference.TotalMinutes) < 5);
-    });
+    private static Task WaitForClockOffsetAsync(Node node, TimeSpan offset) =>
+        Until.Holds($"{node.Name} sees its clock {offset} off", () =>
+        {
+            var shown = node
+                .Log.Read()
+                .Select(line => line.Split(' ')[0])
+                .LastOrDefault(word => TimeSpan.TryParse(word, CultureInfo.InvariantCulture, out _));
+            var difference = (DateTime.UtcNow + offset).TimeOfDay - TimeSpan.Parse(shown ?? "0", CultureInfo.InvariantCulture);
+            return Task.FromResult(Math.Abs(difference.TotalMinutes) < 5);
+        });
 
     private static async Task EventsAreInOrderAsync(Node node)
     {
-        var reply = await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1000 }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
+        var reply = await node.Events.ListEventsAsync(
+            new ListEventsRequest { Limit = 1000 },
+            deadline: DateTime.UtcNow + Until.DefaultTimeout
+        );
         var times = reply.Events.OrderBy(e => e.Index).Select(e => e.TimeMs).ToList();
         Assert.True(times.Count > 100);
         Assert.Equal(times.Order(), times);

@@ -26,7 +26,10 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
     [InlineData(1, false)]
     [InlineData(3, false)]
     [InlineData(0, true)]
-    public async Task M14_a_node_whose_disk_is_full_keeps_running_reports_it_and_recovers_when_space_is_freed(int number, bool outOfInodes)
+    public async Task M14_a_node_whose_disk_is_full_keeps_running_reports_it_and_recovers_when_space_is_freed(
+        int number,
+        bool outOfInodes
+    )
     {
         var disk = Own(new LabDisk(160, outOfInodes ? 1_000 : 0));
         await Nodes.FormAsync([.. Enumerable.Range(0, 3).Select(i => i == number ? disk.Habitat : Habitat.Plain)]);
@@ -67,7 +70,9 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         Assert.DoesNotContain("dead", status, StringComparison.Ordinal);
 
         disk.FreeSpace();
-        await Until.Holds("status no longer mentions the disk", async () => !(await full.Cli("status")).Out.Contains("disk of", StringComparison.Ordinal));
+        await Until.Holds("status no longer mentions the disk", async () =>
+            !(await full.Cli("status")).Out.Contains("disk of", StringComparison.Ordinal)
+        );
         await writers.StopAsync();
         await Nodes.SameDigestAsync();
         await writers.VerifyOnAsync(full);
@@ -81,7 +86,9 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         await using var writers = await StartWritersOnOthersAsync(Nodes[0]);
         flushes.Slow("/log/");
         await Until.Holds("another node leads", async () => await Nodes.LeaderAsync() != Nodes[0]);
-        await Until.Holds("another node says why", async () => (await Nodes[1].Cli("status")).Out.Contains($"disk of {Nodes[0].Name} is slow", StringComparison.Ordinal));
+        await Until.Holds("another node says why", async () =>
+            (await Nodes[1].Cli("status")).Out.Contains($"disk of {Nodes[0].Name} is slow", StringComparison.Ordinal)
+        );
         await writers.MoreAsync(300);
 
         flushes.Repair();
@@ -91,7 +98,10 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
     [LabTheory("gcc")]
     [InlineData("/log/", "Input/output error")]
     [InlineData("/state-", "state-")]
-    public async Task Invariant_3_a_leader_whose_flush_fails_stops_and_comes_back_when_the_disk_is_repaired(string files, string expectedTexts)
+    public async Task Invariant_3_a_leader_whose_flush_fails_stops_and_comes_back_when_the_disk_is_repaired(
+        string files,
+        string expectedTexts
+    )
     {
         var flushes = Own(new FailingFlushes());
         await Nodes.FormAsync(flushes.Habitat, Habitat.Plain, Habitat.Plain);
@@ -114,8 +124,10 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         await using var writers = await StartWritersOnOthersAsync(Nodes[0]);
         Assert.Equal(Nodes[0], await Nodes.LeaderAsync());
         flushes.Hang("/log/");
-        Measured("disk hangs to another leader", await Until.Holds(
-            "another node leads", async () => await Nodes.LeaderAsync() != Nodes[0]));
+        Measured(
+            "disk hangs to another leader",
+            await Until.Holds("another node leads", async () => await Nodes.LeaderAsync() != Nodes[0])
+        );
         await writers.MoreAsync(300);
 
         flushes.Repair();
@@ -158,7 +170,13 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
     /// <summary>The state is flushed after 64 MiB of entries at the latest.</summary>
     private static async Task WriteMuchAsync(Node through, Func<bool> until)
     {
-        var request = new SetVarsRequest { Vars = { new VarAssignment { Key = "filler", Json = $"\"{new string('x', 1_000_000)}\"" } } };
+        var request = new SetVarsRequest
+        {
+            Vars =
+            {
+                new VarAssignment { Key = "filler", Json = $"\"{new string('x', 1_000_000)}\"" },
+            },
+        };
         for (var written = 0; written < 100 && !until(); written++)
         {
             try

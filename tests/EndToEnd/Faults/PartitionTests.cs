@@ -13,47 +13,62 @@ namespace EndToEnd.Faults;
 public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [LabFact("ip", "nft")]
-    public Task M7_the_leader_is_cut_off_both_ways() => RunWithFaultAsync(async (network, leader) =>
-    {
-        network.Isolate(leader);
-        await AnotherLeadsAsync(leader);
-    });
+    public Task M7_the_leader_is_cut_off_both_ways() =>
+        RunWithFaultAsync(
+            async (network, leader) =>
+            {
+                network.Isolate(leader);
+                await AnotherLeadsAsync(leader);
+            }
+        );
 
     [LabFact("ip", "nft")]
-    public Task M7_the_leader_can_send_but_not_receive() => RunWithFaultAsync(async (network, leader) =>
-    {
-        network.OthersThan(leader).ToList().ForEach(other => network.Cut(other, leader));
-        await AnotherLeadsAsync(leader);
-    });
+    public Task M7_the_leader_can_send_but_not_receive() =>
+        RunWithFaultAsync(
+            async (network, leader) =>
+            {
+                network.OthersThan(leader).ToList().ForEach(other => network.Cut(other, leader));
+                await AnotherLeadsAsync(leader);
+            }
+        );
 
     [LabFact("ip", "nft")]
-    public Task M7_the_leader_can_receive_but_not_send() => RunWithFaultAsync(async (network, leader) =>
-    {
-        network.OthersThan(leader).ToList().ForEach(other => network.Cut(leader, other));
-        await AnotherLeadsAsync(leader);
-    });
+    public Task M7_the_leader_can_receive_but_not_send() =>
+        RunWithFaultAsync(
+            async (network, leader) =>
+            {
+                network.OthersThan(leader).ToList().ForEach(other => network.Cut(leader, other));
+                await AnotherLeadsAsync(leader);
+            }
+        );
 
     /// <summary>
     /// The leader and one follower cannot reach each other, but the third node reaches both. The term may change, but writes
     /// continue.
     /// </summary>
     [LabFact("ip", "nft")]
-    public Task M7_one_node_sees_two_that_do_not_see_each_other() => RunWithFaultAsync(async (network, leader) =>
-    {
-        network.CutBoth(leader, network.OthersThan(leader).First());
-        await RecordedAsync(150);
-    });
+    public Task M7_one_node_sees_two_that_do_not_see_each_other() =>
+        RunWithFaultAsync(
+            async (network, leader) =>
+            {
+                network.CutBoth(leader, network.OthersThan(leader).First());
+                await RecordedAsync(150);
+            }
+        );
 
     [LabFact("ip", "nft")]
-    public Task M7_links_that_flap() => RunWithFaultAsync(async (network, _) =>
-    {
-        for (var round = 0; round < 6; round++)
-        {
-            network.Unplug(round % 3);
-            await RecordedAsync(15);
-            network.PlugIn(round % 3);
-        }
-    });
+    public Task M7_links_that_flap() =>
+        RunWithFaultAsync(
+            async (network, _) =>
+            {
+                for (var round = 0; round < 6; round++)
+                {
+                    network.Unplug(round % 3);
+                    await RecordedAsync(15);
+                    network.PlugIn(round % 3);
+                }
+            }
+        );
 
     private Recorder? Recorded { get; set; }
 
@@ -83,8 +98,8 @@ public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(outpu
     private async Task<int> LeaderNumberAsync() => Nodes.Nodes.ToList().IndexOf(await Nodes.LeaderAsync());
 
     private async Task AnotherLeadsAsync(int old) => Measured("another leads", await Until.Holds("another leads", async () =>
-    {
-        var others = await Task.WhenAll(Nodes.Nodes.Where((_, i) => i != old).Select(n => n.TryStatusAsync()));
-        return others.All(s => s is { Quorum: true } && s.Leader != Nodes[old].Name);
-    }));
+            {
+                var others = await Task.WhenAll(Nodes.Nodes.Where((_, i) => i != old).Select(n => n.TryStatusAsync()));
+                return others.All(s => s is { Quorum: true } && s.Leader != Nodes[old].Name);
+            }));
 }

@@ -67,7 +67,9 @@ public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output
             Signals.Send(node.ProcessId, Signals.Stop);
         }
 
-        await Until.Holds("the daemons stand still", () => Task.FromResult(machines.All(machine => IsStopped(machine.Node.ProcessId))));
+        await Until.Holds("the daemons stand still", () =>
+            Task.FromResult(machines.All(machine => IsStopped(machine.Node.ProcessId)))
+        );
         foreach (var (_, disk) in machines)
         {
             disk.CutPower();
@@ -85,8 +87,10 @@ public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output
     /// <summary>
     /// Returns true if no thread is running or runnable. A thread that is waiting for the disk stops before it continues.
     /// </summary>
-    private static bool IsStopped(int process) => Directory.GetDirectories($"/proc/{process}/task")
-        .All(thread => File.ReadAllText(Path.Combine(thread, "stat")).Split(") ")[^1][0] is 'T' or 'D' or 't');
+    private static bool IsStopped(int process) =>
+        Directory
+            .GetDirectories($"/proc/{process}/task")
+            .All(thread => File.ReadAllText(Path.Combine(thread, "stat")).Split(") ")[^1][0] is 'T' or 'D' or 't');
 
     private async Task SettledAsync(Writers writers, params LabDisk[] disks)
     {

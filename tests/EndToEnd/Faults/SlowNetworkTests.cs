@@ -19,9 +19,15 @@ public sealed class SlowNetworkTests(ITestOutputHelper output) : ClusterTest(out
         await Nodes.FormAsync(network.Habitats);
         await using var writers = new Writers(2, Nodes[0], Nodes[2]);
         var recommended = await WaitForTimingWarningAsync();
-        (await Nodes[0].Cli("var", "set", Text("pryvd.raft.election_ms", recommended), Text("pryvd.raft.heartbeat_ms", recommended / 10))).Ok();
+        (
+            await Nodes[0]
+                .Cli("var", "set", Text("pryvd.raft.election_ms", recommended), Text("pryvd.raft.heartbeat_ms", recommended / 10))
+        ).Ok();
         await Until.Holds("the new timing is in force and warned of no more", async () =>
-            (await (await Nodes.LeaderAsync()).StatusAsync()) is var status && status.Timing.ElectionMinMs >= recommended && Warning(status.Notices) is null);
+            (await (await Nodes.LeaderAsync()).StatusAsync()) is var status
+            && status.Timing.ElectionMinMs >= recommended
+            && Warning(status.Notices) is null
+        );
 
         var leader = await Nodes.LeaderAsync();
         var term = (await leader.StatusAsync()).Term;
@@ -43,17 +49,22 @@ public sealed class SlowNetworkTests(ITestOutputHelper output) : ClusterTest(out
     private async Task<int> WaitForTimingWarningAsync()
     {
         var recommended = 0;
-        await Until.Holds("the leader warns of its timing", async () =>
-        {
-            var status = await (await Nodes.LeaderAsync()).StatusAsync();
-            recommended = status.Timing.RecommendedElectionMinMs;
-            return status.Timing.MeasuredRoundTripP99Ms >= 60 && Warning(status.Notices) is not null;
-        }, TimeSpan.FromMinutes(3));
+        await Until.Holds(
+            "the leader warns of its timing",
+            async () =>
+            {
+                var status = await (await Nodes.LeaderAsync()).StatusAsync();
+                recommended = status.Timing.RecommendedElectionMinMs;
+                return status.Timing.MeasuredRoundTripP99Ms >= 60 && Warning(status.Notices) is not null;
+            },
+            TimeSpan.FromMinutes(3)
+        );
         Assert.True(recommended >= 600, $"recommended are {recommended} ms");
         return recommended;
     }
 
-    private static string? Warning(IEnumerable<string> notices) => notices.FirstOrDefault(n => n.Contains("pryvd.raft.election_ms", StringComparison.Ordinal));
+    private static string? Warning(IEnumerable<string> notices) =>
+        notices.FirstOrDefault(n => n.Contains("pryvd.raft.election_ms", StringComparison.Ordinal));
 
     private static string Text(string key, int value) => string.Create(CultureInfo.InvariantCulture, $"{key}={value}");
 }

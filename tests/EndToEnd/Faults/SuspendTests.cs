@@ -19,7 +19,8 @@ public sealed class SuspendTests(ITestOutputHelper output) : ClusterTest(output)
     /// it.
     /// </summary>
     private static readonly TimeSpan Sleep = TimeSpan.FromSeconds(
-        int.Parse(Environment.GetEnvironmentVariable("SUSPEND_SECONDS") ?? "2", CultureInfo.InvariantCulture));
+        int.Parse(Environment.GetEnvironmentVariable("SUSPEND_SECONDS") ?? "2", CultureInfo.InvariantCulture)
+    );
 
     [Fact]
     public async Task M7_a_suspended_leader_that_resumes_answers_pending_reads_with_the_latest_value_or_not_at_all()
@@ -34,14 +35,20 @@ public sealed class SuspendTests(ITestOutputHelper output) : ClusterTest(output)
         var asleep = Stopwatch.GetTimestamp();
         old.Pause();
         await recorder.MoreWritesAsync(100);
-        await Until.Holds("it has slept long enough", () => Task.FromResult(Stopwatch.GetElapsedTime(asleep) > Sleep), Sleep + Until.DefaultTimeout);
+        await Until.Holds(
+            "it has slept long enough",
+            () => Task.FromResult(Stopwatch.GetElapsedTime(asleep) > Sleep),
+            Sleep + Until.DefaultTimeout
+        );
         (await others[0].Cli("var", "set", "asked=2")).Ok();
         var answers = Enumerable.Range(0, Reads).Select(_ => ReadAsync(old)).ToList();
         old.Resume();
         var woken = Stopwatch.GetTimestamp();
         Assert.All(await Task.WhenAll(answers), answer => Assert.True(answer is null or "2", $"it answered {answer}"));
 
-        await Until.Holds("it follows", async () => await old.TryStatusAsync() is { Quorum: true } status && status.Leader != old.Name);
+        await Until.Holds("it follows", async () =>
+            await old.TryStatusAsync() is { Quorum: true } status && status.Leader != old.Name
+        );
         Measured("awake to following", Stopwatch.GetElapsedTime(woken));
         await recorder.MoreWritesAsync(50);
         await recorder.VerifyAsync();
@@ -53,7 +60,12 @@ public sealed class SuspendTests(ITestOutputHelper output) : ClusterTest(output)
     {
         try
         {
-            var request = new GetVarRequest { Scope = "cluster", Key = "asked", Mode = new ReadMode() };
+            var request = new GetVarRequest
+            {
+                Scope = "cluster",
+                Key = "asked",
+                Mode = new ReadMode(),
+            };
             return (await node.Vars.GetVarAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout)).Var.Json;
         }
         catch (RpcException)

@@ -94,7 +94,8 @@ public sealed class WrongClockTests(ITestOutputHelper output) : ClusterTest(outp
 
     private async Task<List<Event>> EventsAsync()
     {
-        var reply = await Nodes[0].Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
+        var reply = await Nodes[0]
+            .Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
         return [.. reply.Events.OrderBy(item => item.Index)];
     }
 

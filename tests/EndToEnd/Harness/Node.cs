@@ -3,8 +3,8 @@ using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Pryvd.Rpc;
 using Pryv.V1;
+using Pryvd.Rpc;
 
 namespace EndToEnd.Harness;
 
@@ -24,7 +24,13 @@ public sealed class Node : IDisposable
         Listen = Habitat.Listen ?? FreePort(IPAddress.Parse(address));
         _channel = GrpcChannel.ForAddress(
             "http://localhost",
-            new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(Socket), DisposeHttpClient = true, MaxReceiveMessageSize = 64 << 20 });
+            new GrpcChannelOptions
+            {
+                HttpHandler = GrpcTransport.UnixSocket(Socket),
+                DisposeHttpClient = true,
+                MaxReceiveMessageSize = 64 << 20,
+            }
+        );
     }
 
     public string Name { get; }
@@ -68,7 +74,20 @@ public sealed class Node : IDisposable
     public string PathOf(string name) => Path.Combine(_folder, name);
 
     public string[] RunArguments(params string[] more) =>
-        ["run", "--data-dir", DataDir, "--socket", Socket, "--listen", (Habitat.Bound ?? Listen).ToString(), "--name", Name, "--log-format", "text", .. more];
+        [
+            "run",
+            "--data-dir",
+            DataDir,
+            "--socket",
+            Socket,
+            "--listen",
+            (Habitat.Bound ?? Listen).ToString(),
+            "--name",
+            Name,
+            "--log-format",
+            "text",
+            .. more,
+        ];
 
     /// <summary>Starts the daemon and waits until its socket answers and it has loaded its log and state.</summary>
     public async Task StartAsync(params string[] more)
@@ -143,7 +162,11 @@ public sealed class Node : IDisposable
     public void Wipe(bool keepIdentity)
     {
         Assert.False(IsRunning, $"{Name} runs");
-        foreach (var item in Directory.EnumerateFileSystemEntries(DataDir).Where(i => !keepIdentity || Path.GetFileName(i) != "identity"))
+        foreach (
+            var item in Directory
+                .EnumerateFileSystemEntries(DataDir)
+                .Where(i => !keepIdentity || Path.GetFileName(i) != "identity")
+        )
         {
             if (Directory.Exists(item))
             {
@@ -157,7 +180,8 @@ public sealed class Node : IDisposable
     }
 
     /// <summary>Runs a CLI command over this node's socket.</summary>
-    public Task<CommandResult> Cli(params string[] arguments) => PryvdProgram.RunAsync([.. arguments, "--socket", Socket], program: Program);
+    public Task<CommandResult> Cli(params string[] arguments) =>
+        PryvdProgram.RunAsync([.. arguments, "--socket", Socket], program: Program);
 
     /// <summary>Runs a CLI command with JSON output.</summary>
     public Task<CommandResult> CliJson(params string[] arguments) => Cli([.. arguments, "-o", "json"]);
@@ -203,7 +227,8 @@ public sealed class Node : IDisposable
         _channel.Dispose();
     }
 
-    private Process Running => _process is { HasExited: false } process ? process : throw new InvalidOperationException($"{Name} is not running");
+    private Process Running =>
+        _process is { HasExited: false } process ? process : throw new InvalidOperationException($"{Name} is not running");
 
     private void Reap() => Reap($"--- {Name} was ended by the test");
 

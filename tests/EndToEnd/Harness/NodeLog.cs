@@ -36,7 +36,11 @@ public sealed class NodeLog
     /// Returns the newest lines, without the audit entries of successful calls, of which a test produces thousands.
     /// </summary>
     public IEnumerable<string> Tail(int count) =>
-        Read().Where(line => !(line.Contains("[audit]", StringComparison.Ordinal) && line.Contains(": OK in ", StringComparison.Ordinal))).TakeLast(count);
+        Read()
+            .Where(line =>
+                !(line.Contains("[audit]", StringComparison.Ordinal) && line.Contains(": OK in ", StringComparison.Ordinal))
+            )
+            .TakeLast(count);
 
     public bool Contains(string text) => Read().Any(line => line.Contains(text, StringComparison.Ordinal));
 }

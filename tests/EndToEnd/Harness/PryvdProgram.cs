@@ -7,7 +7,8 @@ namespace EndToEnd.Harness;
 internal static class PryvdProgram
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(45);
-    private static readonly string Binary = Environment.GetEnvironmentVariable("PRYVD_PROGRAM") ?? Path.Combine(AppContext.BaseDirectory, "pryvd");
+    private static readonly string Binary = Environment.GetEnvironmentVariable("PRYVD_PROGRAM")
+        ?? Path.Combine(AppContext.BaseDirectory, "pryvd");
 
     /// <summary>Starts pryvd with redirected streams and without this process's PRYVD_ variables.</summary>
     /// <param name="arguments">The command-line arguments.</param>
@@ -15,7 +16,11 @@ internal static class PryvdProgram
     /// <param name="commandPrefix">A wrapper command that executes pryvd.</param>
     /// <param name="program">Another pryvd executable to run instead.</param>
     public static Process Start(
-        IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? commandPrefix = null, string? program = null)
+        IEnumerable<string> arguments,
+        IReadOnlyDictionary<string, string>? environment = null,
+        IReadOnlyList<string>? commandPrefix = null,
+        string? program = null
+    )
     {
         string[] line = [.. commandPrefix ?? [], program ?? Binary, .. arguments];
         var start = new ProcessStartInfo(line[0], line[1..])
@@ -44,7 +49,12 @@ internal static class PryvdProgram
 
     /// <summary>Runs a CLI command and waits for it to exit.</summary>
     public static async Task<CommandResult> RunAsync(
-        IReadOnlyList<string> arguments, string input = "", IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? commandPrefix = null, string? program = null)
+        IReadOnlyList<string> arguments,
+        string input = "",
+        IReadOnlyDictionary<string, string>? environment = null,
+        IReadOnlyList<string>? commandPrefix = null,
+        string? program = null
+    )
     {
         using var process = Start(arguments, environment, commandPrefix, program);
         var line = "pryvd " + string.Join(' ', arguments.Select(a => a.Length > 200 ? a[..200] + "…" : a));

@@ -85,35 +85,42 @@ public sealed class TestCluster : IDisposable
     /// Waits until the cluster has recorded a member's first start. That event can come up to a second after the node has joined.
     /// </summary>
     public static Task StartRecordedAsync(Node node) => Until.Holds($"the start of {node.Name} is recorded", async () =>
-    {
-        var reply = await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.DefaultTimeout);
-        return reply.Events.Any(item => item.Kind == "node.reported" && item.Subject == $"node/{node.Name}");
-    });
+        {
+            var reply = await node.Events.ListEventsAsync(
+                new ListEventsRequest { Limit = 1_000 },
+                deadline: DateTime.UtcNow + Until.DefaultTimeout
+            );
+            return reply.Events.Any(item => item.Kind == "node.reported" && item.Subject == $"node/{node.Name}");
+        });
 
     /// <summary>Waits until every running node that has joined sees this many voters, all ready and none twice, and a leader with its quorum.</summary>
-    public Task<TimeSpan> VotersAsync(int count) => Until.Holds($"{count} ready voters and a leader, seen from every running node", async () =>
-    {
-        var all = await Task.WhenAll(Running.Select(n => n.TryStatusAsync()));
-        return all.Where(s => s?.State != "new").All(s => s is { State: "running", Quorum: true, Leader.Length: > 0 }
-            && s.Members.Count(m => m.Role is "voter" or "witness") == count
-            && s.Members.DistinctBy(m => m.Name).Count() == s.Members.Count
-            && s.Members.All(m => m.State == "ready")
-            && !s.Notices.Any(n => n.Contains("is being changed", StringComparison.Ordinal)));
-    });
+    public Task<TimeSpan> VotersAsync(int count) =>
+        Until.Holds($"{count} ready voters and a leader, seen from every running node", async () =>
+        {
+            var all = await Task.WhenAll(Running.Select(n => n.TryStatusAsync()));
+            return all.Where(s => s?.State != "new")
+                .All(s =>
+                    s is { State: "running", Quorum: true, Leader.Length: > 0 }
+                    && s.Members.Count(m => m.Role is "voter" or "witness") == count
+                    && s.Members.DistinctBy(m => m.Name).Count() == s.Members.Count
+                    && s.Members.All(m => m.State == "ready")
+                    && !s.Notices.Any(n => n.Contains("is being changed", StringComparison.Ordinal))
+                );
+        });
 
     /// <summary>Waits until a running node reports that it leads, and returns that node.</summary>
     public Task<Node> LeaderAsync() => Until.Found("a node leads", async () =>
-    {
-        foreach (var node in Running)
         {
-            if (await node.TryStatusAsync() is { State: "running", Quorum: true } status && status.Leader == node.Name)
+            foreach (var node in Running)
             {
-                return node;
+                if (await node.TryStatusAsync() is { State: "running", Quorum: true } status && status.Leader == node.Name)
+                {
+                    return node;
+                }
             }
-        }
 
-        return null;
-    });
+            return null;
+        });
 
     /// <summary>Returns all running nodes except the given one.</summary>
     public IReadOnlyList<Node> Others(Node node) => [.. Running.Where(n => n != node)];

@@ -24,13 +24,21 @@ public static class Until
             }
 
             var waited = Stopwatch.GetElapsedTime(started);
-            Assert.True(waited < (timeout ?? DefaultTimeout), $"timed out after {waited.TotalSeconds:F1} s waiting until: {what}");
+            Assert.True(
+                waited < (timeout ?? DefaultTimeout),
+                $"timed out after {waited.TotalSeconds:F1} s waiting until: {what}"
+            );
             await Task.Delay(interval ?? PollInterval);
         }
     }
 
     /// <summary>Waits until the condition holds; returns how long that took.</summary>
-    public static async Task<TimeSpan> Holds(string what, Func<Task<bool>> condition, TimeSpan? timeout = null, TimeSpan? interval = null)
+    public static async Task<TimeSpan> Holds(
+        string what,
+        Func<Task<bool>> condition,
+        TimeSpan? timeout = null,
+        TimeSpan? interval = null
+    )
     {
         var started = Stopwatch.GetTimestamp();
         await Found(what, async () => await condition() ? what : null, timeout, interval);

@@ -19,13 +19,20 @@ public static class WriterChecks
             var var = vars.GetValueOrDefault(Writers.KeyOf(client));
             Assert.True(
                 (var?.Json ?? "0", var?.Version ?? 0) == ($"{count}", count),
-                $"on {node.Name}, client {client} had {count} writes acknowledged; there is value {var?.Json} in version {var?.Version}");
+                $"on {node.Name}, client {client} had {count} writes acknowledged; there is value {var?.Json} in version {var?.Version}"
+            );
         }
     }
 
     private static async Task<Dictionary<string, Var>> AllAsync(Node node)
     {
-        var request = new ListVarsRequest { Scope = "cluster", Prefix = "counter", PageSize = 10_000, Mode = new ReadMode() };
+        var request = new ListVarsRequest
+        {
+            Scope = "cluster",
+            Prefix = "counter",
+            PageSize = 10_000,
+            Mode = new ReadMode(),
+        };
         var reply = await node.Vars.ListVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout);
         return reply.Vars.ToDictionary(v => v.Key);
     }

@@ -111,7 +111,15 @@ public sealed class Writers : IAsyncDisposable
 
             var next = _acknowledged[client] + 1;
             var id = await RetryAsync(() => node.Cluster.NewRequestIdAsync(new NewRequestIdRequest(), deadline: Deadline()));
-            var request = new SetVarsRequest { RequestId = id?.RequestId ?? "", Scope = "cluster", Vars = { new VarAssignment { Key = KeyOf(client), Json = $"{next}" } } };
+            var request = new SetVarsRequest
+            {
+                RequestId = id?.RequestId ?? "",
+                Scope = "cluster",
+                Vars =
+                {
+                    new VarAssignment { Key = KeyOf(client), Json = $"{next}" },
+                },
+            };
             var reply = await RetryAsync(() => node.Vars.SetVarsAsync(request, deadline: Deadline()));
             Interlocked.Decrement(ref _writing);
             if (reply is null)
@@ -138,8 +146,13 @@ public sealed class Writers : IAsyncDisposable
             {
                 return await call();
             }
-            catch (RpcException e) when ((ConnectionFailure.Is(e) || e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled)
-                && Stopwatch.GetElapsedTime(started) < Until.DefaultTimeout)
+            catch (RpcException e)
+                when ((
+                        ConnectionFailure.Is(e)
+                        || e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled
+                    )
+                    && Stopwatch.GetElapsedTime(started) < Until.DefaultTimeout
+                )
             {
                 await Task.Yield();
             }

@@ -6,16 +6,17 @@ namespace Pryv.Consensus.Tests.Core;
 /// <summary>Raft, figure 2 and sections 5.1, 5.2, 5.4.1; thesis, sections 4.2.3, 6.2 and 9.6. Invariants 1 and 2.</summary>
 public sealed class ElectionPaperTests
 {
-    public static TheoryData<Message> OfTermNine => new()
-    {
-        new Message.Vote(Id(2), Id(1), T(9), LogPosition.Zero, false),
-        new Message.VoteReply(Id(2), Id(1), T(9), false),
-        new Message.Append(Id(2), Id(1), T(9), LogPosition.Zero, LogIndex.Zero, []),
-        new Message.AppendReply(Id(2), Id(1), T(9), false, LogIndex.Zero, LogPosition.Zero),
-        new Message.Heartbeat(Id(2), Id(1), T(9), LogIndex.Zero, 1),
-        new Message.HeartbeatReply(Id(2), Id(1), T(9), 1),
-        new Message.PreVoteReply(Id(2), Id(1), T(9), false),
-    };
+    public static TheoryData<Message> OfTermNine =>
+        new()
+        {
+            new Message.Vote(Id(2), Id(1), T(9), LogPosition.Zero, false),
+            new Message.VoteReply(Id(2), Id(1), T(9), false),
+            new Message.Append(Id(2), Id(1), T(9), LogPosition.Zero, LogIndex.Zero, []),
+            new Message.AppendReply(Id(2), Id(1), T(9), false, LogIndex.Zero, LogPosition.Zero),
+            new Message.Heartbeat(Id(2), Id(1), T(9), LogIndex.Zero, 1),
+            new Message.HeartbeatReply(Id(2), Id(1), T(9), 1),
+            new Message.PreVoteReply(Id(2), Id(1), T(9), false),
+        };
 
     [Theory]
     [MemberData(nameof(OfTermNine))]
@@ -44,7 +45,10 @@ public sealed class ElectionPaperTests
     public void A_member_that_has_just_started_campaigns_early_until_it_has_heard_of_a_leader()
     {
         var options = Options with { StartTicks = 2 };
-        var waits = Enumerable.Range(1, 200).Select(seed => TicksUntilCampaign(new TestMember(options: options, seed: (ulong)seed))).ToList();
+        var waits = Enumerable
+            .Range(1, 200)
+            .Select(seed => TicksUntilCampaign(new TestMember(options: options, seed: (ulong)seed)))
+            .ToList();
         Assert.InRange(waits.Min(), 2, 3);
         Assert.InRange(waits.Max(), Options.ElectionTicks, 2 + Options.ElectionTicks - 1);
 
@@ -179,8 +183,12 @@ public sealed class ElectionPaperTests
     public void A_candidate_of_an_old_term_is_refused()
     {
         var voter = new TestMember(state: new HardState(T(4), default, LogIndex.Zero));
-        Assert.DoesNotContain(voter.Hears(new Message.Vote(Id(2), Id(1), T(3), At(9, 3), false)), m => m is Message.VoteReply { Granted: true });
-        Assert.False(voter.Hears(new Message.PreVote(Id(2), Id(1), T(4), At(9, 3))).OfType<Message.PreVoteReply>().Single().Granted);
+        Assert.DoesNotContain(voter.Hears(new Message.Vote(Id(2), Id(1), T(3), At(9, 3), false)), m =>
+            m is Message.VoteReply { Granted: true }
+        );
+        Assert.False(
+            voter.Hears(new Message.PreVote(Id(2), Id(1), T(4), At(9, 3))).OfType<Message.PreVoteReply>().Single().Granted
+        );
     }
 
     [Theory]
@@ -254,11 +262,15 @@ public sealed class ElectionPaperTests
     {
         var follower = new TestMember();
         follower.Hears(new Message.Heartbeat(Id(2), Id(1), T(3), LogIndex.Zero, 1));
-        Assert.False(follower.Hears(new Message.PreVote(Id(3), Id(1), T(9), At(9, 8))).OfType<Message.PreVoteReply>().Single().Granted);
+        Assert.False(
+            follower.Hears(new Message.PreVote(Id(3), Id(1), T(9), At(9, 8))).OfType<Message.PreVoteReply>().Single().Granted
+        );
         Assert.Empty(follower.Hears(new Message.Vote(Id(3), Id(1), T(9), At(9, 8), false)));
         Assert.Equal(T(3), follower.Core.Term);
         follower.Ticks(Options.ElectionTicks);
-        Assert.True(follower.Hears(new Message.PreVote(Id(3), Id(1), T(9), At(9, 8))).OfType<Message.PreVoteReply>().Single().Granted);
+        Assert.True(
+            follower.Hears(new Message.PreVote(Id(3), Id(1), T(9), At(9, 8))).OfType<Message.PreVoteReply>().Single().Granted
+        );
         Assert.Equal(T(3), follower.Core.Term);
     }
 

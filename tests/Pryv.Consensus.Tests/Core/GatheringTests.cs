@@ -79,7 +79,9 @@ public sealed class GatheringTests
         return EntriesIn(leader.Says());
     }
 
-    private static IEnumerable<Message.Append> To2(IEnumerable<Message> said) => said.OfType<Message.Append>().Where(m => m.To == Id(2));
+    private static IEnumerable<Message.Append> To2(IEnumerable<Message> said) =>
+        said.OfType<Message.Append>().Where(m => m.To == Id(2));
 
-    private static IEnumerable<long> EntriesIn(IEnumerable<Message> said) => To2(said).SelectMany(m => m.Entries).Select(e => e.Index.Value);
+    private static IEnumerable<long> EntriesIn(IEnumerable<Message> said) =>
+        To2(said).SelectMany(m => m.Entries).Select(e => e.Index.Value);
 }

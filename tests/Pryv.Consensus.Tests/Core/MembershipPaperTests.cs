@@ -61,7 +61,12 @@ public sealed class MembershipPaperTests
     public void A_configuration_that_is_cut_from_the_log_gives_way_to_the_one_before()
     {
         var follower = new TestMember(voters: [1, 2, 3]);
-        var changed = new Entry(new LogIndex(1), T(1), EntryKind.Configuration, ConfigurationCodec.Encode(Configured([1, 2], [])));
+        var changed = new Entry(
+            new LogIndex(1),
+            T(1),
+            EntryKind.Configuration,
+            ConfigurationCodec.Encode(Configured([1, 2], []))
+        );
         follower.Hears(follower.Append(2, 1, LogPosition.Zero, 0, changed));
         Assert.Equal(2, follower.Core.Configuration.Voters.Count());
         follower.Hears(follower.Append(3, 2, LogPosition.Zero, 0, Entries(1, 2)));
@@ -109,8 +114,13 @@ public sealed class MembershipPaperTests
     /// <summary>Thesis, section 4.2.2: the candidate's log may hold the promotion that the learner has not seen.</summary>
     [Fact]
     public void A_learner_votes_when_it_is_asked() =>
-        Assert.True(new TestMember(3, [1, 2], learners: [3])
-            .Hears(new Message.Vote(Id(1), Id(3), T(1), At(1, 1), false)).OfType<Message.VoteReply>().Single().Granted);
+        Assert.True(
+            new TestMember(3, [1, 2], learners: [3])
+                .Hears(new Message.Vote(Id(1), Id(3), T(1), At(1, 1), false))
+                .OfType<Message.VoteReply>()
+                .Single()
+                .Granted
+        );
 
     /// <summary>Thesis, section 3.10.</summary>
     [Fact]
@@ -193,8 +203,18 @@ public sealed class MembershipPaperTests
     public void A_state_machine_that_lacks_what_the_log_no_longer_holds_is_not_started()
     {
         var start = new Pryv.Consensus.Log.LogBase(At(5, 1), ConfigurationCodec.Encode(Configured([1], [])));
-        Assert.Throws<InvariantException>(() => new RaftCore(
-            Id(1), Options, new MemoryLog(At(5, 1)), start, [], new HardState(T(1), default, new LogIndex(5)), new LogIndex(4), 1));
+        Assert.Throws<InvariantException>(() =>
+            new RaftCore(
+                Id(1),
+                Options,
+                new MemoryLog(At(5, 1)),
+                start,
+                [],
+                new HardState(T(1), default, new LogIndex(5)),
+                new LogIndex(4),
+                1
+            )
+        );
     }
 
     private static Message.SnapshotChunk Chunk(LogPosition position) =>

@@ -32,7 +32,10 @@ public sealed class ProgressTests
         Assert.True(progress.IsPaused);
         Assert.Equal(I(10), progress.Next);
         progress.Accepted(I(9));
-        Assert.Equal((ReplicationState.Replicate, I(9), I(10), false), (progress.State, progress.Match, progress.Next, progress.IsPaused));
+        Assert.Equal(
+            (ReplicationState.Replicate, I(9), I(10), false),
+            (progress.State, progress.Match, progress.Next, progress.IsPaused)
+        );
     }
 
     [Fact]

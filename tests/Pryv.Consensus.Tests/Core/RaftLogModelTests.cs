@@ -111,14 +111,29 @@ public sealed class RaftLogModelTests
         {
             switch (_random.Next(8))
             {
-                case 0 or 1: Append(Last + 1); break;
-                case 2: Append(_commit + 1 + _random.Next(Last - _commit + 1)); break;
-                case 3 when _log.HasUnpersisted: _writes.Enqueue(_log.TakeUnpersisted()); break;
-                case 4: Flush(); break;
-                case 5: Commit(_commit + _random.Next(Last - _commit + 1)); break;
-                case 6: Apply(); break;
-                case 7 when _random.Next(4) == 0: Compact(_start + _random.Next(_applied - _start + 1)); break;
-                default: break;
+                case 0 or 1:
+                    Append(Last + 1);
+                    break;
+                case 2:
+                    Append(_commit + 1 + _random.Next(Last - _commit + 1));
+                    break;
+                case 3 when _log.HasUnpersisted:
+                    _writes.Enqueue(_log.TakeUnpersisted());
+                    break;
+                case 4:
+                    Flush();
+                    break;
+                case 5:
+                    Commit(_commit + _random.Next(Last - _commit + 1));
+                    break;
+                case 6:
+                    Apply();
+                    break;
+                case 7 when _random.Next(4) == 0:
+                    Compact(_start + _random.Next(_applied - _start + 1));
+                    break;
+                default:
+                    break;
             }
         }
 
@@ -166,7 +181,10 @@ public sealed class RaftLogModelTests
         private void Compare()
         {
             Assert.Equal(At(Last, _terms[Last]), _log.LastPosition);
-            Assert.Equal((_commit, _start, _applied), ((int)_log.Commit.Value, (int)_log.Start.Index.Value, (int)_log.Applied.Value));
+            Assert.Equal(
+                (_commit, _start, _applied),
+                ((int)_log.Commit.Value, (int)_log.Start.Index.Value, (int)_log.Applied.Value)
+            );
             Assert.True(_log.Durable <= _log.Last);
             for (var index = 0; index <= Last + 1; index++)
             {

@@ -43,7 +43,11 @@ public sealed class ReadPaperTests
         leader.Core.Read(2);
         leader.Core.Read(3);
         Assert.DoesNotContain(leader.Says(), m => m is Message.Heartbeat);
-        var second = leader.Hears(new Message.HeartbeatReply(Id(2), Id(1), T(1), first)).OfType<Message.Heartbeat>().First().Round;
+        var second = leader
+            .Hears(new Message.HeartbeatReply(Id(2), Id(1), T(1), first))
+            .OfType<Message.Heartbeat>()
+            .First()
+            .Round;
         Assert.Equal([1], leader.Reads.Select(r => r.Id));
         leader.Hears(new Message.HeartbeatReply(Id(3), Id(1), T(1), second));
         Assert.Equal([1, 2, 3], leader.Reads.Select(r => r.Id));

@@ -36,7 +36,9 @@ public sealed class ReplicationPaperTests
     public void An_append_of_an_old_term_is_refused_and_told_the_new_one()
     {
         var follower = new TestMember(state: new HardState(T(4), default, LogIndex.Zero));
-        var reply = Assert.IsType<Message.AppendReply>(Assert.Single(follower.Hears(follower.Append(2, 3, LogPosition.Zero, 0, Entries(1, 3)))));
+        var reply = Assert.IsType<Message.AppendReply>(
+            Assert.Single(follower.Hears(follower.Append(2, 3, LogPosition.Zero, 0, Entries(1, 3))))
+        );
         Assert.Equal((T(4), false), (reply.Term, reply.Accepted));
         Assert.Equal(LogIndex.Zero, follower.Core.LastIndex);
     }
@@ -50,7 +52,8 @@ public sealed class ReplicationPaperTests
     {
         var follower = new TestMember(terms: [1, 1, 2, 2], state: new HardState(T(2), default, LogIndex.Zero));
         var reply = Assert.IsType<Message.AppendReply>(
-            Assert.Single(follower.Hears(follower.Append(2, 6, At(index, term), 0, Entries(index + 1, 6)))));
+            Assert.Single(follower.Hears(follower.Append(2, 6, At(index, term), 0, Entries(index + 1, 6))))
+        );
         Assert.False(reply.Accepted);
         Assert.Equal((new LogIndex(index), At(hint, hintTerm)), (reply.Index, reply.Hint));
     }
@@ -67,7 +70,11 @@ public sealed class ReplicationPaperTests
     {
         long[] leaders = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
         var leader = new TestMember(terms: leaders, state: new HardState(T(7), default, LogIndex.Zero));
-        var follower = new TestMember(2, terms: [.. terms.Select(t => (long)t)], state: new HardState(T(7), default, LogIndex.Zero));
+        var follower = new TestMember(
+            2,
+            terms: [.. terms.Select(t => (long)t)],
+            state: new HardState(T(7), default, LogIndex.Zero)
+        );
         var said = leader.Leads(3).Where(m => m.To == Id(2)).ToList();
         var rounds = 0;
         while (follower.Core.LastPosition != leader.Core.LastPosition)
@@ -195,11 +202,13 @@ public sealed class ReplicationPaperTests
         var leader = new TestMember(options: Options with { MaxInflightMessages = 3 });
         leader.Leads(2);
         leader.IsAcknowledged(2, 1);
-        var sent = Enumerable.Range(0, 6).Sum(round =>
-        {
-            leader.Core.Propose(new byte[1], out LogIndex _);
-            return leader.Says().OfType<Message.Append>().Count(m => m.To == Id(2) && m.Entries.Count > 0);
-        });
+        var sent = Enumerable
+            .Range(0, 6)
+            .Sum(round =>
+            {
+                leader.Core.Propose(new byte[1], out LogIndex _);
+                return leader.Says().OfType<Message.Append>().Count(m => m.To == Id(2) && m.Entries.Count > 0);
+            });
         Assert.Equal(3, sent);
         var next = leader.IsAcknowledged(2, 4).OfType<Message.Append>().Single(m => m.To == Id(2) && m.Entries.Count > 0);
         Assert.Equal([5, 6, 7], next.Entries.Select(e => e.Index.Value));

@@ -19,7 +19,14 @@ internal sealed class TestMember
     /// <param name="state">What it has on disk besides.</param>
     /// <param name="learners">The learners by number.</param>
     public TestMember(
-        int self = 1, int[]? voters = null, long[]? terms = null, HardState state = default, int[]? learners = null, RaftOptions? options = null, ulong seed = 1)
+        int self = 1,
+        int[]? voters = null,
+        long[]? terms = null,
+        HardState state = default,
+        int[]? learners = null,
+        RaftOptions? options = null,
+        ulong seed = 1
+    )
     {
         _log = new MemoryLog();
         _log.Append(Entries(1, terms ?? []));
@@ -53,7 +60,11 @@ internal sealed class TestMember
         new(Id(number), $"n{number}", $"n{number}:7411", role, wanted);
 
     public static Entry[] Entries(long first, params long[] terms) =>
-        [.. terms.Select((term, i) => new Entry(new LogIndex(first + i), new Term(term), EntryKind.Command, new byte[] { (byte)term }))];
+        [
+            .. terms.Select(
+                (term, i) => new Entry(new LogIndex(first + i), new Term(term), EntryKind.Command, new byte[] { (byte)term })
+            ),
+        ];
 
     /// <summary>Takes a message in and gives what the member says to it.</summary>
     public IReadOnlyList<Message> Hears(Message message)

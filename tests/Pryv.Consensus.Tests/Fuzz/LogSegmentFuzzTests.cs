@@ -14,12 +14,13 @@ public sealed class LogSegmentFuzzTests
     private static readonly LogOptions Small = new(8192);
 
     [Fact]
-    public Task One_byte_changed_is_reported_or_touches_nothing_but_the_last_flush() => FuzzRuns.EachAsync(400, random => Play(random, untold: 2, whole =>
-    {
-        var changed = whole.ToArray();
-        changed[random.Next(changed.Length)] ^= (byte)random.Next(1, 256);
-        return changed;
-    }));
+    public Task One_byte_changed_is_reported_or_touches_nothing_but_the_last_flush() =>
+        FuzzRuns.EachAsync(400, random => Play(random, untold: 2, whole =>
+            {
+                var changed = whole.ToArray();
+                changed[random.Next(changed.Length)] ^= (byte)random.Next(1, 256);
+                return changed;
+            }));
 
     [Fact]
     public Task Whatever_is_changed_a_log_is_reported_or_read_as_it_once_was() =>
@@ -73,13 +74,18 @@ public sealed class LogSegmentFuzzTests
 
         using (log)
         {
-            var found = log.Last == LogIndex.Zero ? [] : log.Read(log.First, log.Last, int.MaxValue).Select(LogFixture.Describe).ToList();
+            var found =
+                log.Last == LogIndex.Zero ? [] : log.Read(log.First, log.Last, int.MaxValue).Select(LogFixture.Describe).ToList();
 
             // A new segment's header may keep the state of a flush whose entries are gone.
-            Assert.True(flushes.Exists(flush => log.HardState == flush.State), $"{log.HardState} is neither of {string.Join(" and ", flushes.Select(f => f.State))}");
+            Assert.True(
+                flushes.Exists(flush => log.HardState == flush.State),
+                $"{log.HardState} is neither of {string.Join(" and ", flushes.Select(f => f.State))}"
+            );
             Assert.True(
                 flushes.Exists(flush => found.SequenceEqual(flush.Entries.Select(LogFixture.Describe))),
-                $"{found.Count} entries are neither the {string.Join(" nor the ", flushes.Select(f => f.Entries.Count))} of the flushes");
+                $"{found.Count} entries are neither the {string.Join(" nor the ", flushes.Select(f => f.Entries.Count))} of the flushes"
+            );
         }
     }
 }

@@ -23,40 +23,47 @@ public sealed class MessageFuzzTests
         new Message.ReadIndex(Id(1), Id(2), T(3), 7),
         new Message.ReadIndexReply(Id(1), Id(2), T(3), 7, new LogIndex(4)),
         new Message.TimeoutNow(Id(1), Id(2), T(3)),
-        new Message.SnapshotChunk(Id(1), Id(2), T(3), new SnapshotMeta(At(4, 2), Configured([1, 2, 3], [4]), 100, 5), 10, new byte[20]),
+        new Message.SnapshotChunk(
+            Id(1),
+            Id(2),
+            T(3),
+            new SnapshotMeta(At(4, 2), Configured([1, 2, 3], [4]), 100, 5),
+            10,
+            new byte[20]
+        ),
         new Message.SnapshotReply(Id(1), Id(2), T(3), new LogIndex(4), 30),
     ];
 
     [Fact]
     public Task Any_bytes_are_a_message_or_refused() => FuzzRuns.EachAsync(5000, random =>
-    {
-        var bytes = Mutated.From(MessageCodec.Encode(Whole[random.Next(Whole.Length)]).ToArray(), random);
-        Message message;
-        try
         {
-            message = MessageCodec.Decode(bytes);
-        }
-        catch (WireFormatException)
-        {
-            return;
-        }
+            var bytes = Mutated.From(MessageCodec.Encode(Whole[random.Next(Whole.Length)]).ToArray(), random);
+            Message message;
+            try
+            {
+                message = MessageCodec.Decode(bytes);
+            }
+            catch (WireFormatException)
+            {
+                return;
+            }
 
-        var again = MessageCodec.Encode(message);
-        Assert.Equal(again.ToArray(), MessageCodec.Encode(MessageCodec.Decode(again)).ToArray());
-    });
+            var again = MessageCodec.Encode(message);
+            Assert.Equal(again.ToArray(), MessageCodec.Encode(MessageCodec.Decode(again)).ToArray());
+        });
 
     [Fact]
     public Task Any_bytes_are_a_configuration_or_refused() => FuzzRuns.EachAsync(5000, random =>
-    {
-        var bytes = Mutated.From(ConfigurationCodec.Encode(Configured([1, 2, 3], [4, 5])).ToArray(), random);
-        try
         {
-            var read = ConfigurationCodec.Decode(bytes);
-            Assert.True(read.Members.Count <= Configuration.MaxMembers);
-        }
-        catch (WireFormatException)
-        {
-            // Refused, as it should be.
-        }
-    });
+            var bytes = Mutated.From(ConfigurationCodec.Encode(Configured([1, 2, 3], [4, 5])).ToArray(), random);
+            try
+            {
+                var read = ConfigurationCodec.Decode(bytes);
+                Assert.True(read.Members.Count <= Configuration.MaxMembers);
+            }
+            catch (WireFormatException)
+            {
+                // Refused, as it should be.
+            }
+        });
 }

@@ -33,8 +33,9 @@ public sealed class DurableLogTests
     public void A_folder_with_a_log_is_not_created_anew()
     {
         Assert.True(DurableLog.Exists(_fixture.Disk));
-        Assert.Throws<InvalidOperationException>(
-            () => DurableLog.Create(_fixture.Disk, Identity, LogBase.Empty, default, LogOptions.Default));
+        Assert.Throws<InvalidOperationException>(() =>
+            DurableLog.Create(_fixture.Disk, Identity, LogBase.Empty, default, LogOptions.Default)
+        );
     }
 
     [Fact]
@@ -131,7 +132,10 @@ public sealed class DurableLogTests
         _fixture.Write(null, Commands(4, 120, 2));
         _fixture.Write(null, Configuration(121, 2, "e"));
         string[] all = [.. Log.Configurations.Select(Describe)];
-        Assert.Equal(Described([Configuration(1, 1, "a"), Configuration(2, 1, "b"), Configuration(3, 2, "d"), Configuration(121, 2, "e")]), all);
+        Assert.Equal(
+            Described([Configuration(1, 1, "a"), Configuration(2, 1, "b"), Configuration(3, 2, "d"), Configuration(121, 2, "e")]),
+            all
+        );
         _fixture.Crash();
         Assert.Equal(all, Log.Configurations.Select(Describe));
         Log.CompactTo(new LogIndex(3));
@@ -183,8 +187,7 @@ public sealed class DurableLogTests
         _fixture.Write(null, Commands(7, 100, 4));
         _fixture.Crash();
         Assert.Equal(recovered, Log.Identity);
-        Assert.Equal(
-            Described([.. Commands(1, 5, 3), Configuration(6, 4, "alone"), .. Commands(7, 100, 4)]), _fixture.Entries());
+        Assert.Equal(Described([.. Commands(1, 5, 3), Configuration(6, 4, "alone"), .. Commands(7, 100, 4)]), _fixture.Entries());
         Assert.Equal(State(4, 2), Log.HardState);
     }
 

@@ -97,7 +97,11 @@ public sealed class LogFaultTests
     {
         _fixture.Disk.Faults.FreeBytes = 20_000;
         var written = WriteUntilRefused(_fixture);
-        Assert.Contains("no space left on device", Assert.Throws<NoRoomException>(() => Log.Append(null, [Command(written + 1, 1)])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "no space left on device",
+            Assert.Throws<NoRoomException>(() => Log.Append(null, [Command(written + 1, 1)])).Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal(written, Log.Last.Value);
 
         _fixture.Disk.Faults.FreeBytes = long.MaxValue;
@@ -202,8 +206,10 @@ public sealed class LogFaultTests
             Fails(fixture.Disk, () => fixture.Log.CompactTo(new LogIndex(30)));
             fixture.Restart();
             Assert.Equal(
-                Described([.. Commands(1, 30, 1), .. Commands(31, 35, 2)]).TakeLast((int)(35 - fixture.Log.Base.Position.Index.Value)),
-                fixture.Entries());
+                Described([.. Commands(1, 30, 1), .. Commands(31, 35, 2)])
+                    .TakeLast((int)(35 - fixture.Log.Base.Position.Index.Value)),
+                fixture.Entries()
+            );
         }
     }
 

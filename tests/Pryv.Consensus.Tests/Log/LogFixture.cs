@@ -7,7 +7,11 @@ namespace Pryv.Consensus.Tests.Log;
 /// <summary>A log on a simulated disk, with short ways to fill it and to look at it.</summary>
 internal sealed class LogFixture
 {
-    public static readonly LogIdentity Identity = new(new Guid("5f0c3c5e-3c0e-4a55-9a53-0c1f3a8d7e11"), new MemberId(0xabc), Epoch.First);
+    public static readonly LogIdentity Identity = new(
+        new Guid("5f0c3c5e-3c0e-4a55-9a53-0c1f3a8d7e11"),
+        new MemberId(0xabc),
+        Epoch.First
+    );
     public static readonly MemberId Peer = new(0xdef);
 
     private readonly LogOptions _options;
@@ -32,7 +36,8 @@ internal sealed class LogFixture
     public static Entry[] Commands(long first, long last, long term, int bytes = 100) =>
         [.. Enumerable.Range((int)first, (int)(last - first + 1)).Select(index => Command(index, term, bytes))];
 
-    public static HardState State(long term, long commit, MemberId vote = default) => new(new Term(term), vote, new LogIndex(commit));
+    public static HardState State(long term, long commit, MemberId vote = default) =>
+        new(new Term(term), vote, new LogIndex(commit));
 
     public static string Describe(Entry entry) =>
         $"{entry.Index}/{entry.Term}/{entry.Kind}/{Convert.ToHexString(entry.Data.Span)}";

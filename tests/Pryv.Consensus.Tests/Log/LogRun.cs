@@ -69,9 +69,10 @@ internal sealed class LogRun(int seed)
         _possible.Add(Model.Append(hardState, entries));
     }
 
-    private Entry RandomEntry(long index) => _random.Next(8) == 0
-        ? Configuration(index, _term, $"configuration {index} {_term}")
-        : Command(index, _term, _random.Next(30) == 0 ? 20_000 : _random.Next(700));
+    private Entry RandomEntry(long index) =>
+        _random.Next(8) == 0
+            ? Configuration(index, _term, $"configuration {index} {_term}")
+            : Command(index, _term, _random.Next(30) == 0 ? 20_000 : _random.Next(700));
 
     private void Flush()
     {
@@ -116,7 +117,10 @@ internal sealed class LogRun(int seed)
         _log = DurableLog.Open(_disk, Options);
         var found = LogModel.Describe(_log);
         var survivor = _possible.FindLast(model => model.Describe() == found);
-        Assert.True(survivor is not null, $"{found}\nis none of\n{string.Join('\n', _possible.Select(model => model.Describe()))}");
+        Assert.True(
+            survivor is not null,
+            $"{found}\nis none of\n{string.Join('\n', _possible.Select(model => model.Describe()))}"
+        );
         Settle(survivor);
     }
 

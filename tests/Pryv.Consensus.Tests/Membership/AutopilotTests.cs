@@ -17,8 +17,10 @@ public sealed class AutopilotTests
     [InlineData("1v 2l 3l 4l", "2 3")]
     [InlineData("1v 2v 3v 4l", null)]
     [InlineData("1v 2v 3l", "3")]
-    public void One_voter_becomes_three_in_one_change_once_two_learners_have_caught_up_and_never_two(string members, string? promoted) =>
-        Assert.Equal(promoted, Promoted(Decide(members)));
+    public void One_voter_becomes_three_in_one_change_once_two_learners_have_caught_up_and_never_two(
+        string members,
+        string? promoted
+    ) => Assert.Equal(promoted, Promoted(Decide(members)));
 
     [Fact]
     public void Two_voters_come_about_when_asked_for() => Assert.Equal("2", Promoted(Decide("1v 2asked")));
@@ -35,8 +37,11 @@ public sealed class AutopilotTests
     [InlineData(5, "1v 2v 3v 4l", null)]
     [InlineData(5, "1v 2v 3v 4l 5l", "4 5")]
     [InlineData(5, "1v 2v 3v 4v 5v 6l 7l", null)]
-    public void There_are_as_many_voters_as_the_policy_says_and_always_an_odd_number(int target, string members, string? promoted) =>
-        Assert.Equal(promoted, Promoted(Decide(members, Policy with { TargetVoters = target })));
+    public void There_are_as_many_voters_as_the_policy_says_and_always_an_odd_number(
+        int target,
+        string members,
+        string? promoted
+    ) => Assert.Equal(promoted, Promoted(Decide(members, Policy with { TargetVoters = target })));
 
     [Fact]
     public void A_dead_voter_is_swapped_for_a_caught_up_learner()
@@ -50,7 +55,17 @@ public sealed class AutopilotTests
     public void A_dead_voter_that_was_replaced_leaves_with_its_vote()
     {
         var (configuration, view) = Read("1v 2dead 3v 4l");
-        var changes = Autopilot.Decide(configuration.Change([new MemberChange.Put(Member(5, MemberRole.Learner) with { Node = Member(2, MemberRole.Voter).Node })], out _)!, Id(1), view, Policy)!.Changes;
+        var changes = Autopilot
+            .Decide(
+                configuration.Change(
+                    [new MemberChange.Put(Member(5, MemberRole.Learner) with { Node = Member(2, MemberRole.Voter).Node })],
+                    out _
+                )!,
+                Id(1),
+                view,
+                Policy
+            )!
+            .Changes;
         Assert.Equal([new MemberChange.Remove(Id(2)), new MemberChange.Put(Member(4, MemberRole.Voter))], changes);
     }
 
@@ -85,13 +100,26 @@ public sealed class AutopilotTests
     [Fact]
     public void Voters_are_spread_over_failure_domains()
     {
-        var zones = new Dictionary<MemberId, string> { [Id(1)] = "a", [Id(2)] = "a", [Id(3)] = "b", [Id(4)] = "c" };
+        var zones = new Dictionary<MemberId, string>
+        {
+            [Id(1)] = "a",
+            [Id(2)] = "a",
+            [Id(3)] = "b",
+            [Id(4)] = "c",
+        };
         Assert.Equal("3 4", Promoted(Decide("1v 2l 3l 4l", Policy with { Zones = zones.ToImmutableDictionary() })));
     }
 
     [Fact]
-    public void A_change_under_way_is_waited_for() => Assert.Null(Autopilot.Decide(
-        Configured([1], [2, 3]).Change([new MemberChange.Put(Member(2, MemberRole.Voter))], out _)!, Id(1), _ => new MemberView(99, 0), Policy));
+    public void A_change_under_way_is_waited_for() =>
+        Assert.Null(
+            Autopilot.Decide(
+                Configured([1], [2, 3]).Change([new MemberChange.Put(Member(2, MemberRole.Voter))], out _)!,
+                Id(1),
+                _ => new MemberView(99, 0),
+                Policy
+            )
+        );
 
     /// <summary>"On leave at 3, one voter and one learner stay."</summary>
     [Theory]
@@ -121,16 +149,18 @@ public sealed class AutopilotTests
         return decision;
     }
 
-    private static string? Promoted(AutopilotDecision? decision) => decision is null
-        ? null
-        : string.Join(' ', decision.Changes.Cast<MemberChange.Put>().Where(c => c.Member.Votes).Select(c => c.Member.Id));
+    private static string? Promoted(AutopilotDecision? decision) =>
+        decision is null
+            ? null
+            : string.Join(' ', decision.Changes.Cast<MemberChange.Put>().Where(c => c.Member.Votes).Select(c => c.Member.Id));
 
-    private static char Letter(MemberRole role) => role switch
-    {
-        MemberRole.Voter => 'v',
-        MemberRole.Witness => 'w',
-        _ => 'l',
-    };
+    private static char Letter(MemberRole role) =>
+        role switch
+        {
+            MemberRole.Voter => 'v',
+            MemberRole.Witness => 'w',
+            _ => 'l',
+        };
 
     private static (Configuration Configuration, Func<MemberId, MemberView> View) Read(string members)
     {
@@ -141,7 +171,10 @@ public sealed class AutopilotTests
 
     private static (Member Member, MemberView View) Parse(int number, string kind)
     {
-        var role = kind is "v" or "dead" or "relieved" or "votesAsked" ? MemberRole.Voter : kind is "w" ? MemberRole.Witness : MemberRole.Learner;
+        var role =
+            kind is "v" or "dead" or "relieved" or "votesAsked" ? MemberRole.Voter
+            : kind is "w" ? MemberRole.Witness
+            : MemberRole.Learner;
         var wanted = kind switch
         {
             "asked" or "asked-lag" or "votesAsked" => WantedRole.Voter,
@@ -149,7 +182,10 @@ public sealed class AutopilotTests
             "observer" or "relieved" => WantedRole.Observer,
             _ => WantedRole.Auto,
         };
-        var view = kind.EndsWith("lag", StringComparison.Ordinal) ? new MemberView(0, 0) : kind is "dead" ? new MemberView(0, 51) : new MemberView(10, 0);
+        var view =
+            kind.EndsWith("lag", StringComparison.Ordinal) ? new MemberView(0, 0)
+            : kind is "dead" ? new MemberView(0, 51)
+            : new MemberView(10, 0);
         return (Member(number, role, wanted), view);
     }
 }

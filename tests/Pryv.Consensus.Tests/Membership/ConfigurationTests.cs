@@ -36,49 +36,61 @@ public sealed class ConfigurationTests
 
     /// <summary>Random changes against a dictionary.</summary>
     [Fact]
-    public void Changes_agree_with_a_dictionary() => Prop.ForAll(Wishes().ToArbitrary(), wishes =>
-    {
-        var configuration = Configured([1], []);
-        var model = new SortedDictionary<int, MemberRole> { [1] = MemberRole.Voter };
-        foreach (var (member, role) in wishes)
-        {
-            var next = new SortedDictionary<int, MemberRole>(model);
-            MemberChange change = role is { } r ? new MemberChange.Put(Member(member, r)) : new MemberChange.Remove(Id(member));
-            if (role is { } put)
+    public void Changes_agree_with_a_dictionary() =>
+        Prop.ForAll(Wishes().ToArbitrary(), wishes =>
             {
-                next[member] = put;
-            }
-            else
-            {
-                next.Remove(member);
-            }
+                var configuration = Configured([1], []);
+                var model = new SortedDictionary<int, MemberRole> { [1] = MemberRole.Voter };
+                foreach (var (member, role) in wishes)
+                {
+                    var next = new SortedDictionary<int, MemberRole>(model);
+                    MemberChange change = role is { } r
+                        ? new MemberChange.Put(Member(member, r))
+                        : new MemberChange.Remove(Id(member));
+                    if (role is { } put)
+                    {
+                        next[member] = put;
+                    }
+                    else
+                    {
+                        next.Remove(member);
+                    }
 
-            var changed = configuration.Change([change], out _);
-            Assert.Equal(next.Values.Any(v => v == MemberRole.Voter), changed is not null);
-            if (changed is null)
-            {
-                continue;
-            }
+                    var changed = configuration.Change([change], out _);
+                    Assert.Equal(next.Values.Any(v => v == MemberRole.Voter), changed is not null);
+                    if (changed is null)
+                    {
+                        continue;
+                    }
 
-            Assert.Equal(!Voting(model).SequenceEqual(Voting(next)), changed.IsJoint);
-            Assert.Equal(changed.IsJoint ? Voting(model) : [], changed.Outgoing.Keys.Select(id => (int)id.Value));
-            (configuration, model) = (changed.Leave(), next);
-            Assert.Equal(model.Keys, configuration.Members.Keys.Select(id => (int)id.Value));
-        }
-    }).Check(Config.QuickThrowOnFailure.WithMaxTest(500));
+                    Assert.Equal(!Voting(model).SequenceEqual(Voting(next)), changed.IsJoint);
+                    Assert.Equal(changed.IsJoint ? Voting(model) : [], changed.Outgoing.Keys.Select(id => (int)id.Value));
+                    (configuration, model) = (changed.Leave(), next);
+                    Assert.Equal(model.Keys, configuration.Members.Keys.Select(id => (int)id.Value));
+                }
+            })
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(500));
 
     [Fact]
-    public void Bytes_and_back_give_the_same_configuration() => Prop.ForAll(Wishes().ToArbitrary(), wishes =>
-    {
-        var members = wishes.Where(w => w.Role is not null).DistinctBy(w => w.Member).Select(w => Member(w.Member, w.Role!.Value)).ToList();
-        var configuration = new Configuration(members, members.Where(m => m.Votes).Take(2));
-        var back = ConfigurationCodec.Decode(ConfigurationCodec.Encode(configuration));
-        Assert.Equal(configuration.Members.Values, back.Members.Values);
-        Assert.Equal(configuration.Outgoing.Values, back.Outgoing.Values);
-    }).Check(Config.QuickThrowOnFailure.WithMaxTest(300));
+    public void Bytes_and_back_give_the_same_configuration() =>
+        Prop.ForAll(Wishes().ToArbitrary(), wishes =>
+            {
+                var members = wishes
+                    .Where(w => w.Role is not null)
+                    .DistinctBy(w => w.Member)
+                    .Select(w => Member(w.Member, w.Role!.Value))
+                    .ToList();
+                var configuration = new Configuration(members, members.Where(m => m.Votes).Take(2));
+                var back = ConfigurationCodec.Decode(ConfigurationCodec.Encode(configuration));
+                Assert.Equal(configuration.Members.Values, back.Members.Values);
+                Assert.Equal(configuration.Outgoing.Values, back.Outgoing.Values);
+            })
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(300));
 
     private static Gen<(int Member, MemberRole? Role)[]> Wishes() =>
-        Gen.Choose(1, 6).SelectMany(member => Gen.Choose(0, 3).Select(kind => (member, kind == 3 ? (MemberRole?)null : (MemberRole)kind))).ArrayOf();
+        Gen.Choose(1, 6)
+            .SelectMany(member => Gen.Choose(0, 3).Select(kind => (member, kind == 3 ? (MemberRole?)null : (MemberRole)kind)))
+            .ArrayOf();
 
     private static IEnumerable<int> Voting(SortedDictionary<int, MemberRole> members) =>
         members.Where(m => m.Value != MemberRole.Learner).Select(m => m.Key);

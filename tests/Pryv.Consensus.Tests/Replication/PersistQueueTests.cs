@@ -61,8 +61,7 @@ public sealed class PersistQueueTests
     }
 
     [Fact]
-    public void A_write_that_was_not_begun_cannot_be_done() =>
-        Assert.Throws<InvariantException>(() => _queue.Complete(1));
+    public void A_write_that_was_not_begun_cannot_be_done() => Assert.Throws<InvariantException>(() => _queue.Complete(1));
 
     [Fact]
     public void It_says_whether_entries_wait()

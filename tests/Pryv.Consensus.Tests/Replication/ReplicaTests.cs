@@ -40,7 +40,9 @@ public sealed class ReplicaTests
         var held = _done.OfType<ReplicaEffect.Persist>().Last();
         Tick(replica, Stalled + 100, diskWorks: false);
         Assert.Equal(RaftRole.Follower, replica.Core.Role);
-        Assert.DoesNotContain(_done.SkipWhile(e => e is not ReplicaEffect.Send { Message: Message.TimeoutNow }), e => e is ReplicaEffect.Send { Message: Message.PreVote });
+        Assert.DoesNotContain(_done.SkipWhile(e => e is not ReplicaEffect.Send { Message: Message.TimeoutNow }), e =>
+            e is ReplicaEffect.Send { Message: Message.PreVote }
+        );
 
         Persist(replica, held);
         Tick(replica, 20, diskWorks: true, heard: false);
@@ -121,15 +123,29 @@ public sealed class ReplicaTests
 
     private static SnapshotMeta Meta(long index) => new(At(index, 1), Configured([1, 2, 3], []), 100, 1);
 
-    private static ReplicaOptions Options(int checkpoint) => new()
-    {
-        Raft = TestMember.Options, CheckpointEntries = checkpoint, KeepEntries = 0, ChunkRetryTicks = 10, AutopilotTicks = int.MaxValue,
-    };
+    private static ReplicaOptions Options(int checkpoint) =>
+        new()
+        {
+            Raft = TestMember.Options,
+            CheckpointEntries = checkpoint,
+            KeepEntries = 0,
+            ChunkRetryTicks = 10,
+            AutopilotTicks = int.MaxValue,
+        };
 
     private Replica Start(int[] voters, long applied = 0, HardState state = default, ReplicaOptions? options = null)
     {
         var start = new LogBase(LogPosition.Zero, ConfigurationCodec.Encode(Configured(voters, [])));
-        return new Replica(new LogIdentity(Guid.Empty, Id(1), Epoch.First), _log, start, [], state, new LogIndex(applied), options ?? Options(3), 1);
+        return new Replica(
+            new LogIdentity(Guid.Empty, Id(1), Epoch.First),
+            _log,
+            start,
+            [],
+            state,
+            new LogIndex(applied),
+            options ?? Options(3),
+            1
+        );
     }
 
     private Replica Leading()
@@ -138,7 +154,9 @@ public sealed class ReplicaTests
         Tick(replica, 20, diskWorks: true, heard: false);
         foreach (var follower in new[] { 2, 3 })
         {
-            replica.Step(new ReplicaEvent.Received(new Message.PreVoteReply(Id(follower), Id(1), replica.Core.Term.Next(), true)));
+            replica.Step(
+                new ReplicaEvent.Received(new Message.PreVoteReply(Id(follower), Id(1), replica.Core.Term.Next(), true))
+            );
             Carry(replica, diskWorks: true);
         }
 
@@ -171,8 +189,18 @@ public sealed class ReplicaTests
     {
         foreach (var follower in new[] { 2, 3 })
         {
-            replica.Step(new ReplicaEvent.Received(
-                new Message.AppendReply(Id(follower), Id(1), replica.Core.Term, true, replica.Core.LastIndex, LogPosition.Zero)));
+            replica.Step(
+                new ReplicaEvent.Received(
+                    new Message.AppendReply(
+                        Id(follower),
+                        Id(1),
+                        replica.Core.Term,
+                        true,
+                        replica.Core.LastIndex,
+                        LogPosition.Zero
+                    )
+                )
+            );
             Carry(replica, diskWorks);
         }
     }
@@ -186,9 +214,14 @@ public sealed class ReplicaTests
             {
                 switch (effect)
                 {
-                    case ReplicaEffect.Persist e when diskWorks: Persist(replica, e); break;
-                    case ReplicaEffect.Apply e: replica.Step(new ReplicaEvent.Applied(e.Entries[^1].Index)); break;
-                    default: break;
+                    case ReplicaEffect.Persist e when diskWorks:
+                        Persist(replica, e);
+                        break;
+                    case ReplicaEffect.Apply e:
+                        replica.Step(new ReplicaEvent.Applied(e.Entries[^1].Index));
+                        break;
+                    default:
+                        break;
                 }
             }
         }

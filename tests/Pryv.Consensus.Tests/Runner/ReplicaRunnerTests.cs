@@ -49,10 +49,21 @@ public sealed class ReplicaRunnerTests : IDisposable
     {
         var runner = Make(voters: [1, 2, 3]);
         runner.Start();
-        runner.Receive(new Message.Append(Id(2), Id(1), T(1), LogPosition.Zero, LogIndex.Zero, [.. Entries(1, 1, 1), Adding(3, 1, learner: 4)]));
+        runner.Receive(
+            new Message.Append(
+                Id(2),
+                Id(1),
+                T(1),
+                LogPosition.Zero,
+                LogIndex.Zero,
+                [.. Entries(1, 1, 1), Adding(3, 1, learner: 4)]
+            )
+        );
         Until(() => _carrier.Carries(Id(4)));
 
-        runner.Receive(new Message.Append(Id(3), Id(1), T(2), At(1, 1), new LogIndex(2), [.. Entries(2, 2), Adding(3, 2, learner: 5)]));
+        runner.Receive(
+            new Message.Append(Id(3), Id(1), T(2), At(1, 1), new LogIndex(2), [.. Entries(2, 2), Adding(3, 2, learner: 5)])
+        );
         Until(() => _carrier.Carries(Id(5)));
         Assert.False(_carrier.Carries(Id(4)));
     }
@@ -116,8 +127,22 @@ public sealed class ReplicaRunnerTests : IDisposable
     private ReplicaRunner Make(int[] voters, IDisk? disk = null, LogOptions? log = null)
     {
         var start = new LogBase(LogPosition.Zero, ConfigurationCodec.Encode(Configured(voters, [])));
-        _log = DurableLog.Create(disk ?? new LibcDisk(_folder.Path), new LogIdentity(Guid.NewGuid(), Id(1), Epoch.First), start, default, log ?? LogOptions.Default);
-        var options = new ReplicaOptions { Raft = new RaftOptions { HeartbeatTicks = 10, ElectionTicks = 1000, StartTicks = 10 } };
+        _log = DurableLog.Create(
+            disk ?? new LibcDisk(_folder.Path),
+            new LogIdentity(Guid.NewGuid(), Id(1), Epoch.First),
+            start,
+            default,
+            log ?? LogOptions.Default
+        );
+        var options = new ReplicaOptions
+        {
+            Raft = new RaftOptions
+            {
+                HeartbeatTicks = 10,
+                ElectionTicks = 1000,
+                StartTicks = 10,
+            },
+        };
         return _runner = new ReplicaRunner(_log, new Nothing(), _carrier, options, TimeSpan.FromMilliseconds(10), seed: 1);
     }
 
@@ -128,9 +153,7 @@ public sealed class ReplicaRunnerTests : IDisposable
 
         public bool Carries(MemberId member) => _configuration.Find(member) is not null;
 
-        public void Send(Message message)
-        {
-        }
+        public void Send(Message message) { }
 
         public void Update(Configuration configuration) => _configuration = configuration;
     }
@@ -146,9 +169,11 @@ public sealed class ReplicaRunnerTests : IDisposable
 
         public SnapshotMeta? TakeSnapshot() => null;
 
-        public ReadOnlyMemory<byte> LoadChunk(SnapshotMeta snapshot, long offset, int length) => throw new NotSupportedException();
+        public ReadOnlyMemory<byte> LoadChunk(SnapshotMeta snapshot, long offset, int length) =>
+            throw new NotSupportedException();
 
-        public long? StoreChunk(SnapshotMeta snapshot, long offset, ReadOnlyMemory<byte> data) => throw new NotSupportedException();
+        public long? StoreChunk(SnapshotMeta snapshot, long offset, ReadOnlyMemory<byte> data) =>
+            throw new NotSupportedException();
 
         public bool Install(SnapshotMeta snapshot) => throw new NotSupportedException();
     }

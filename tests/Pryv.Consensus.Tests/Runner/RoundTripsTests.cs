@@ -55,7 +55,8 @@ public sealed class RoundTripsTests
         Assert.True(_samples.Percentile(0) > 0);
     }
 
-    private static void Send(RoundTrips trips, long round) => trips.Sent(new Message.Heartbeat(Id(1), Id(2), T(1), LogIndex.Zero, round));
+    private static void Send(RoundTrips trips, long round) =>
+        trips.Sent(new Message.Heartbeat(Id(1), Id(2), T(1), LogIndex.Zero, round));
 
     private static void Answer(RoundTrips trips, long round) =>
         trips.Observe(new ReplicaEvent.Received(new Message.HeartbeatReply(Id(2), Id(1), T(1), round)));

@@ -46,12 +46,19 @@ public sealed class SamplesTests
     }
 
     [Fact]
-    public void As_a_sorted_list_of_the_newest_has_it() => Prop.ForAll<byte[], byte>((durations, share) =>
-    {
-        var (samples, all) = (new Samples(capacity: 128), durations.Concat(Enumerable.Repeat((byte)7, Samples.Fewest)).ToList());
-        all.ForEach(duration => samples.Add(TimeSpan.FromMilliseconds(duration)));
-        var newest = all.TakeLast(128).Order().ToList();
-        var expected = newest[Math.Min(newest.Count - 1, (int)(share / 256.0 * newest.Count))];
-        Assert.Equal(expected, samples.Percentile(share / 256.0));
-    }).QuickCheckThrowOnFailure();
+    public void As_a_sorted_list_of_the_newest_has_it() =>
+        Prop.ForAll<byte[], byte>(
+                (durations, share) =>
+                {
+                    var (samples, all) = (
+                        new Samples(capacity: 128),
+                        durations.Concat(Enumerable.Repeat((byte)7, Samples.Fewest)).ToList()
+                    );
+                    all.ForEach(duration => samples.Add(TimeSpan.FromMilliseconds(duration)));
+                    var newest = all.TakeLast(128).Order().ToList();
+                    var expected = newest[Math.Min(newest.Count - 1, (int)(share / 256.0 * newest.Count))];
+                    Assert.Equal(expected, samples.Percentile(share / 256.0));
+                }
+            )
+            .QuickCheckThrowOnFailure();
 }

@@ -8,26 +8,27 @@ namespace Pryv.Consensus.Tests.Wire;
 /// <summary>Messages as bytes and back, and bytes that are none. Invariants 3 and 10.</summary>
 public sealed class MessageCodecTests
 {
-    private static readonly Configuration Joint =
-        Configured([1, 2], [7]).Change([new MemberChange.Put(Member(3, MemberRole.Witness))], out _)!;
+    private static readonly Configuration Joint = Configured([1, 2], [7])
+        .Change([new MemberChange.Put(Member(3, MemberRole.Witness))], out _)!;
 
-    public static TheoryData<Message> Messages => new()
-    {
-        new Message.PreVote(Id(1), Id(2), T(3), At(4, 2)),
-        new Message.PreVoteReply(Id(1), Id(2), T(3), true),
-        new Message.Vote(Id(1), Id(2), T(3), At(4, 2), true),
-        new Message.VoteReply(Id(1), Id(2), T(3), false),
-        new Message.Append(Id(1), Id(2), T(3), At(4, 2), new LogIndex(4), Entries(5, 2, 3, 3)),
-        new Message.Append(Id(1), Id(2), T(3), At(4, 2), new LogIndex(4), []),
-        new Message.AppendReply(Id(1), Id(2), T(3), false, new LogIndex(9), At(4, 2)),
-        new Message.Heartbeat(Id(1), Id(2), T(3), new LogIndex(9), long.MaxValue),
-        new Message.HeartbeatReply(Id(1), Id(2), T(3), 17),
-        new Message.ReadIndex(Id(1), Id(2), T(3), -5),
-        new Message.ReadIndexReply(Id(1), Id(2), T(3), -5, new LogIndex(8)),
-        new Message.TimeoutNow(new MemberId(ulong.MaxValue), Id(2), T(3)),
-        new Message.SnapshotChunk(Id(1), Id(2), T(3), new SnapshotMeta(At(9, 2), Joint, 100, 77), 40, new byte[60]),
-        new Message.SnapshotReply(Id(1), Id(2), T(3), new LogIndex(9), 40),
-    };
+    public static TheoryData<Message> Messages =>
+        new()
+        {
+            new Message.PreVote(Id(1), Id(2), T(3), At(4, 2)),
+            new Message.PreVoteReply(Id(1), Id(2), T(3), true),
+            new Message.Vote(Id(1), Id(2), T(3), At(4, 2), true),
+            new Message.VoteReply(Id(1), Id(2), T(3), false),
+            new Message.Append(Id(1), Id(2), T(3), At(4, 2), new LogIndex(4), Entries(5, 2, 3, 3)),
+            new Message.Append(Id(1), Id(2), T(3), At(4, 2), new LogIndex(4), []),
+            new Message.AppendReply(Id(1), Id(2), T(3), false, new LogIndex(9), At(4, 2)),
+            new Message.Heartbeat(Id(1), Id(2), T(3), new LogIndex(9), long.MaxValue),
+            new Message.HeartbeatReply(Id(1), Id(2), T(3), 17),
+            new Message.ReadIndex(Id(1), Id(2), T(3), -5),
+            new Message.ReadIndexReply(Id(1), Id(2), T(3), -5, new LogIndex(8)),
+            new Message.TimeoutNow(new MemberId(ulong.MaxValue), Id(2), T(3)),
+            new Message.SnapshotChunk(Id(1), Id(2), T(3), new SnapshotMeta(At(9, 2), Joint, 100, 77), 40, new byte[60]),
+            new Message.SnapshotReply(Id(1), Id(2), T(3), new LogIndex(9), 40),
+        };
 
     [Theory]
     [MemberData(nameof(Messages))]
@@ -54,7 +55,9 @@ public sealed class MessageCodecTests
     [Theory]
     [MemberData(nameof(Messages))]
     public void What_follows_a_message_is_refused(Message message) =>
-        Assert.Throws<WireFormatException>(() => MessageCodec.Decode(MessageCodec.Encode(message).ToArray().Append((byte)0).ToArray()));
+        Assert.Throws<WireFormatException>(() =>
+            MessageCodec.Decode(MessageCodec.Encode(message).ToArray().Append((byte)0).ToArray())
+        );
 
     /// <summary>No log can take them (Raft, section 5.3); a member must not find out when it writes them.</summary>
     [Theory]
@@ -63,7 +66,9 @@ public sealed class MessageCodecTests
     [InlineData(3, 2, 2, 4)]
     public void Entries_whose_terms_go_back_or_past_the_messages_are_refused(long term, long previous, long first, long second)
     {
-        var bytes = MessageCodec.Encode(new Message.Append(Id(1), Id(2), T(term), At(4, previous), LogIndex.Zero, Entries(5, first, second)));
+        var bytes = MessageCodec.Encode(
+            new Message.Append(Id(1), Id(2), T(term), At(4, previous), LogIndex.Zero, Entries(5, first, second))
+        );
         Assert.Throws<WireFormatException>(() => MessageCodec.Decode(bytes));
     }
 
@@ -72,7 +77,11 @@ public sealed class MessageCodecTests
     {
         var bytes = MessageCodec.Encode(new Message.TimeoutNow(Id(1), Id(2), T(3))).ToArray();
         bytes[0]++;
-        Assert.Contains("version", Assert.Throws<WireFormatException>(() => MessageCodec.Decode(bytes)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "version",
+            Assert.Throws<WireFormatException>(() => MessageCodec.Decode(bytes)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>Whatever comes in, it is a message or it is refused; nothing else is thrown, and nothing large is allocated on its word.</summary>
@@ -102,7 +111,9 @@ public sealed class MessageCodecTests
     public void An_entry_whose_configuration_cannot_be_read_is_refused_before_it_reaches_a_log()
     {
         var entry = new Entry(new LogIndex(5), T(3), EntryKind.Configuration, new byte[] { 121, 1, 2 });
-        var bytes = MessageCodec.Encode(new Message.Append(Id(1), Id(2), T(3), new LogPosition(new LogIndex(4), T(3)), LogIndex.Zero, [entry]));
+        var bytes = MessageCodec.Encode(
+            new Message.Append(Id(1), Id(2), T(3), new LogPosition(new LogIndex(4), T(3)), LogIndex.Zero, [entry])
+        );
         Assert.Throws<WireFormatException>(() => MessageCodec.Decode(bytes));
     }
 
@@ -111,11 +122,17 @@ public sealed class MessageCodecTests
     {
         var last = new LogIndex(long.MaxValue);
         var entry = new Entry(new LogIndex(1), T(3), EntryKind.Command, new byte[] { 1 });
-        Assert.Throws<WireFormatException>(() => MessageCodec.Decode(
-            MessageCodec.Encode(new Message.Append(Id(1), Id(2), T(3), new LogPosition(last, T(3)), LogIndex.Zero, [entry]))));
+        Assert.Throws<WireFormatException>(() =>
+            MessageCodec.Decode(
+                MessageCodec.Encode(new Message.Append(Id(1), Id(2), T(3), new LogPosition(last, T(3)), LogIndex.Zero, [entry]))
+            )
+        );
         var meta = new SnapshotMeta(new LogPosition(new LogIndex(1), T(1)), Joint, 10, 1);
-        Assert.Throws<WireFormatException>(() => MessageCodec.Decode(
-            MessageCodec.Encode(new Message.SnapshotChunk(Id(1), Id(2), T(3), meta, long.MaxValue, new byte[] { 1 }))));
+        Assert.Throws<WireFormatException>(() =>
+            MessageCodec.Decode(
+                MessageCodec.Encode(new Message.SnapshotChunk(Id(1), Id(2), T(3), meta, long.MaxValue, new byte[] { 1 }))
+            )
+        );
     }
 
     [Fact]

@@ -26,7 +26,8 @@ public sealed class HttpRightsTests(WebNode web) : IClassFixture<WebNode>
     public Task The_local_socket_allows_its_owner_everything() => AssertRightsAsync("local socket: root", web.Socket, null);
 
     [Fact]
-    public Task The_port_without_tokens_allows_reading_everything_but_secrets() => AssertRightsAsync("HTTP on loopback: everybody on the machine", web.Port, null);
+    public Task The_port_without_tokens_allows_reading_everything_but_secrets() =>
+        AssertRightsAsync("HTTP on loopback: everybody on the machine", web.Port, null);
 
     [Fact]
     public async Task A_token_grants_the_rights_on_its_line_of_the_token_file()
@@ -60,19 +61,33 @@ public sealed class HttpRightsTests(WebNode web) : IClassFixture<WebNode>
         foreach (var method in RightsTable.Methods.Where(method => !method.IsClientStreaming))
         {
             var changes = MethodAccess.IsWrite(method.Name);
-            Assert.True(await IsAuthorizedAsync(client, method, changes, token) == (changes ? rights.Change : rights.Read), $"{caller}, {RightsTable.PathOf(method)}");
+            Assert.True(
+                await IsAuthorizedAsync(client, method, changes, token) == (changes ? rights.Change : rights.Read),
+                $"{caller}, {RightsTable.PathOf(method)}"
+            );
             if (RightsTable.HasReveal(method))
             {
-                Assert.True(await IsAuthorizedAsync(client, method, "?reveal=true", token) == rights.Secrets, $"{caller}, {RightsTable.PathOf(method)} with reveal");
+                Assert.True(
+                    await IsAuthorizedAsync(client, method, "?reveal=true", token) == rights.Secrets,
+                    $"{caller}, {RightsTable.PathOf(method)} with reveal"
+                );
             }
         }
 
         Assert.True(RightsTable.Methods.Count(RightsTable.HasReveal) >= 4);
     }
 
-    private static Task<bool> IsAuthorizedAsync(HttpClient client, MethodDescriptor method, bool changes, string? token) => changes
-        ? SendAsync(client, new HttpRequestMessage(HttpMethod.Post, $"v1/{RightsTable.PathOf(method)}") { Content = new StringContent(InvalidJson, Encoding.UTF8, "application/json") }, token)
-        : IsAuthorizedAsync(client, method, "?no.such=field", token);
+    private static Task<bool> IsAuthorizedAsync(HttpClient client, MethodDescriptor method, bool changes, string? token) =>
+        changes
+            ? SendAsync(
+                client,
+                new HttpRequestMessage(HttpMethod.Post, $"v1/{RightsTable.PathOf(method)}")
+                {
+                    Content = new StringContent(InvalidJson, Encoding.UTF8, "application/json"),
+                },
+                token
+            )
+            : IsAuthorizedAsync(client, method, "?no.such=field", token);
 
     private static Task<bool> IsAuthorizedAsync(HttpClient client, MethodDescriptor method, string query, string? token) =>
         SendAsync(client, new HttpRequestMessage(HttpMethod.Get, $"v1/{RightsTable.PathOf(method)}{query}"), token);
@@ -92,16 +107,25 @@ public sealed class HttpRightsTests(WebNode web) : IClassFixture<WebNode>
     {
         var rights = RightsTable.For(caller);
         var methods = RightsTable.Methods.Where(method => !method.IsClientStreaming).ToList();
-        var config = string.Join("next\n", methods.Select(method => $"""
-            url = "http://localhost/v1/{RightsTable.PathOf(method)}{QueryOf(method)}"
-            {(MethodAccess.IsWrite(method.Name) ? $"data = \"{InvalidJson}\"" : "")}
-            unix-socket = "{web.Node.Socket}"
-            output = "/dev/null"
-            write-out = "%{"{http_code}"}\n"
-            silent
+        var config = string.Join(
+            "next\n",
+            methods.Select(method =>
+                $"""
+                    url = "http://localhost/v1/{RightsTable.PathOf(method)}{QueryOf(method)}"
+                    {(MethodAccess.IsWrite(method.Name) ? $"data = \"{InvalidJson}\"" : "")}
+                    unix-socket = "{web.Node.Socket}"
+                    output = "/dev/null"
+                    write-out = "%{"{http_code}"}\n"
+                    silent
 
-            """));
-        var output = await RunAsync("setpriv", ["--reuid", "64202", "--regid", "64202", .. groups, "curl", "--config", "-"], config);
+                    """
+            )
+        );
+        var output = await RunAsync(
+            "setpriv",
+            ["--reuid", "64202", "--regid", "64202", .. groups, "curl", "--config", "-"],
+            config
+        );
 
         var codes = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(methods.Count, codes.Length);
@@ -134,7 +158,9 @@ public sealed class HttpRightsTests(WebNode web) : IClassFixture<WebNode>
 
     private static async Task<string> RunAsync(string program, IEnumerable<string> arguments, string input)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
+        using var process = Process.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true }
+        )!;
         await process.StandardInput.WriteAsync(input);
         process.StandardInput.Close();
         var output = await process.StandardOutput.ReadToEndAsync().WaitAsync(Within.DefaultTimeout);

@@ -23,7 +23,17 @@ public sealed class PeerRightsTests : IAsyncLifetime
     private static readonly ByteString InvalidMessage = ByteString.CopyFrom(0x08);
 
     /// <summary>Methods that nodes call for their own work. Each one does its own authorization.</summary>
-    private static readonly string[] NodeMethods = ["Hello", "TakeCustody", "Rejoin", "Renew", "Pull", "FetchArtifact", "CollectLogs", "BecomeCandidate"];
+    private static readonly string[] NodeMethods =
+    [
+        "Hello",
+        "TakeCustody",
+        "Rejoin",
+        "Renew",
+        "Pull",
+        "FetchArtifact",
+        "CollectLogs",
+        "BecomeCandidate",
+    ];
 
     private InProcessCluster _land = null!;
 
@@ -36,7 +46,12 @@ public sealed class PeerRightsTests : IAsyncLifetime
         await _land.JoinAsync("observer");
         await _land.JoinAsync("observer");
         await Target.Leader.CallAsync<WriteReply>(
-            "/pryv.v1.Nodes/TagNode", new TagNodeRequest { Node = "n4", Set = { ["operate"] = "no" } }, new Pryvd.Model.Actor("n1", 0, 1), DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
+            "/pryv.v1.Nodes/TagNode",
+            new TagNodeRequest { Node = "n4", Set = { ["operate"] = "no" } },
+            new Pryvd.Model.Actor("n1", 0, 1),
+            DateTime.UtcNow + Within.DefaultTimeout,
+            CancellationToken.None
+        );
     }
 
     public async Task DisposeAsync() => await _land.DisposeAsync();
@@ -50,19 +65,38 @@ public sealed class PeerRightsTests : IAsyncLifetime
             var rights = RightsTable.For($"peer port, for operators on another node: {who}");
             foreach (var method in RightsTable.Methods.Where(method => method.FullName != "pryv.v1.Cluster.Leave"))
             {
-                var isAccepted = await ForwardAsync(caller, $"/{method.Service.FullName}/{method.Name}") != StatusCode.PermissionDenied;
-                Assert.True(isAccepted == (MethodAccess.IsWrite(method.Name) ? rights.Change : rights.Read), $"{who}, {method.FullName}");
+                var isAccepted =
+                    await ForwardAsync(caller, $"/{method.Service.FullName}/{method.Name}") != StatusCode.PermissionDenied;
+                Assert.True(
+                    isAccepted == (MethodAccess.IsWrite(method.Name) ? rights.Change : rights.Read),
+                    $"{who}, {method.FullName}"
+                );
             }
 
             using var channel = ChannelOf(() => caller.Session.Identity.Certificate);
-            foreach (var method in RightsTable.MethodsOf("pryv.internal.v1").Where(method => method.Service.Name == "Peer" && !NodeMethods.Contains(method.Name)))
+            foreach (
+                var method in RightsTable
+                    .MethodsOf("pryv.internal.v1")
+                    .Where(method => method.Service.Name == "Peer" && !NodeMethods.Contains(method.Name))
+            )
             {
-                Assert.True(MethodAccess.IsKnown(method.Name), $"{method.Name} is neither the work of nodes nor known by its verb");
-                Assert.True(await CallAsync(channel, method.Service.FullName, method.Name, []) != StatusCode.PermissionDenied == (MethodAccess.IsWrite(method.Name) ? rights.Change : rights.Read), $"{who}, {method.Name}");
+                Assert.True(
+                    MethodAccess.IsKnown(method.Name),
+                    $"{method.Name} is neither the work of nodes nor known by its verb"
+                );
+                Assert.True(
+                    await CallAsync(channel, method.Service.FullName, method.Name, []) != StatusCode.PermissionDenied
+                        == (MethodAccess.IsWrite(method.Name) ? rights.Change : rights.Read),
+                    $"{who}, {method.Name}"
+                );
                 if (RightsTable.HasReveal(method))
                 {
                     var reveal = (byte)(method.InputType.FindFieldByName("reveal").FieldNumber << 3);
-                    Assert.True(await CallAsync(channel, method.Service.FullName, method.Name, [reveal, 1]) != StatusCode.PermissionDenied == rights.Secrets, $"{who}, {method.Name} with reveal");
+                    Assert.True(
+                        await CallAsync(channel, method.Service.FullName, method.Name, [reveal, 1]) != StatusCode.PermissionDenied
+                            == rights.Secrets,
+                        $"{who}, {method.Name} with reveal"
+                    );
                 }
             }
 
@@ -75,11 +109,17 @@ public sealed class PeerRightsTests : IAsyncLifetime
     {
         Assert.Equal(new Rights(false, false, false), RightsTable.For("peer port: everybody else"));
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var own = new CertificateRequest("CN=stranger", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        using var own = new CertificateRequest("CN=stranger", key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UtcNow.AddDays(-1),
+            DateTimeOffset.UtcNow.AddDays(1)
+        );
         using var channel = ChannelOf(() => own);
         foreach (var method in RightsTable.MethodsOf("pryv.internal.v1").Where(method => method.Service.Name == "Peer"))
         {
-            Assert.Equal((method.Name, StatusCode.PermissionDenied), (method.Name, await CallAsync(channel, method.Service.FullName, method.Name, [])));
+            Assert.Equal(
+                (method.Name, StatusCode.PermissionDenied),
+                (method.Name, await CallAsync(channel, method.Service.FullName, method.Name, []))
+            );
         }
 
         Assert.Equal(StatusCode.FailedPrecondition, await CallAsync(channel, "pryv.internal.v1.Admission", "Admit", []));
@@ -98,11 +138,16 @@ public sealed class PeerRightsTests : IAsyncLifetime
         }
 
         using var channel = ChannelOf(() => _land[1].Session.Identity.Certificate);
-        Assert.NotEqual(StatusCode.OK, await CallAsync(channel, "pryv.internal.v1.Peer", "Hello", new byte[PeerProtocol.MaxMessageBytes + 1]));
+        Assert.NotEqual(
+            StatusCode.OK,
+            await CallAsync(channel, "pryv.internal.v1.Peer", "Hello", new byte[PeerProtocol.MaxMessageBytes + 1])
+        );
         foreach (var protocol in new[] { PeerProtocol.Messages, PeerProtocol.Calls, PeerProtocol.Streams })
         {
             using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
-            await using var link = (await _land[1].Session.Channels.LinkAsync(Target.Session.NodeId, Target.Host.Address, protocol, deadline.Token)).Stream;
+            await using var link = (
+                await _land[1].Session.Channels.LinkAsync(Target.Session.NodeId, Target.Host.Address, protocol, deadline.Token)
+            ).Stream;
             await link.WriteAsync((byte[])[.. BitConverter.GetBytes(PeerProtocol.MaxMessageBytes + 1), 0], deadline.Token);
             Assert.NotEqual(0, await link.ReadAsync(new byte[64], deadline.Token));
         }
@@ -115,18 +160,36 @@ public sealed class PeerRightsTests : IAsyncLifetime
     {
         var request = new ForwardRequest { Method = method, Request = InvalidMessage };
         var reply = await from.Session.Forwarding.CallAsync(
-            new PeerEndpoint(Target.Session.NodeId, Target.Host.Address), request, CallDeadline.For(Within.DefaultTimeout, Task.Delay(Timeout.Infinite), CancellationToken.None));
+            new PeerEndpoint(Target.Session.NodeId, Target.Host.Address),
+            request,
+            CallDeadline.For(Within.DefaultTimeout, Task.Delay(Timeout.Infinite), CancellationToken.None)
+        );
         return (StatusCode)reply.Status;
     }
 
-    private GrpcChannel ChannelOf(Func<X509Certificate2> certificate) => GrpcChannel.ForAddress(
-        $"https://{Target.Host.Address}", new GrpcChannelOptions { HttpHandler = GrpcTransport.MutualTls(certificate, (_, _, _, _) => true), DisposeHttpClient = true, MaxSendMessageSize = null });
+    private GrpcChannel ChannelOf(Func<X509Certificate2> certificate) =>
+        GrpcChannel.ForAddress(
+            $"https://{Target.Host.Address}",
+            new GrpcChannelOptions
+            {
+                HttpHandler = GrpcTransport.MutualTls(certificate, (_, _, _, _) => true),
+                DisposeHttpClient = true,
+                MaxSendMessageSize = null,
+            }
+        );
 
     /// <summary>Calls any method with one message and returns its status, or OK once the first response arrives.</summary>
     private static async Task<StatusCode> CallAsync(GrpcChannel channel, string service, string name, byte[] request)
     {
         var bytes = Marshallers.Create<byte[]>(item => item, item => item);
-        using var call = channel.CreateCallInvoker().AsyncServerStreamingCall(new Method<byte[], byte[]>(MethodType.ServerStreaming, service, name, bytes, bytes), null, TestCalls.WithDeadline, request);
+        using var call = channel
+            .CreateCallInvoker()
+            .AsyncServerStreamingCall(
+                new Method<byte[], byte[]>(MethodType.ServerStreaming, service, name, bytes, bytes),
+                null,
+                TestCalls.WithDeadline,
+                request
+            );
         try
         {
             await call.ResponseStream.MoveNext(CancellationToken.None);

@@ -12,10 +12,69 @@ public sealed class TemplateErrorTests
 
     private static readonly string[] Filters =
     [
-        "abs", "append", "at_least", "at_most", "base64_decode", "base64_encode", "base64_url_safe_decode", "capitalize", "ceil", "compact", "concat", "date", "default", "divided_by",
-        "downcase", "escape", "escape_once", "first", "floor", "format_date", "format_number", "format_string", "handleize", "hex", "join", "json", "last", "lstrip", "map", "md5", "minus", "modulo",
-        "newline_to_br", "plus", "prepend", "raw", "remove", "remove_first", "replace", "replace_first", "reverse", "round", "rstrip", "sha1", "sha256", "size", "slice", "sort", "sort_natural",
-        "split", "strip", "strip_html", "strip_newlines", "sum", "time_zone", "times", "truncate", "truncatewords", "uniq", "upcase", "url_decode", "url_encode", "where",
+        "abs",
+        "append",
+        "at_least",
+        "at_most",
+        "base64_decode",
+        "base64_encode",
+        "base64_url_safe_decode",
+        "capitalize",
+        "ceil",
+        "compact",
+        "concat",
+        "date",
+        "default",
+        "divided_by",
+        "downcase",
+        "escape",
+        "escape_once",
+        "first",
+        "floor",
+        "format_date",
+        "format_number",
+        "format_string",
+        "handleize",
+        "hex",
+        "join",
+        "json",
+        "last",
+        "lstrip",
+        "map",
+        "md5",
+        "minus",
+        "modulo",
+        "newline_to_br",
+        "plus",
+        "prepend",
+        "raw",
+        "remove",
+        "remove_first",
+        "replace",
+        "replace_first",
+        "reverse",
+        "round",
+        "rstrip",
+        "sha1",
+        "sha256",
+        "size",
+        "slice",
+        "sort",
+        "sort_natural",
+        "split",
+        "strip",
+        "strip_html",
+        "strip_newlines",
+        "sum",
+        "time_zone",
+        "times",
+        "truncate",
+        "truncatewords",
+        "uniq",
+        "upcase",
+        "url_decode",
+        "url_encode",
+        "where",
     ];
 
     [Theory]
@@ -34,7 +93,11 @@ public sealed class TemplateErrorTests
         {
             try
             {
-                await TemplateRenderer.RunAsync(template.Replace("FILTER", filter, StringComparison.Ordinal), [("secret", StringValue.Create(Secret)), ("instance", StringValue.Create("x"))], CancellationToken.None);
+                await TemplateRenderer.RunAsync(
+                    template.Replace("FILTER", filter, StringComparison.Ordinal),
+                    [("secret", StringValue.Create(Secret)), ("instance", StringValue.Create("x"))],
+                    CancellationToken.None
+                );
             }
             catch (ConfigurationException failure)
             {

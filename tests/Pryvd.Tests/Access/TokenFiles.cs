@@ -18,17 +18,34 @@ internal sealed class TokenFiles : IDisposable
     public TokenFiles()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var certificate = new CertificateRequest("CN=n1.example", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        using var certificate = new CertificateRequest("CN=n1.example", key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UtcNow.AddDays(-1),
+            DateTimeOffset.UtcNow.AddDays(1)
+        );
         Write("c.pem", certificate.ExportCertificatePem() + "\n" + key.ExportPkcs8PrivateKeyPem());
         Write("tokens", $"reader read {Reader}\nperson operate {Operator}\n");
     }
 
     public static HttpClient ClientOf(TestNode node) =>
-        new(new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, presented, _, _) => presented!.Subject == "CN=n1.example" }) { BaseAddress = new Uri($"https://{node.Http}/") };
+        new(
+            new HttpClientHandler
+            {
+                ServerCertificateCustomValidationCallback = (_, presented, _, _) => presented!.Subject == "CN=n1.example",
+            }
+        )
+        {
+            BaseAddress = new Uri($"https://{node.Http}/"),
+        };
 
-    public RemoteAccess Callers() => RemoteAccess.Create(
-        OptionsValidator.Validate(new Dictionary<string, Setting>(), [], "n1").Options! with { HttpCertificate = _folder.In("c.pem"), HttpTokenFile = _folder.In("tokens") },
-        new RecordedLog().Log)!;
+    public RemoteAccess Callers() =>
+        RemoteAccess.Create(
+            OptionsValidator.Validate(new Dictionary<string, Setting>(), [], "n1").Options! with
+            {
+                HttpCertificate = _folder.In("c.pem"),
+                HttpTokenFile = _folder.In("tokens"),
+            },
+            new RecordedLog().Log
+        )!;
 
     public void Dispose() => _folder.Dispose();
 

@@ -12,8 +12,11 @@ public sealed partial class AlertsPageTests
     [Fact]
     public void The_manual_lists_every_alert_code()
     {
-        var rows = AlertCode.All.OrderBy(code => code.Kind).Select(code => $"| `{code.Name}` | {code.Kind.Word()} | {code.Meaning} |\n");
-        var expected = Table().Replace(File.ReadAllText(Page), _ => "| code | kind | meaning |\n|---|---|---|\n" + string.Concat(rows));
+        var rows = AlertCode
+            .All.OrderBy(code => code.Kind)
+            .Select(code => $"| `{code.Name}` | {code.Kind.Word()} | {code.Meaning} |\n");
+        var expected = Table()
+            .Replace(File.ReadAllText(Page), _ => "| code | kind | meaning |\n|---|---|---|\n" + string.Concat(rows));
         if (Environment.GetEnvironmentVariable("PRYVD_WRITE_ALERTS") == "1")
         {
             File.WriteAllText(Page, expected);

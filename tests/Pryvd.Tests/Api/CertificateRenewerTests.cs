@@ -1,7 +1,7 @@
-using Pryvd.Identity;
-using Pryvd.Membership;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Pryvd.Identity;
+using Pryvd.Membership;
 
 namespace Pryvd.Tests.Api;
 
@@ -45,7 +45,12 @@ public sealed class CertificateRenewerTests
     public async Task A_certificate_that_is_not_valid_yet_or_no_longer_is_renewed(int days)
     {
         await using var node = await TestNode.InitAsync();
-        node.Session.Context.UpdateIdentity(node.Session.Identity with { Certificate = IssuedAt(node, DateTimeOffset.UtcNow.AddDays(days)) });
+        node.Session.Context.UpdateIdentity(
+            node.Session.Identity with
+            {
+                Certificate = IssuedAt(node, DateTimeOffset.UtcNow.AddDays(days)),
+            }
+        );
 
         await RenewalOf(node).RenewIfDueAsync();
 
@@ -70,7 +75,12 @@ public sealed class CertificateRenewerTests
         using var keys = node.Host.IdentityFolder.KeyStore.Load();
         using var authority = ClusterAuthority.Load(node.Session.Identity.Authority.RawData, keys.AuthorityKey);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var issued = authority.Issue(NodeCertificateRequest.Create(key), node.Session.Identity.Name, ClusterAuthority.DefaultValidity, now);
+        var issued = authority.Issue(
+            NodeCertificateRequest.Create(key),
+            node.Session.Identity.Name,
+            ClusterAuthority.DefaultValidity,
+            now
+        );
         return X509CertificateLoader.LoadCertificate(issued.Der).CopyWithPrivateKey(key);
     }
 

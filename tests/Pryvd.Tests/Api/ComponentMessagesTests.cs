@@ -51,7 +51,11 @@ public sealed class ComponentMessagesTests
     [Theory]
     [InlineData("healthy", "", "")]
     [InlineData("healthy", "its changed checks have not passed yet", "runs on n1, but its changed checks have not passed yet")]
-    [InlineData("healthy", "file a.conf could not be made anew, and stays as it was: no", "runs on n1, but file a.conf could not be made anew, and stays as it was: no")]
+    [InlineData(
+        "healthy",
+        "file a.conf could not be made anew, and stays as it was: no",
+        "runs on n1, but file a.conf could not be made anew, and stays as it was: no"
+    )]
     [InlineData("healthy", "its configuration has changed; it waits for a restart", "")]
     [InlineData("crash_loop", "exit code 1", "is crash_loop on n1 (exit code 1)")]
     public void An_instance_shows_why_it_is_not_ready(string state, string detail, string missing)
@@ -67,7 +71,12 @@ public sealed class ComponentMessagesTests
     {
         var world = Running(TestSpec.Create("web", 2));
         world.PutComponent(TestSpec.Create("web", 3) with { Command = ["/bin/new"] });
-        Assert.Equal(["still has version 1", "still has version 1", "has no node yet"], ComponentMessages.ToProto(world.State, world.State.Running.Components["web"]).Instances.Select(instance => instance.Missing));
+        Assert.Equal(
+            ["still has version 1", "still has version 1", "has no node yet"],
+            ComponentMessages
+                .ToProto(world.State, world.State.Running.Components["web"])
+                .Instances.Select(instance => instance.Missing)
+        );
         world.PutComponent(TestSpec.Create("web", 1));
         Assert.Equal("is to be removed", Shown(world, 1).Missing);
         world.PutComponent(TestSpec.Create("web", 1), stopped: true);
@@ -75,7 +84,9 @@ public sealed class ComponentMessagesTests
         world.SetStatus(new InstanceId("web", 1), InstanceState.Stopped);
         Assert.Equal("should stop, but may be starting on n1", Shown(world, 1).Missing);
         world.Settle();
-        Assert.All(ComponentMessages.ToProto(world.State, world.State.Running.Components["web"]).Instances, instance => Assert.Equal("", instance.Missing));
+        Assert.All(ComponentMessages.ToProto(world.State, world.State.Running.Components["web"]).Instances, instance =>
+            Assert.Equal("", instance.Missing)
+        );
     }
 
     private static PlanWorld Running(ComponentSpec spec)
@@ -87,5 +98,6 @@ public sealed class ComponentMessagesTests
         return world;
     }
 
-    private static Pryv.V1.Instance Shown(PlanWorld world, int number) => ComponentMessages.ToProto(world.State, world.State.Running.Assignments.Find(new InstanceId("web", number))!);
+    private static Pryv.V1.Instance Shown(PlanWorld world, int number) =>
+        ComponentMessages.ToProto(world.State, world.State.Running.Assignments.Find(new InstanceId("web", number))!);
 }

@@ -23,19 +23,35 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         Assert.Equal(["web new", "api new"], first.Components.Select(diff => $"{diff.Name} {diff.Change}"));
         Assert.Equal([1, 1], first.Versions);
         var second = await Apply("component: web\ncommand: [/bin/web]\ncount: 3\n");
-        Assert.Equal(("changed", "count", "1", "3"), (second.Components[0].Change, second.Components[0].Fields[0].Path, second.Components[0].Fields[0].Old, second.Components[0].Fields[0].New));
+        Assert.Equal(
+            ("changed", "count", "1", "3"),
+            (
+                second.Components[0].Change,
+                second.Components[0].Fields[0].Path,
+                second.Components[0].Fields[0].Old,
+                second.Components[0].Fields[0].New
+            )
+        );
 
         var listed = await Components.ListComponentsAsync(new ListComponentsRequest { PageSize = 1 }, TestCalls.WithDeadline);
         Assert.Equal(("api", "api"), (Assert.Single(listed.Components).Name, listed.NextPageToken));
-        listed = await Components.ListComponentsAsync(new ListComponentsRequest { PageSize = 1_000, PageToken = "api" }, TestCalls.WithDeadline);
+        listed = await Components.ListComponentsAsync(
+            new ListComponentsRequest { PageSize = 1_000, PageToken = "api" },
+            TestCalls.WithDeadline
+        );
         Assert.Contains(listed.Components, item => item.Name == "web" && item.Version == 2);
         Assert.Equal("", listed.NextPageToken);
 
-        await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = "web", Change = "stop" }, TestCalls.WithDeadline);
+        await Components.ChangeComponentAsync(
+            new ChangeComponentRequest { Target = "web", Change = "stop" },
+            TestCalls.WithDeadline
+        );
         var shown = await Components.GetComponentAsync(new GetComponentRequest { Name = "web" }, TestCalls.WithDeadline);
         Assert.True(shown.Component.Stopped);
         await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "web", IfVersion = 2 }, TestCalls.WithDeadline);
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.GetComponentAsync(new GetComponentRequest { Name = "web" }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Components.GetComponentAsync(new GetComponentRequest { Name = "web" }, TestCalls.WithDeadline)
+        );
     }
 
     [Fact]
@@ -43,9 +59,21 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
     {
         const string settings = "command: [x]\nports: { http: 80 }\nroutes: { shared.example: http }\n";
         await Apply($"component: shared-a\n{settings}");
-        var plan = await Components.PlanComponentsAsync(new PlanComponentsRequest { Files = { new ComponentFile { Name = "test.yaml", Yaml = $"component: shared-b\n{settings}" } } }, TestCalls.WithDeadline);
+        var plan = await Components.PlanComponentsAsync(
+            new PlanComponentsRequest
+            {
+                Files =
+                {
+                    new ComponentFile { Name = "test.yaml", Yaml = $"component: shared-b\n{settings}" },
+                },
+            },
+            TestCalls.WithDeadline
+        );
 
-        Assert.Contains("shared-a and shared-b have the same host name shared.example, so each gets a part of its requests.", plan.Notes);
+        Assert.Contains(
+            "shared-a and shared-b have the same host name shared.example, so each gets a part of its requests.",
+            plan.Notes
+        );
         await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "shared-a" }, TestCalls.WithDeadline);
     }
 
@@ -57,7 +85,15 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         var request = new ApplyComponentsRequest
         {
             RequestId = RequestIds.New(Node.Session.Store.Applied).ToString(),
-            Files = { new ComponentFile { Name = "test.yaml", Yaml = "component: again\ncommand: [/bin/again]\ncount: 3\n---\ncomponent: brand-new\ncommand: [x]\n---\ncomponent: same\ncommand: [x]\n" } },
+            Files =
+            {
+                new ComponentFile
+                {
+                    Name = "test.yaml",
+                    Yaml =
+                        "component: again\ncommand: [/bin/again]\ncount: 3\n---\ncomponent: brand-new\ncommand: [x]\n---\ncomponent: same\ncommand: [x]\n",
+                },
+            },
         };
 
         var first = await Components.ApplyComponentsAsync(request, TestCalls.WithDeadline);
@@ -72,25 +108,37 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
     public async Task Each_error_in_a_file_is_reported_with_its_position_and_nothing_is_changed()
     {
         var before = Node.Session.Store.Read().State.Running;
-        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () => Apply("component: ok\ncommand: [x]\n---\ncomponent: bad\ncomand: [x]\nhome: no\n"));
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () =>
+            Apply("component: ok\ncommand: [x]\n---\ncomponent: bad\ncomand: [x]\nhome: no\n")
+        );
         Assert.Contains("test.yaml:5:1: ", rejection.Status.Detail, StringComparison.Ordinal);
         Assert.Contains("test.yaml:6:7: ", rejection.Status.Detail, StringComparison.Ordinal);
         Assert.Same(before, Node.Session.Store.Read().State.Running);
-        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Components.PlanComponentsAsync(new PlanComponentsRequest(), TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+            await Components.PlanComponentsAsync(new PlanComponentsRequest(), TestCalls.WithDeadline)
+        );
     }
 
     [Fact]
     public async Task An_instance_is_explained_from_local_state_without_a_leader()
     {
         await Apply("component: told\ncommand: [/bin/told]\n");
-        var request = new ExplainInstanceRequest { Instance = "told/0", Mode = new ReadMode { Stale = true } };
+        var request = new ExplainInstanceRequest
+        {
+            Instance = "told/0",
+            Mode = new ReadMode { Stale = true },
+        };
         var reply = await Components.ExplainInstanceAsync(request, TestCalls.WithDeadline);
         Assert.Equal(("told/0", true), (reply.Instance.Id, reply.Info.Stale));
         Assert.Contains("only the leader", Assert.Single(reply.Next), StringComparison.Ordinal);
         request.Instance = "told/7";
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.ExplainInstanceAsync(request, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Components.ExplainInstanceAsync(request, TestCalls.WithDeadline)
+        );
         request.Instance = "nobody/0";
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.ExplainInstanceAsync(request, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Components.ExplainInstanceAsync(request, TestCalls.WithDeadline)
+        );
     }
 
     [Theory]
@@ -100,7 +148,12 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
     [InlineData("no body", "stop", StatusCode.InvalidArgument)]
     [InlineData("nobody", "dance", StatusCode.InvalidArgument)]
     public async Task An_invalid_change_is_rejected(string target, string change, StatusCode expected) =>
-        await TestCalls.AssertRejectedAsync(expected, async () => await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = target, Change = change }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(expected, async () =>
+            await Components.ChangeComponentAsync(
+                new ChangeComponentRequest { Target = target, Change = change },
+                TestCalls.WithDeadline
+            )
+        );
 
     [Fact]
     public async Task A_version_condition_applies_to_a_single_component_and_is_enforced()
@@ -108,7 +161,9 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         const string two = "component: p\ncommand: [x]\n---\ncomponent: q\ncommand: [x]\n";
         await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () => Apply(two, ifVersion: 0));
         await Apply("component: p\ncommand: [x]\n", ifVersion: 0);
-        await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, () => Apply("component: p\ncommand: [y]\n", ifVersion: 0));
+        await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, () =>
+            Apply("component: p\ncommand: [y]\n", ifVersion: 0)
+        );
     }
 
     [Fact]
@@ -116,7 +171,10 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
     {
         await Apply("component: back\ncommand: [/bin/one]\n");
         await Apply("component: back\ncommand: [/bin/two]\n");
-        var history = await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "back" }, TestCalls.WithDeadline);
+        var history = await Components.GetComponentHistoryAsync(
+            new GetComponentHistoryRequest { Name = "back" },
+            TestCalls.WithDeadline
+        );
         Assert.Equal([2, 1], history.Versions.Select(item => item.Version));
         Assert.Equal(1, history.RollbackTo);
         Assert.Equal(("command", "component apply"), (history.Versions[0].Fields.Single().Path, history.Versions[0].Cause));
@@ -124,27 +182,55 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         var previous = new FormerVersion { Component = "back", Version = 1 };
         var plan = await Components.PlanComponentsAsync(new PlanComponentsRequest { Former = previous }, TestCalls.WithDeadline);
         Assert.Equal(("""["/bin/one"]""", 2L), (plan.Components.Single().Fields.Single().New, plan.Versions.Single()));
-        var reply = await Components.ApplyComponentsAsync(new ApplyComponentsRequest { Former = previous, SeenVersions = { plan.Versions } }, TestCalls.WithDeadline);
+        var reply = await Components.ApplyComponentsAsync(
+            new ApplyComponentsRequest { Former = previous, SeenVersions = { plan.Versions } },
+            TestCalls.WithDeadline
+        );
         Assert.Equal((3L, "changed"), (reply.Versions.Single(), reply.Components.Single().Change));
 
-        history = await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "back" }, TestCalls.WithDeadline);
+        history = await Components.GetComponentHistoryAsync(
+            new GetComponentHistoryRequest { Name = "back" },
+            TestCalls.WithDeadline
+        );
         Assert.Equal(("component rollback to version 1", 2L), (history.Versions[0].Cause, history.RollbackTo));
         previous.Version = 9;
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.ApplyComponentsAsync(new ApplyComponentsRequest { Former = previous }, TestCalls.WithDeadline));
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "nobody" }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Components.ApplyComponentsAsync(new ApplyComponentsRequest { Former = previous }, TestCalls.WithDeadline)
+        );
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = "nobody" }, TestCalls.WithDeadline)
+        );
     }
 
     [Fact]
     public async Task A_version_whose_artifact_is_gone_cannot_be_restored()
     {
-        var json = Model.Components.SpecJson.Write(new Model.Components.ComponentSpec
-        {
-            Name = "gone", Count = 1, Command = ["./x"], Artifact = new Model.Components.ArtifactRef(new string('a', 64), 5, Model.Components.ArtifactFormat.File, "x"),
-        });
-        await Commit(envelope => envelope.PutComponent = new PutComponent { Writes = { new ComponentWrite { Name = "gone", SpecJson = json } } });
+        var json = Model.Components.SpecJson.Write(
+            new Model.Components.ComponentSpec
+            {
+                Name = "gone",
+                Count = 1,
+                Command = ["./x"],
+                Artifact = new Model.Components.ArtifactRef(new string('a', 64), 5, Model.Components.ArtifactFormat.File, "x"),
+            }
+        );
+        await Commit(envelope =>
+            envelope.PutComponent = new PutComponent
+            {
+                Writes =
+                {
+                    new ComponentWrite { Name = "gone", SpecJson = json },
+                },
+            }
+        );
         await Apply("component: gone\ncommand: [/bin/x]\n");
-        var request = new ApplyComponentsRequest { Former = new FormerVersion { Component = "gone", Version = 1 } };
-        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await Components.ApplyComponentsAsync(request, TestCalls.WithDeadline));
+        var request = new ApplyComponentsRequest
+        {
+            Former = new FormerVersion { Component = "gone", Version = 1 },
+        };
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
+            await Components.ApplyComponentsAsync(request, TestCalls.WithDeadline)
+        );
         Assert.Contains("its artifact x is gone", rejection.Status.Detail, StringComparison.Ordinal);
     }
 
@@ -165,49 +251,89 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
     {
         await Apply("component: site\ncommand: [/bin/site]\nports: { http: auto }\nroutes: { site.example: http }\n");
         using var instances = Components.WatchInstances(new WatchInstancesRequest { Component = "site" }, TestCalls.WithDeadline);
-        using var components = Components.WatchComponents(new WatchComponentsRequest { Names = { "site", "none" } }, TestCalls.WithDeadline);
+        using var components = Components.WatchComponents(
+            new WatchComponentsRequest { Names = { "site", "none" } },
+            TestCalls.WithDeadline
+        );
         using var routes = Routes.WatchRoutes(new WatchRoutesRequest(), TestCalls.WithDeadline);
-        Assert.Equal([("site", "has no node yet"), ("", "")], (await components.NextAsync(2)).Select(change => (change.Component?.Name ?? "", change.Component?.Instances[0].Missing ?? "")));
+        Assert.Equal(
+            [("site", "has no node yet"), ("", "")],
+            (await components.NextAsync(2)).Select(change =>
+                (change.Component?.Name ?? "", change.Component?.Instances[0].Missing ?? "")
+            )
+        );
         Assert.True((await instances.NextAsync(1))[0].Synced);
         Assert.Empty(RouteOf((await routes.NextAsync(1))[0]).Targets);
 
         var state = Node.Session.Store.Read().State;
         var node = state.Nodes.Active.Single();
-        var placed = await Commit(envelope => envelope.Decide = new Decide
-        {
-            Decisions =
+        var placed = await Commit(envelope =>
+            envelope.Decide = new Decide
             {
-                new Decision
+                Decisions =
                 {
-                    Component = "site",
-                    Action = "place",
-                    NodeId = node.Id.Value,
-                    Ports = { ["http"] = 21_000 },
-                    Reason = "the only node",
-                    ComponentVersion = 1,
-                    NodeChanged = node.Changed.Value,
+                    new Decision
+                    {
+                        Component = "site",
+                        Action = "place",
+                        NodeId = node.Id.Value,
+                        Ports = { ["http"] = 21_000 },
+                        Reason = "the only node",
+                        ComponentVersion = 1,
+                        NodeChanged = node.Changed.Value,
+                    },
                 },
-            },
-        });
+            }
+        );
         Assert.Empty(placed.Refused);
         var instance = (await instances.NextAsync(1))[0].Instance;
-        Assert.Equal(("site/0", "n1", "pending", "the only node", 21_000), (instance.Id, instance.Node, instance.State, instance.Reason, instance.Ports["http"]));
+        Assert.Equal(
+            ("site/0", "n1", "pending", "the only node", 21_000),
+            (instance.Id, instance.Node, instance.State, instance.Reason, instance.Ports["http"])
+        );
 
-        await Commit(envelope => envelope.RecordStatuses = new RecordStatuses
-        {
-            Nodes = { new NodeStatuses { NodeId = node.Id.Value, Statuses = { new StatusRecord { Component = "site", Generation = placed.Index, SpecVersion = 1, State = "healthy" } } } },
-        });
+        await Commit(envelope =>
+            envelope.RecordStatuses = new RecordStatuses
+            {
+                Nodes =
+                {
+                    new NodeStatuses
+                    {
+                        NodeId = node.Id.Value,
+                        Statuses =
+                        {
+                            new StatusRecord
+                            {
+                                Component = "site",
+                                Generation = placed.Index,
+                                SpecVersion = 1,
+                                State = "healthy",
+                            },
+                        },
+                    },
+                },
+            }
+        );
         instance = (await instances.NextAsync(1))[0].Instance;
         Assert.Equal(("healthy", "", false), (instance.State, instance.Detail, instance.Outdated));
-        Assert.Equal(("site/0", 21_000), RouteOf((await routes.NextAsync(1))[0]).Targets.Select(target => (target.Instance, target.Port)).Single());
+        Assert.Equal(
+            ("site/0", 21_000),
+            RouteOf((await routes.NextAsync(1))[0]).Targets.Select(target => (target.Instance, target.Port)).Single()
+        );
         Assert.Single(RouteOf(await Routes.ListRoutesAsync(new ListRoutesRequest(), TestCalls.WithDeadline)).Targets);
 
-        await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = "site/0", Change = "restart" }, TestCalls.WithDeadline);
+        await Components.ChangeComponentAsync(
+            new ChangeComponentRequest { Target = "site/0", Change = "restart" },
+            TestCalls.WithDeadline
+        );
         instance = (await instances.NextAsync(1))[0].Instance;
-        Assert.Equal(("healthy", "its node has not applied the latest assignment yet", true), (instance.State, instance.Detail, instance.Outdated));
+        Assert.Equal(
+            ("healthy", "its node has not applied the latest assignment yet", true),
+            (instance.State, instance.Detail, instance.Outdated)
+        );
 
         // Changes in quick succession may be merged into one message.
-        for (var missing = "?"; missing != "is healthy on n1 (its node has not applied the latest assignment yet)";)
+        for (var missing = "?"; missing != "is healthy on n1 (its node has not applied the latest assignment yet)"; )
         {
             missing = (await components.NextAsync(1))[0].Component.Instances[0].Missing;
         }
@@ -220,7 +346,13 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
 
     private async Task<ApplyComponentsReply> Apply(string yaml, long? ifVersion = null, long? seenVersion = null)
     {
-        var request = new ApplyComponentsRequest { Files = { new ComponentFile { Name = "test.yaml", Yaml = yaml } } };
+        var request = new ApplyComponentsRequest
+        {
+            Files =
+            {
+                new ComponentFile { Name = "test.yaml", Yaml = yaml },
+            },
+        };
         if (ifVersion is { } version)
         {
             request.IfVersion = version;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Pryvd.Api;
-using Pryvd.Model.Jobs;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Jobs;
 using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Api;
@@ -16,7 +16,12 @@ public sealed class DataProtectionAlertsTests
     [InlineData("2000", "2000", 1, false)]
     [InlineData("", "", 1, false)]
     [InlineData("1000", "", 25, false)]
-    public void A_failover_that_lost_writes_is_an_alert_for_a_day(string snapshotMs, string shutdownMs, int hoursLater, bool isAlert)
+    public void A_failover_that_lost_writes_is_an_alert_for_a_day(
+        string snapshotMs,
+        string shutdownMs,
+        int hoursLater,
+        bool isAlert
+    )
     {
         var world = new PlanWorld();
         world.PutComponent(TestSpec.Create("core", 1));
@@ -28,7 +33,10 @@ public sealed class DataProtectionAlertsTests
             Values = ImmutableSortedDictionary<string, string>.Empty,
             Step = "start",
             State = JobState.Done,
-        }.With("moment_ms", snapshotMs).With("shutdown_ms", shutdownMs).With("instance", snapshotMs.Length > 0 ? "core/0" : "");
+        }
+            .With("moment_ms", snapshotMs)
+            .With("shutdown_ms", shutdownMs)
+            .With("instance", snapshotMs.Length > 0 ? "core/0" : "");
         var state = world.State with { Jobs = world.State.Jobs.Add(job.Id, job) };
 
         var codes = DataProtectionAlerts.From(state, hoursLater * HourMs).Select(alert => alert.Code);

@@ -15,7 +15,10 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
     {
         await Node.Vars.SetVarsAsync(TestCalls.Set("", "e.one", "1"), TestCalls.WithDeadline);
         var write = await Node.Vars.SetVarsAsync(TestCalls.Set("", "e.one", "2"), TestCalls.WithDeadline);
-        var list = await Node.Events.ListEventsAsync(new ListEventsRequest { Subject = "var/cluster/e.one" }, TestCalls.WithDeadline);
+        var list = await Node.Events.ListEventsAsync(
+            new ListEventsRequest { Subject = "var/cluster/e.one" },
+            TestCalls.WithDeadline
+        );
 
         Assert.Equal(2, list.Events.Count);
         var last = list.Events[1];
@@ -33,11 +36,25 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
         }
 
         const string subject = "var/cluster/e.list";
-        var newest = await Node.Events.ListEventsAsync(new ListEventsRequest { Subject = subject, Limit = 2 }, TestCalls.WithDeadline);
+        var newest = await Node.Events.ListEventsAsync(
+            new ListEventsRequest { Subject = subject, Limit = 2 },
+            TestCalls.WithDeadline
+        );
         Assert.Equal(["3", "4"], newest.Events.Select(item => item.New));
-        var oldest = await Node.Events.ListEventsAsync(new ListEventsRequest { Subject = subject, Limit = 2, Since = StartPosition }, TestCalls.WithDeadline);
+        var oldest = await Node.Events.ListEventsAsync(
+            new ListEventsRequest
+            {
+                Subject = subject,
+                Limit = 2,
+                Since = StartPosition,
+            },
+            TestCalls.WithDeadline
+        );
         Assert.Equal(["0", "1"], oldest.Events.Select(item => item.New));
-        var next = await Node.Events.ListEventsAsync(new ListEventsRequest { Subject = subject, Since = oldest.Events[1].Position }, TestCalls.WithDeadline);
+        var next = await Node.Events.ListEventsAsync(
+            new ListEventsRequest { Subject = subject, Since = oldest.Events[1].Position },
+            TestCalls.WithDeadline
+        );
         Assert.Equal(["2", "3", "4"], next.Events.Select(item => item.New));
     }
 
@@ -49,11 +66,17 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [InlineData("", 1_001)]
     public async Task A_malformed_position_or_limit_is_refused(string since, int limit)
     {
-        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Events.ListEventsAsync(new ListEventsRequest { Since = since, Limit = limit }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+            await Node.Events.ListEventsAsync(new ListEventsRequest { Since = since, Limit = limit }, TestCalls.WithDeadline)
+        );
         if (since.Length > 0)
         {
-            await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () => EndAsync(Node.Events.WatchEvents(new WatchEventsRequest { Since = since }, TestCalls.WithDeadline)));
-            await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () => EndAsync(Node.Vars.WatchVars(new WatchVarsRequest { Since = since }, TestCalls.WithDeadline)));
+            await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () =>
+                EndAsync(Node.Events.WatchEvents(new WatchEventsRequest { Since = since }, TestCalls.WithDeadline))
+            );
+            await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () =>
+                EndAsync(Node.Vars.WatchVars(new WatchVarsRequest { Since = since }, TestCalls.WithDeadline))
+            );
         }
     }
 
@@ -61,7 +84,10 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task A_watch_from_now_on_sees_what_comes_after_it_began_and_nothing_before()
     {
         await Node.Vars.SetVarsAsync(TestCalls.Set("", "e.now", "1"), TestCalls.WithDeadline);
-        using var watch = Node.Events.WatchEvents(new WatchEventsRequest { Subject = "var/cluster/e.now" }, TestCalls.WithDeadline);
+        using var watch = Node.Events.WatchEvents(
+            new WatchEventsRequest { Subject = "var/cluster/e.now" },
+            TestCalls.WithDeadline
+        );
         await watch.ResponseHeadersAsync.WaitAsync(Within.DefaultTimeout);
         await Node.Vars.SetVarsAsync(TestCalls.Set("", "e.now", "2"), TestCalls.WithDeadline);
         Assert.Equal("2", (await watch.NextAsync(1))[0].New);
@@ -76,16 +102,26 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
         var request = new WatchEventsRequest { Subject = "var/group/busy/", Since = start };
         var watches = Enumerable.Range(0, 4).Select(_ => Node.Events.WatchEvents(request, TestCalls.WithDeadline)).ToList();
         var received = watches.Select(watch => watch.NextAsync(writers * each)).ToList();
-        var writing = Enumerable.Range(0, writers).Select(async writer =>
-        {
-            for (var i = 0; i < each; i++)
+        var writing = Enumerable
+            .Range(0, writers)
+            .Select(async writer =>
             {
-                await Node.Vars.SetVarsAsync(TestCalls.Set("group/busy", $"w{writer}", $"{i}"), TestCalls.WithDeadline);
-            }
-        });
+                for (var i = 0; i < each; i++)
+                {
+                    await Node.Vars.SetVarsAsync(TestCalls.Set("group/busy", $"w{writer}", $"{i}"), TestCalls.WithDeadline);
+                }
+            });
         await Task.WhenAll(writing);
 
-        var listed = await Node.Events.ListEventsAsync(new ListEventsRequest { Subject = request.Subject, Since = start, Limit = 1_000 }, TestCalls.WithDeadline);
+        var listed = await Node.Events.ListEventsAsync(
+            new ListEventsRequest
+            {
+                Subject = request.Subject,
+                Since = start,
+                Limit = 1_000,
+            },
+            TestCalls.WithDeadline
+        );
         Assert.Equal(writers * each, listed.Events.Count);
         foreach (var events in await Task.WhenAll(received))
         {
@@ -98,17 +134,29 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [Fact]
     public async Task A_watch_resumed_from_any_position_has_no_gap_and_no_repeat()
     {
-        var several = new SetVarsRequest { Scope = "group/resume", Vars = { Enumerable.Range(0, 5).Select(i => new VarAssignment { Key = $"k{i}", Json = "1" }) } };
+        var several = new SetVarsRequest
+        {
+            Scope = "group/resume",
+            Vars = { Enumerable.Range(0, 5).Select(i => new VarAssignment { Key = $"k{i}", Json = "1" }) },
+        };
         for (var i = 0; i < 3; i++)
         {
             await Node.Vars.SetVarsAsync(several, TestCalls.WithDeadline);
         }
 
-        var all = (await Node.Events.ListEventsAsync(new ListEventsRequest { Subject = "var/group/resume/", Since = StartPosition }, TestCalls.WithDeadline)).Events;
+        var all = (
+            await Node.Events.ListEventsAsync(
+                new ListEventsRequest { Subject = "var/group/resume/", Since = StartPosition },
+                TestCalls.WithDeadline
+            )
+        ).Events;
         Assert.Equal(15, all.Count);
         for (var from = 0; from < all.Count - 1; from++)
         {
-            using var watch = Node.Events.WatchEvents(new WatchEventsRequest { Subject = "var/group/resume/", Since = all[from].Position }, TestCalls.WithDeadline);
+            using var watch = Node.Events.WatchEvents(
+                new WatchEventsRequest { Subject = "var/group/resume/", Since = all[from].Position },
+                TestCalls.WithDeadline
+            );
             Assert.Equal(all.Skip(from + 1), await watch.NextAsync(all.Count - from - 1));
         }
     }
@@ -117,7 +165,10 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task A_position_that_this_node_has_not_reached_is_waited_for()
     {
         var applied = Node.Session.Store.Applied.Value;
-        using var watch = Node.Events.WatchEvents(new WatchEventsRequest { Since = $"1:{applied + 3}:{int.MaxValue}", Subject = "var/group/later/" }, TestCalls.WithDeadline);
+        using var watch = Node.Events.WatchEvents(
+            new WatchEventsRequest { Since = $"1:{applied + 3}:{int.MaxValue}", Subject = "var/group/later/" },
+            TestCalls.WithDeadline
+        );
         await watch.ResponseHeadersAsync.WaitAsync(Within.DefaultTimeout);
         var indexes = new List<long>();
         for (var i = 0; i < 6; i++)
@@ -134,7 +185,16 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
     {
         for (var i = 0; i < 800; i += 100)
         {
-            var set = new SetVarsRequest { Scope = "group/wide", Vars = { Enumerable.Range(i, 100).Select(k => new VarAssignment { Key = $"k{k:D3}", Json = $"\"{new string('x', 4_000)}\"" }) } };
+            var set = new SetVarsRequest
+            {
+                Scope = "group/wide",
+                Vars =
+                {
+                    Enumerable
+                        .Range(i, 100)
+                        .Select(k => new VarAssignment { Key = $"k{k:D3}", Json = $"\"{new string('x', 4_000)}\"" }),
+                },
+            };
             await Node.Vars.SetVarsAsync(set, TestCalls.WithDeadline);
             await Node.Vars.SetVarsAsync(set, TestCalls.WithDeadline);
         }
@@ -153,9 +213,7 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
     {
         using (call)
         {
-            while (await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Within.DefaultTimeout))
-            {
-            }
+            while (await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Within.DefaultTimeout)) { }
         }
     }
 }

@@ -19,10 +19,14 @@ public sealed class HealthTests
 
         await node.Host.ChangeAsync(() => InitFlow.RunAsync(node.Host, "demo", "", []));
         Assert.Equal(ServingStatus.Serving, await CheckAsync(local));
-        using var channel = GrpcChannel.ForAddress($"https://{node.Host.Address}", new GrpcChannelOptions
-        {
-            HttpHandler = GrpcTransport.MutualTls(() => node.Session.Identity.Certificate, (_, _, _, _) => true), DisposeHttpClient = true,
-        });
+        using var channel = GrpcChannel.ForAddress(
+            $"https://{node.Host.Address}",
+            new GrpcChannelOptions
+            {
+                HttpHandler = GrpcTransport.MutualTls(() => node.Session.Identity.Certificate, (_, _, _, _) => true),
+                DisposeHttpClient = true,
+            }
+        );
         var peer = new HealthClient(channel);
         Assert.Equal(ServingStatus.Serving, await CheckAsync(peer));
 

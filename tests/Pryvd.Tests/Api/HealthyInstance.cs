@@ -18,24 +18,48 @@ internal static class HealthyInstance
     /// <param name="on">Name of the node to place the instances on.</param>
     public static async Task PutAsync(TestNode node, string component, string more, int port, int count = 1, string on = "n1")
     {
-        var file = new ComponentFile { Name = "test.yaml", Yaml = $"component: {component}\ncommand: [/bin/x]\ncount: {count}\nports: {{ http: auto }}\n{more}" };
-        await new Components.ComponentsClient(node.Channel).ApplyComponentsAsync(new ApplyComponentsRequest { Files = { file } }, TestCalls.WithDeadline);
-        var self = node.Session.Store.Read().State.Nodes.Active.Single(item => item.Name == on);
-        var placements = Enumerable.Range(0, count).Select(ordinal => new Decision
+        var file = new ComponentFile
         {
-            Component = component,
-            Ordinal = ordinal,
-            Action = "place",
-            NodeId = self.Id.Value,
-            Ports = { ["http"] = port + ordinal },
-            Reason = "test",
-            ComponentVersion = 1,
-            NodeChanged = self.Changed.Value,
-        });
+            Name = "test.yaml",
+            Yaml = $"component: {component}\ncommand: [/bin/x]\ncount: {count}\nports: {{ http: auto }}\n{more}",
+        };
+        await new Components.ComponentsClient(node.Channel).ApplyComponentsAsync(
+            new ApplyComponentsRequest { Files = { file } },
+            TestCalls.WithDeadline
+        );
+        var self = node.Session.Store.Read().State.Nodes.Active.Single(item => item.Name == on);
+        var placements = Enumerable
+            .Range(0, count)
+            .Select(ordinal => new Decision
+            {
+                Component = component,
+                Ordinal = ordinal,
+                Action = "place",
+                NodeId = self.Id.Value,
+                Ports = { ["http"] = port + ordinal },
+                Reason = "test",
+                ComponentVersion = 1,
+                NodeChanged = self.Changed.Value,
+            });
         var placed = await CommitAsync(node, envelope => envelope.Decide = new Decide { Decisions = { placements } });
         Assert.Empty(placed.Refused);
-        var healthy = Enumerable.Range(0, count).Select(ordinal => new StatusRecord { Component = component, Ordinal = ordinal, Generation = placed.Index, SpecVersion = 1, State = "healthy" });
-        await CommitAsync(node, envelope => envelope.RecordStatuses = new RecordStatuses { Nodes = { new NodeStatuses { NodeId = self.Id.Value, Statuses = { healthy } } } });
+        var healthy = Enumerable
+            .Range(0, count)
+            .Select(ordinal => new StatusRecord
+            {
+                Component = component,
+                Ordinal = ordinal,
+                Generation = placed.Index,
+                SpecVersion = 1,
+                State = "healthy",
+            });
+        await CommitAsync(node, envelope => envelope.RecordStatuses = new RecordStatuses
+            {
+                Nodes =
+                {
+                    new NodeStatuses { NodeId = self.Id.Value, Statuses = { healthy } },
+                },
+            });
     }
 
     private static Task<CommandReply> CommitAsync(TestNode node, Action<CommandEnvelope> fill)

@@ -9,7 +9,12 @@ namespace Pryvd.Tests.Api;
 /// <summary>R9, O3: tests the job API on a leader.</summary>
 public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
 {
-    private static readonly OperateNodeRequest Drain = new() { Node = "n1", Action = "drain", Cause = "new disk" };
+    private static readonly OperateNodeRequest Drain = new()
+    {
+        Node = "n1",
+        Action = "drain",
+        Cause = "new disk",
+    };
 
     private TestNode Node => cluster.Node;
 
@@ -20,26 +25,39 @@ public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
         await HealthyInstance.PutAsync(Node, "stays", "home: anywhere\n", port: 20_000);
         var id = Assert.Single((await Node.Nodes.OperateNodeAsync(Drain, TestCalls.WithDeadline)).Versions);
         Assert.Equal(id, Assert.Single((await Node.Nodes.OperateNodeAsync(Drain, TestCalls.WithDeadline)).Versions));
-        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await Node.Jobs.RollNodesAsync(new RollNodesRequest { Run = "true" }, TestCalls.WithDeadline));
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
+            await Node.Jobs.RollNodesAsync(new RollNodesRequest { Run = "true" }, TestCalls.WithDeadline)
+        );
         Assert.Contains($"job {id} (drain", rejection.Status.Detail, StringComparison.Ordinal);
         var draining = (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node;
         Assert.Equal(("draining", false), (draining.State, draining.Drained));
 
-        Assert.Contains($"Job {id} (drain) is running", Assert.Single(NodeStatus.Create(Node.Host).Notices), StringComparison.Ordinal);
+        Assert.Contains(
+            $"Job {id} (drain) is running",
+            Assert.Single(NodeStatus.Create(Node.Host).Notices),
+            StringComparison.Ordinal
+        );
 
         using var watch = Node.Jobs.WatchJob(new WatchJobRequest { Id = id }, TestCalls.WithDeadline);
         var states = new List<Job>();
         while (await watch.ResponseStream.MoveNext(CancellationToken.None))
         {
             states.Add(watch.ResponseStream.Current.Job);
-            await (states.Count == 1 ? Node.Jobs.CancelJobAsync(new CancelJobRequest { Id = id }, TestCalls.WithDeadline).ResponseAsync : Task.CompletedTask);
+            await (
+                states.Count == 1
+                    ? Node.Jobs.CancelJobAsync(new CancelJobRequest { Id = id }, TestCalls.WithDeadline).ResponseAsync
+                    : Task.CompletedTask
+            );
         }
 
         Assert.Equal(("running", "cancelled"), (states[0].State, states[^1].State));
         var listed = (await Node.Jobs.ListJobsAsync(new ListJobsRequest(), TestCalls.WithDeadline)).Jobs[0];
         Assert.Equal(states[^1], listed);
         Assert.Equal(("drain", "node/n1", "new disk"), (listed.Kind, listed.Subjects.Single(), listed.Cause));
-        Assert.Equal("ready", (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node.State);
+        Assert.Equal(
+            "ready",
+            (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node.State
+        );
     }
 
     /// <summary>M13: while a node runs the first release, a drain works as it did in that release and can be repeated.</summary>
@@ -47,14 +65,27 @@ public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task While_a_node_does_not_support_jobs_a_drain_creates_no_job_and_a_roll_is_rejected()
     {
         await using var node = await TestNode.InitAsync();
-        await AppliedAsync(node, Make.Envelope(envelope => envelope.CreateToken = new CreateToken { Id = "t1", Hash = Make.TokenHash, Role = "observer", ExpiresMs = node.Session.Time.NowMs + 60_000 }));
+        await AppliedAsync(
+            node,
+            Make.Envelope(envelope =>
+                envelope.CreateToken = new CreateToken
+                {
+                    Id = "t1",
+                    Hash = Make.TokenHash,
+                    Role = "observer",
+                    ExpiresMs = node.Session.Time.NowMs + 60_000,
+                }
+            )
+        );
         await AppliedAsync(node, Make.Admit("t1", Make.Node("old", "id9", "", 9)));
 
         Assert.Empty((await node.Nodes.OperateNodeAsync(Drain, TestCalls.WithDeadline)).Versions);
         Assert.Empty((await node.Nodes.OperateNodeAsync(Drain, TestCalls.WithDeadline)).Versions);
         var drained = (await node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node;
         Assert.Equal(("draining", true), (drained.State, drained.Drained));
-        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await node.Jobs.RollNodesAsync(new RollNodesRequest { Run = "true" }, TestCalls.WithDeadline));
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
+            await node.Jobs.RollNodesAsync(new RollNodesRequest { Run = "true" }, TestCalls.WithDeadline)
+        );
         Assert.Contains("old (pryvd 0.1)", rejection.Status.Detail, StringComparison.Ordinal);
         Assert.Empty(node.Session.Store.Read().State.Jobs);
     }
@@ -62,24 +93,44 @@ public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [Fact]
     public async Task A_roll_that_is_invalid_or_matches_no_nodes_is_rejected()
     {
-        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Jobs.RollNodesAsync(new RollNodesRequest(), TestCalls.WithDeadline));
-        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Jobs.RollNodesAsync(new RollNodesRequest { Run = new string('x', 10_000) }, TestCalls.WithDeadline));
-        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Node.Jobs.RollNodesAsync(new RollNodesRequest { Reboot = true, Tags = { ["rack"] = "r9" } }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+            await Node.Jobs.RollNodesAsync(new RollNodesRequest(), TestCalls.WithDeadline)
+        );
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+            await Node.Jobs.RollNodesAsync(new RollNodesRequest { Run = new string('x', 10_000) }, TestCalls.WithDeadline)
+        );
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Node.Jobs.RollNodesAsync(
+                new RollNodesRequest { Reboot = true, Tags = { ["rack"] = "r9" } },
+                TestCalls.WithDeadline
+            )
+        );
         Assert.Contains("No node has rack=r9", rejection.Status.Detail, StringComparison.Ordinal);
-        rejection = await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Node.Jobs.RollNodesAsync(new RollNodesRequest { Reboot = true, Ignore = { "shpo" } }, TestCalls.WithDeadline));
+        rejection = await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Node.Jobs.RollNodesAsync(new RollNodesRequest { Reboot = true, Ignore = { "shpo" } }, TestCalls.WithDeadline)
+        );
         Assert.Contains("no component 'shpo' to ignore", rejection.Status.Detail, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_missing_or_finished_job_is_rejected_by_every_method()
     {
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Node.Jobs.GetJobAsync(new GetJobRequest { Id = 99 }, TestCalls.WithDeadline));
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Node.Jobs.CancelJobAsync(new CancelJobRequest { Id = 99 }, TestCalls.WithDeadline));
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Node.Jobs.ApproveJobAsync(new ApproveJobRequest { Id = -1 }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Node.Jobs.GetJobAsync(new GetJobRequest { Id = 99 }, TestCalls.WithDeadline)
+        );
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Node.Jobs.CancelJobAsync(new CancelJobRequest { Id = 99 }, TestCalls.WithDeadline)
+        );
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Node.Jobs.ApproveJobAsync(new ApproveJobRequest { Id = -1 }, TestCalls.WithDeadline)
+        );
         using var watch = Node.Jobs.WatchJob(new WatchJobRequest { Id = 99 }, TestCalls.WithDeadline);
         await TestCalls.AssertRejectedAsync(StatusCode.NotFound, () => watch.ResponseStream.MoveNext(CancellationToken.None));
     }
 
     private static async Task AppliedAsync(TestNode node, CommandEnvelope envelope) =>
-        Assert.Equal("ok", ((CommandReply)(await node.Session.ProposeAsync(envelope).WaitAsync(Within.DefaultTimeout)).Result!).Code);
+        Assert.Equal(
+            "ok",
+            ((CommandReply)(await node.Session.ProposeAsync(envelope).WaitAsync(Within.DefaultTimeout)).Result!).Code
+        );
 }

@@ -18,12 +18,27 @@ public sealed class MachineNoticesTests
         var state = world.State;
         foreach (var node in world.State.Nodes.Active)
         {
-            var tags = NodeWarnings.From([new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, "www.example.com", end.ToUnixTimeMilliseconds())]);
-            state = state with { Nodes = state.Nodes.Put(node with { ReportedWarnings = tags, Certificate = node.Certificate with { NotAfterMs = long.MaxValue } }) };
+            var tags = NodeWarnings.From([
+                new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, "www.example.com", end.ToUnixTimeMilliseconds()),
+            ]);
+            state = state with
+            {
+                Nodes = state.Nodes.Put(
+                    node with
+                    {
+                        ReportedWarnings = tags,
+                        Certificate = node.Certificate with { NotAfterMs = long.MaxValue },
+                    }
+                ),
+            };
         }
 
         var early = Assert.Single(NoticeList.Limit(MachineNotices.Collect(state, end.AddDays(-3).ToUnixTimeMilliseconds())));
-        Assert.StartsWith("The HTTPS certificate of www.example.com expires on 2027-01-05 and was not renewed", early.Text, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "The HTTPS certificate of www.example.com expires on 2027-01-05 and was not renewed",
+            early.Text,
+            StringComparison.Ordinal
+        );
         var late = Assert.Single(NoticeList.Limit(MachineNotices.Collect(state, end.AddDays(1).ToUnixTimeMilliseconds())));
         Assert.Equal((false, true), (early.IsOutage, late.IsOutage));
     }

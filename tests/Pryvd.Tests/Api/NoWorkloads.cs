@@ -15,11 +15,17 @@ internal sealed class NoWorkloads : IWorkloads
 
     public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) => throw NoComponents();
 
-    public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) => Task.FromResult(new ReadPartsReply());
+    public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) =>
+        Task.FromResult(new ReadPartsReply());
 
     public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) => throw NoComponents();
 
-    public Task ExecAsync(ProgramOrder order, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken over) => throw NoComponents();
+    public Task ExecAsync(
+        ProgramOrder order,
+        IAsyncStreamReader<ProgramInput> from,
+        IServerStreamWriter<ProgramOutput> to,
+        CancellationToken over
+    ) => throw NoComponents();
 
     public Task StopAllRunsAsync() => Task.CompletedTask;
 

@@ -16,7 +16,10 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
         var byId = await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = listed.Id }, TestCalls.WithDeadline);
 
         Assert.Equal(byName.Node, byId.Node);
-        Assert.Equal(("n1", "ready", Node.Host.Address, "dc1"), (byName.Node.Name, byName.Node.State, byName.Node.Address, byName.Node.Datacenter));
+        Assert.Equal(
+            ("n1", "ready", Node.Host.Address, "dc1"),
+            (byName.Node.Name, byName.Node.State, byName.Node.Address, byName.Node.Datacenter)
+        );
         Assert.Equal("r1", byName.Node.Tags["rack"]);
         Assert.Equal(("", "ready"), (byName.History[^1].From, byName.History[^1].To));
         Assert.True(byName.Node.CertificateExpiresMs > DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
@@ -29,15 +32,25 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task An_unknown_node_is_refused_by_every_method(string node, StatusCode expected)
     {
         var tag = new TagNodeRequest { Node = node, Set = { ["a"] = "b" } };
-        await TestCalls.AssertRejectedAsync(expected, async () => await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = node }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(expected, async () =>
+            await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = node }, TestCalls.WithDeadline)
+        );
         await TestCalls.AssertRejectedAsync(expected, async () => await Node.Nodes.TagNodeAsync(tag, TestCalls.WithDeadline));
-        await TestCalls.AssertRejectedAsync(expected, async () => await Node.Nodes.DecommissionNodeAsync(new DecommissionNodeRequest { Node = node }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(expected, async () =>
+            await Node.Nodes.DecommissionNodeAsync(new DecommissionNodeRequest { Node = node }, TestCalls.WithDeadline)
+        );
     }
 
     [Fact]
     public async Task Commissioning_settings_are_stored_for_the_node_name()
     {
-        var request = new CommissionNodeRequest { Name = "n7", Group = "db", Tags = { ["disk"] = "nvme" }, Vars = { ["port"] = "5432" } };
+        var request = new CommissionNodeRequest
+        {
+            Name = "n7",
+            Group = "db",
+            Tags = { ["disk"] = "nvme" },
+            Vars = { ["port"] = "5432" },
+        };
         Assert.Equal([1], (await Node.Nodes.CommissionNodeAsync(request, TestCalls.WithDeadline)).Versions);
         await Node.Vars.SetVarsAsync(TestCalls.Set("group/db", "engine", "\"pg\""), TestCalls.WithDeadline);
 
@@ -59,7 +72,9 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
         };
         foreach (var request in bad)
         {
-            await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Nodes.CommissionNodeAsync(request, TestCalls.WithDeadline));
+            await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+                await Node.Nodes.CommissionNodeAsync(request, TestCalls.WithDeadline)
+            );
         }
 
         Assert.False(Node.Session.Store.Read().State.Commissioned.ContainsKey("n8"));
@@ -68,18 +83,43 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [Fact]
     public async Task M12_duties_are_tags_with_fixed_names_and_values()
     {
-        Assert.Equal(["manager", "worker"], (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node.Duties);
-        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Set = { ["duty.router"] = "yes", ["duty.worker"] = "no" } }, TestCalls.WithDeadline);
-        Assert.Equal(["manager", "router"], (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node.Duties);
-        await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Remove = { "duty.router", "duty.worker" } }, TestCalls.WithDeadline);
+        Assert.Equal(
+            ["manager", "worker"],
+            (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node.Duties
+        );
+        await Node.Nodes.TagNodeAsync(
+            new TagNodeRequest { Node = "n1", Set = { ["duty.router"] = "yes", ["duty.worker"] = "no" } },
+            TestCalls.WithDeadline
+        );
+        Assert.Equal(
+            ["manager", "router"],
+            (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node.Duties
+        );
+        await Node.Nodes.TagNodeAsync(
+            new TagNodeRequest { Node = "n1", Remove = { "duty.router", "duty.worker" } },
+            TestCalls.WithDeadline
+        );
 
-        foreach (var (key, value, expected) in new[] { ("duty.log", "yes", "Did you mean 'duty.logs'?"), ("duty.logs", "on", "yes or no, not 'on'") })
+        foreach (
+            var (key, value, expected) in new[]
+            {
+                ("duty.log", "yes", "Did you mean 'duty.logs'?"),
+                ("duty.logs", "on", "yes or no, not 'on'"),
+            }
+        )
         {
-            var rejection = await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Set = { [key] = value } }, TestCalls.WithDeadline));
+            var rejection = await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+                await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Set = { [key] = value } }, TestCalls.WithDeadline)
+            );
             Assert.Contains(expected, rejection.Status.Detail);
         }
 
-        var last = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await Node.Nodes.CommissionNodeAsync(new CommissionNodeRequest { Name = "n1", Tags = { ["duty.manager"] = "no" } }, TestCalls.WithDeadline));
+        var last = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
+            await Node.Nodes.CommissionNodeAsync(
+                new CommissionNodeRequest { Name = "n1", Tags = { ["duty.manager"] = "no" } },
+                TestCalls.WithDeadline
+            )
+        );
         Assert.Contains("the only manager", last.Status.Detail);
     }
 
@@ -102,7 +142,11 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
         using var resumed = Node.Nodes.WatchNodes(new WatchNodesRequest { Since = start.Position }, TestCalls.WithDeadline);
         Assert.Equal(changes[^1], (await resumed.NextAsync(1))[0]);
 
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Remove = { "zone" } }, TestCalls.WithDeadline));
-        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1" }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1", Remove = { "zone" } }, TestCalls.WithDeadline)
+        );
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+            await Node.Nodes.TagNodeAsync(new TagNodeRequest { Node = "n1" }, TestCalls.WithDeadline)
+        );
     }
 }

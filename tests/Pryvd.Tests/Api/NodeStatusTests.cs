@@ -15,5 +15,6 @@ public sealed class NodeStatusTests
     [InlineData(300, 57, 1_000)]
     [InlineData(600, 61, 1_000)]
     [InlineData(60_000, 9_000, 60_000)]
-    public void The_recommended_timing_is_a_round_one(int presentMs, double entryMs, int recommendedMs) => Assert.Equal(recommendedMs, NodeStatus.RecommendedElection(presentMs, entryMs));
+    public void The_recommended_timing_is_a_round_one(int presentMs, double entryMs, int recommendedMs) =>
+        Assert.Equal(recommendedMs, NodeStatus.RecommendedElection(presentMs, entryMs));
 }

@@ -22,13 +22,16 @@ public sealed class NodeWarningTests
             new(NodeWarningKind.DataLeftBehind, "db/0.moved-7", Midnight),
             new(NodeWarningKind.DataLeftBehind, "db/1"),
         ];
-        var tags = TagSet.From(new Dictionary<string, string>
-        {
-            ["pryvd.guard"] = "0.4.0",
-            ["pryvd.copy"] = "10.0.0.9:7411",
-            ["pryvd.returned"] = "wiki,podman:shop",
-            ["pryvd.needs"] = "reboot,certificate:2027-01-05,https:www.example.com 1799107200,standby:db/0,data:db/0.moved-7 2027-01-05,data:db/1",
-        });
+        var tags = TagSet.From(
+            new Dictionary<string, string>
+            {
+                ["pryvd.guard"] = "0.4.0",
+                ["pryvd.copy"] = "10.0.0.9:7411",
+                ["pryvd.returned"] = "wiki,podman:shop",
+                ["pryvd.needs"] =
+                    "reboot,certificate:2027-01-05,https:www.example.com 1799107200,standby:db/0,data:db/0.moved-7 2027-01-05,data:db/1",
+            }
+        );
 
         Assert.Equal(tags, LegacyWarningTags.Encode(warnings));
         Assert.Equal(warnings, LegacyWarningTags.Decode(tags));
@@ -37,7 +40,9 @@ public sealed class NodeWarningTests
     [Fact]
     public void A_list_that_is_too_long_keeps_the_other_kinds_and_counts_the_folders_that_it_omits()
     {
-        var folders = Enumerable.Range(0, 150).Select(number => new NodeWarning(NodeWarningKind.DataLeftBehind, $"db/{number}.moved-1"));
+        var folders = Enumerable
+            .Range(0, 150)
+            .Select(number => new NodeWarning(NodeWarningKind.DataLeftBehind, $"db/{number}.moved-1"));
 
         var warnings = NodeWarnings.From(folders.Append(new NodeWarning(NodeWarningKind.StandbyOutdated, "db/0")));
 

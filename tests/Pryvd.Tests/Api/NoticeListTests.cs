@@ -9,8 +9,17 @@ public sealed class NoticeListTests
     [Fact]
     public void The_first_notices_of_each_kind_are_shown_and_the_rest_are_counted()
     {
-        var failing = Enumerable.Range(0, 500).Select(number => new Notice(AlertCode.InstanceDown, $"instance/web/{number}", $"web/{number} is failed.") { IsOutage = true });
-        var shown = NoticeList.Limit(failing.Append(new Notice(AlertCode.InstanceDown, "instance/db/0", "db/0 runs, but with its former file.")).Append(new Notice(AlertCode.DiskProblem, "node/n1", "The disk of n1 is full.")));
+        var failing = Enumerable
+            .Range(0, 500)
+            .Select(number => new Notice(AlertCode.InstanceDown, $"instance/web/{number}", $"web/{number} is failed.")
+            {
+                IsOutage = true,
+            });
+        var shown = NoticeList.Limit(
+            failing
+                .Append(new Notice(AlertCode.InstanceDown, "instance/db/0", "db/0 runs, but with its former file."))
+                .Append(new Notice(AlertCode.DiskProblem, "node/n1", "The disk of n1 is full."))
+        );
 
         Assert.Equal(13, shown.Count);
         Assert.Equal("490 more instances or components need attention; 'pryvd component list' shows them.", shown[10].Text);
@@ -21,7 +30,11 @@ public sealed class NoticeListTests
     [Fact]
     public void A_component_with_many_instances_hides_no_other()
     {
-        var failing = Enumerable.Range(0, 500).Select(number => $"batch/{number}").Append("database/0").Select(name => new Notice(AlertCode.InstanceDown, $"instance/{name}", $"{name} is failed.") { IsOutage = true });
+        var failing = Enumerable
+            .Range(0, 500)
+            .Select(number => $"batch/{number}")
+            .Append("database/0")
+            .Select(name => new Notice(AlertCode.InstanceDown, $"instance/{name}", $"{name} is failed.") { IsOutage = true });
         var shown = NoticeList.Limit(failing);
 
         Assert.Equal(["instance/database/0", ""], shown.Skip(9).Select(notice => notice.Subject));

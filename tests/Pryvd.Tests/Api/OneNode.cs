@@ -13,7 +13,9 @@ public sealed class OneNode : IAsyncLifetime
     public async Task InitializeAsync()
     {
         Node = await TestNode.InitAsync();
-        await Within.UntilAsync(() => Node.Session.Store.Read().State.Nodes.Active.Single() is var self && DiskCopies.StartsOf(self, self.Member) > 0);
+        await Within.UntilAsync(() =>
+            Node.Session.Store.Read().State.Nodes.Active.Single() is var self && DiskCopies.StartsOf(self, self.Member) > 0
+        );
     }
 
     public async Task DisposeAsync() => await Node.DisposeAsync();

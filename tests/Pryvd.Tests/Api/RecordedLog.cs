@@ -17,7 +17,8 @@ internal sealed class RecordedLog : ILogEventSink
 
     public IEnumerable<string> Lines => _lines;
 
-    public IEnumerable<string> InCategory(string category) => _lines.Where(line => line.Contains($"\"category\":\"{category}\"", StringComparison.Ordinal));
+    public IEnumerable<string> InCategory(string category) =>
+        _lines.Where(line => line.Contains($"\"category\":\"{category}\"", StringComparison.Ordinal));
 
     public void Emit(LogEvent logEvent)
     {

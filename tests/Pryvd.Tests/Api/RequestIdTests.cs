@@ -10,14 +10,23 @@ public class RequestIdTests
     [Fact]
     public void Every_request_with_an_id_is_deduplicated()
     {
-        var withId = typeof(SetVarsRequest).Assembly.GetTypes()
-            .Where(type => type.Namespace == typeof(SetVarsRequest).Namespace && type.Name.EndsWith("Request", StringComparison.Ordinal))
+        var withId = typeof(SetVarsRequest)
+            .Assembly.GetTypes()
+            .Where(type =>
+                type.Namespace == typeof(SetVarsRequest).Namespace && type.Name.EndsWith("Request", StringComparison.Ordinal)
+            )
             .Where(type => Descriptor(type)?.FindFieldByName("request_id") is not null)
             .ToList();
 
         Assert.NotEmpty(withId);
-        Assert.All(withId, type => Assert.True(type.IsAssignableTo(typeof(IIdentifiedRequest)), $"{type.Name} has a request_id, but is no {nameof(IIdentifiedRequest)}"));
+        Assert.All(withId, type =>
+            Assert.True(
+                type.IsAssignableTo(typeof(IIdentifiedRequest)),
+                $"{type.Name} has a request_id, but is no {nameof(IIdentifiedRequest)}"
+            )
+        );
     }
 
-    private static MessageDescriptor? Descriptor(Type type) => type.GetProperty("Descriptor")?.GetValue(null) as MessageDescriptor;
+    private static MessageDescriptor? Descriptor(Type type) =>
+        type.GetProperty("Descriptor")?.GetValue(null) as MessageDescriptor;
 }

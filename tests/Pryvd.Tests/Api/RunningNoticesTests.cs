@@ -2,8 +2,8 @@ using Pryv.Consensus;
 using Pryvd.Api;
 using Pryvd.Health;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
 using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Api;
@@ -27,8 +27,18 @@ public sealed class RunningNoticesTests
         // An occasional failed check is not reported, but the second condition lasts until an operator fixes it.
         world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, "503");
         Assert.Empty(All(world));
-        world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, $"{StatusReasons.HasRemovedUsers}no space left on device", StatusReason.RemovedUsersRemain);
-        Assert.Equal([$"core/1 is unhealthy: {StatusReasons.HasRemovedUsers}no space left on device; 'pryvd component explain core/1' says more."], All(world));
+        world.SetStatus(
+            new InstanceId("core", 1),
+            InstanceState.Unhealthy,
+            $"{StatusReasons.HasRemovedUsers}no space left on device",
+            StatusReason.RemovedUsersRemain
+        );
+        Assert.Equal(
+            [
+                $"core/1 is unhealthy: {StatusReasons.HasRemovedUsers}no space left on device; 'pryvd component explain core/1' says more.",
+            ],
+            All(world)
+        );
     }
 
     [Fact]
@@ -38,7 +48,12 @@ public sealed class RunningNoticesTests
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
         world.PutComponent(TestSpec.Create("core", 2));
         world.Settle();
-        world.SetStatus(new InstanceId("core", 1), InstanceState.Healthy, $"file a.conf {StatusReasons.FormerFile}: line 1: there is no variable 'x'", StatusReason.FormerFile);
+        world.SetStatus(
+            new InstanceId("core", 1),
+            InstanceState.Healthy,
+            $"file a.conf {StatusReasons.FormerFile}: line 1: there is no variable 'x'",
+            StatusReason.FormerFile
+        );
 
         Assert.Equal([$"core/1 runs, but file a.conf {StatusReasons.FormerFile}: line 1: there is no variable 'x'"], All(world));
         Assert.Empty(Outages(world));
@@ -74,11 +89,20 @@ public sealed class RunningNoticesTests
         world.Settle();
         world.SetState("n1", NodeState.Dead);
         var node = world.State.Nodes.Active.Single();
-        var state = world.State with { Nodes = world.State.Nodes.Put(node with { ReportedWarnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.Cloned, "10.0.0.9:7411")]) }) };
+        var state = world.State with
+        {
+            Nodes = world.State.Nodes.Put(
+                node with
+                {
+                    ReportedWarnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.Cloned, "10.0.0.9:7411")]),
+                }
+            ),
+        };
 
         Assert.Equal(
             "n1 is dead; core/0 cannot run before it is back. If that machine is permanently down, run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. The data of instances will be as old as the copy.",
-            Assert.Single(RunningNotices.Collect(state, world.Input.TimeMs)).Text);
+            Assert.Single(RunningNotices.Collect(state, world.Input.TimeMs)).Text
+        );
     }
 
     [Fact]
@@ -90,12 +114,18 @@ public sealed class RunningNoticesTests
         world.PutComponent(TestSpec.Create("any", 1));
         world.Settle();
         var node = world.State.Nodes.Active.Single();
-        var state = world.State with { Nodes = world.State.Nodes.Put(node with { OldDisk = new OldDisk(60_000, 120_000, new LogIndex(1_000_000)) }) };
+        var state = world.State with
+        {
+            Nodes = world.State.Nodes.Put(node with { OldDisk = new OldDisk(60_000, 120_000, new LogIndex(1_000_000)) }),
+        };
 
         Assert.Equal(
             "n1 came back 60 s ago with its disk as it was on 1970-01-01 00:01 UTC. The cluster has no newer data of core/0, so it continues with the old data. If you have newer data, stop the component and copy the data into homes/core/0 on that node.",
-            MachineNotices.Collect(state, 180_000).First().Text);
-        Assert.DoesNotContain(MachineNotices.Collect(state, 120_000 + 49 * 3_600_000), notice => notice.Text.Contains("came back", StringComparison.Ordinal));
+            MachineNotices.Collect(state, 180_000).First().Text
+        );
+        Assert.DoesNotContain(MachineNotices.Collect(state, 120_000 + 49 * 3_600_000), notice =>
+            notice.Text.Contains("came back", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -108,7 +138,10 @@ public sealed class RunningNoticesTests
         world.Settle();
         world.SetState("n1", NodeState.Dead);
 
-        Assert.Equal("n1 is dead; core/0, core/1 cannot run before it is back. If it never comes back, 'pryvd node decommission n1' removes it.", All(world).First());
+        Assert.Equal(
+            "n1 is dead; core/0, core/1 cannot run before it is back. If it never comes back, 'pryvd node decommission n1' removes it.",
+            All(world).First()
+        );
         Assert.Single(Outages(world));
 
         world.SetState("n1", NodeState.Decommissioned);
@@ -117,7 +150,12 @@ public sealed class RunningNoticesTests
         Assert.All(outages, outage => Assert.Contains("'pryvd component forget-data core/", outage, StringComparison.Ordinal));
 
         world.SetSaved(new InstanceId("core", 0), new InstanceId("core", 1));
-        Assert.Equal(["core/0, core/1 lost their data with a node that was removed from the cluster: 'pryvd backup restore --lost' restores the last backups on other nodes."], Outages(world));
+        Assert.Equal(
+            [
+                "core/0, core/1 lost their data with a node that was removed from the cluster: 'pryvd backup restore --lost' restores the last backups on other nodes.",
+            ],
+            Outages(world)
+        );
     }
 
     [Fact]
@@ -138,13 +176,26 @@ public sealed class RunningNoticesTests
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Create("nightly", 1, HomePolicy.Wait) with { Checks = [RunOnce.Check], Schedule = new ScheduleSpec("0 3 * * *", "UTC") });
+        world.PutComponent(
+            TestSpec.Create("nightly", 1, HomePolicy.Wait) with
+            {
+                Checks = [RunOnce.Check],
+                Schedule = new ScheduleSpec("0 3 * * *", "UTC"),
+            }
+        );
         world.Settle();
         world.SetState("n1", NodeState.Dead);
         var assignment = Assert.Single(world.State.Running.Assignments.All) with { Wanted = false };
-        var between = world.State with { Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(assignment) } };
+        var between = world.State with
+        {
+            Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(assignment) },
+        };
 
-        Assert.StartsWith("n1 is dead; nightly/0 cannot run before it is back.", RunningNotices.Collect(between, world.Input.TimeMs).Select(notice => notice.Text).First(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "n1 is dead; nightly/0 cannot run before it is back.",
+            RunningNotices.Collect(between, world.Input.TimeMs).Select(notice => notice.Text).First(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -152,15 +203,30 @@ public sealed class RunningNoticesTests
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Create("hourly", 1) with { Checks = [RunOnce.Check], Schedule = new ScheduleSpec("0 * * * *", "UTC") });
+        world.PutComponent(
+            TestSpec.Create("hourly", 1) with
+            {
+                Checks = [RunOnce.Check],
+                Schedule = new ScheduleSpec("0 * * * *", "UTC"),
+            }
+        );
         world.Settle();
         var assignment = Assert.Single(world.State.Running.Assignments.All) with { Wanted = false, ScheduleCheckedMs = 1_000 };
-        var between = world.State with { Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(assignment) } };
+        var between = world.State with
+        {
+            Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(assignment) },
+        };
         var due = CronSchedule.Next(assignment.Spec.Schedule!, assignment.ScheduleCheckedMs)!.Value;
 
         Assert.Empty(RunningNotices.Collect(between, due + 60_000));
         var notice = Assert.Single(RunningNotices.Collect(between, due + 600_000));
-        Assert.Equal((NoticeKind.Run, "hourly/0 was due 10 min ago and has not run; 'pryvd component explain hourly/0' says why. It runs once as soon as it can."), (notice.Kind, notice.Text));
+        Assert.Equal(
+            (
+                NoticeKind.Run,
+                "hourly/0 was due 10 min ago and has not run; 'pryvd component explain hourly/0' says why. It runs once as soon as it can."
+            ),
+            (notice.Kind, notice.Text)
+        );
     }
 
     /// <summary>S7: the previous primary waits for its node, but that is not an outage.</summary>
@@ -175,7 +241,11 @@ public sealed class RunningNoticesTests
         var primary = world.State.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!;
         world.State.Running.Assignments.All.ToList().ForEach(copy => world.SetStatus(copy.Instance, InstanceState.Healthy));
         world.SetState(world.State.Nodes.Find(primary.Node)!.Name, NodeState.Dead);
-        Assert.EndsWith("is dead and had the primary of db/0; another copy takes over.", Assert.Single(Outages(world)).Replace("db/0.1", "db/0", StringComparison.Ordinal), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "is dead and had the primary of db/0; another copy takes over.",
+            Assert.Single(Outages(world)).Replace("db/0.1", "db/0", StringComparison.Ordinal),
+            StringComparison.Ordinal
+        );
 
         world.Advance(TimeSpan.FromMinutes(1));
         world.Settle();
@@ -197,7 +267,9 @@ public sealed class RunningNoticesTests
         Assert.StartsWith("any/0 stops on this node until there is a quorum again", notice.Text, StringComparison.Ordinal);
     }
 
-    private static IEnumerable<string> All(PlanWorld world) => RunningNotices.Collect(world.State, world.Input.TimeMs).Select(notice => notice.Text);
+    private static IEnumerable<string> All(PlanWorld world) =>
+        RunningNotices.Collect(world.State, world.Input.TimeMs).Select(notice => notice.Text);
 
-    private static IEnumerable<string> Outages(PlanWorld world) => RunningNotices.Collect(world.State, world.Input.TimeMs).Where(notice => notice.IsOutage).Select(notice => notice.Text);
+    private static IEnumerable<string> Outages(PlanWorld world) =>
+        RunningNotices.Collect(world.State, world.Input.TimeMs).Where(notice => notice.IsOutage).Select(notice => notice.Text);
 }

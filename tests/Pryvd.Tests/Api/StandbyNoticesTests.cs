@@ -24,7 +24,11 @@ public sealed class StandbyNoticesTests
     {
         Assert.Empty(StandbyNotices.Collect(_world.State));
         _world.AddNode("n2", new NodeCapacity(8_000, 8_000));
-        Assert.StartsWith("The data of db/0 and 1 more is on only one machine", Assert.Single(StandbyNotices.Collect(_world.State)).Text, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "The data of db/0 and 1 more is on only one machine",
+            Assert.Single(StandbyNotices.Collect(_world.State)).Text,
+            StringComparison.Ordinal
+        );
 
         _world.Set("pryvd.standby", "\"0s\"");
         Assert.Empty(StandbyNotices.Collect(_world.State));

@@ -8,7 +8,12 @@ internal static class TestCalls
 {
     public static SetVarsRequest Set(string scope, string key, string json, bool secret = false, long? ifVersion = null)
     {
-        var assignment = new VarAssignment { Key = key, Json = json, Secret = secret };
+        var assignment = new VarAssignment
+        {
+            Key = key,
+            Json = json,
+            Secret = secret,
+        };
         if (ifVersion is { } version)
         {
             assignment.IfVersion = version;
@@ -34,7 +39,10 @@ internal static class TestCalls
         using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
         while (items.Count < count)
         {
-            Assert.True(await call.ResponseStream.MoveNext(deadline.Token), $"the stream ended after {items.Count} of {count} messages");
+            Assert.True(
+                await call.ResponseStream.MoveNext(deadline.Token),
+                $"the stream ended after {items.Count} of {count} messages"
+            );
             items.Add(call.ResponseStream.Current);
         }
 

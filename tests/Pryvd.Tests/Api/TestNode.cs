@@ -84,23 +84,58 @@ public sealed class TestNode : IAsyncDisposable
     internal Snapshots.SnapshotsClient Snapshots => new(Channel);
 
     /// <summary>Starts a node that is not in any cluster.</summary>
-    internal static async Task<TestNode> StartAsync(string name, WatchLimits? limits = null, bool withPort = false, StreamServer? streams = null, RemoteAccess? callers = null)
+    internal static async Task<TestNode> StartAsync(
+        string name,
+        WatchLimits? limits = null,
+        bool withPort = false,
+        StreamServer? streams = null,
+        RemoteAccess? callers = null
+    )
     {
         var node = new TestNode(name);
         var artifacts = ArtifactStore.Create(node.Host);
         new SessionTasks(node.Host, node.Leader, agent: null, () => []).Register();
-        node._peers = await PeerListener.StartAsync(node._listen, node.Host, node.Leader, artifacts, streams ?? StreamServer.None, node.Health, node._log.Log);
+        node._peers = await PeerListener.StartAsync(
+            node._listen,
+            node.Host,
+            node.Leader,
+            artifacts,
+            streams ?? StreamServer.None,
+            node.Health,
+            node._log.Log
+        );
         var plain = new Http1ConnectionListener();
-        node._local = LocalListener.Build(node._socket, node.Host, node.Leader, artifacts, node.Health, node._log.Log, plain.RouteByProtocol, limits);
+        node._local = LocalListener.Build(
+            node._socket,
+            node.Host,
+            node.Leader,
+            artifacts,
+            node.Health,
+            node._log.Log,
+            plain.RouteByProtocol,
+            limits
+        );
         node.Http = withPort ? FreePort() : null;
-        node._web = await WebServer.StartAsync(plain, node._local, new NodeMetrics(node.Host, node.Counts, node.Statsd), node.Http, node._log.Log, callers);
+        node._web = await WebServer.StartAsync(
+            plain,
+            node._local,
+            new NodeMetrics(node.Host, node.Counts, node.Statsd),
+            node.Http,
+            node._log.Log,
+            callers
+        );
         await node._local.StartAsync();
         await node.Host.StartAsync();
         return node;
     }
 
     /// <summary>Starts the first node of a new cluster and waits until it is the leader.</summary>
-    internal static async Task<TestNode> InitAsync(WatchLimits? limits = null, bool withPort = false, StreamServer? streams = null, RemoteAccess? callers = null)
+    internal static async Task<TestNode> InitAsync(
+        WatchLimits? limits = null,
+        bool withPort = false,
+        StreamServer? streams = null,
+        RemoteAccess? callers = null
+    )
     {
         var node = await StartAsync("n1", limits, withPort, streams, callers);
         await node.Host.ChangeAsync(() => InitFlow.RunAsync(node.Host, "demo", "", []));
@@ -109,11 +144,11 @@ public sealed class TestNode : IAsyncDisposable
     }
 
     /// <summary>Creates a channel on a separate connection, which has its own flow control.</summary>
-    internal GrpcChannel NewChannel() => GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions
-    {
-        HttpHandler = GrpcTransport.UnixSocket(_folder.In("pryvd.sock")),
-        DisposeHttpClient = true,
-    });
+    internal GrpcChannel NewChannel() =>
+        GrpcChannel.ForAddress(
+            "http://localhost",
+            new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(_folder.In("pryvd.sock")), DisposeHttpClient = true }
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -128,23 +163,24 @@ public sealed class TestNode : IAsyncDisposable
         _folder.Dispose();
     }
 
-    private DaemonOptions OptionsOf(string name) => new()
-    {
-        DataDir = Directory.CreateDirectory(_folder.In("data")).FullName,
-        IdentityDir = _folder.In("data/identity"),
-        Socket = _folder.In("pryvd.sock"),
-        SocketGroup = null,
-        Listen = _listen,
-        Advertise = null,
-        Name = name,
-        Datacenter = "dc1",
-        Group = "",
-        Tags = new Dictionary<string, string> { ["rack"] = "r1" },
-        LogLevel = LogEventLevel.Verbose,
-        LogFormat = LogFormat.Json,
-        Peers = [],
-        TokenFile = null,
-    };
+    private DaemonOptions OptionsOf(string name) =>
+        new()
+        {
+            DataDir = Directory.CreateDirectory(_folder.In("data")).FullName,
+            IdentityDir = _folder.In("data/identity"),
+            Socket = _folder.In("pryvd.sock"),
+            SocketGroup = null,
+            Listen = _listen,
+            Advertise = null,
+            Name = name,
+            Datacenter = "dc1",
+            Group = "",
+            Tags = new Dictionary<string, string> { ["rack"] = "r1" },
+            LogLevel = LogEventLevel.Verbose,
+            LogFormat = LogFormat.Json,
+            Peers = [],
+            TokenFile = null,
+        };
 
     private static IPEndPoint FreePort()
     {

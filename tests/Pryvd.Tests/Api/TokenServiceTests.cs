@@ -34,7 +34,11 @@ public sealed class TokenServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [Fact]
     public async Task A_retry_returns_the_token_that_was_recorded()
     {
-        var request = new CreateTokenRequest { RequestId = RequestIds.New(Node.Session.Store.Applied).ToString(), TtlSeconds = 600 };
+        var request = new CreateTokenRequest
+        {
+            RequestId = RequestIds.New(Node.Session.Store.Applied).ToString(),
+            TtlSeconds = 600,
+        };
         var first = await Node.Tokens.CreateTokenAsync(request, TestCalls.WithDeadline);
         var count = Node.Session.Store.Read().State.Tokens.Count;
         request.TtlSeconds = 1_200;
@@ -61,7 +65,9 @@ public sealed class TokenServiceTests(OneNode cluster) : IClassFixture<OneNode>
         set.RequestId = id;
         await Node.Vars.SetVarsAsync(set, TestCalls.WithDeadline);
 
-        await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await Node.Tokens.CreateTokenAsync(new CreateTokenRequest { RequestId = id }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
+            await Node.Tokens.CreateTokenAsync(new CreateTokenRequest { RequestId = id }, TestCalls.WithDeadline)
+        );
     }
 
     [Theory]
@@ -70,7 +76,8 @@ public sealed class TokenServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [InlineData(0, "king")]
     public async Task An_invalid_lifetime_or_role_is_rejected(long ttl, string role) =>
         await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
-            await Node.Tokens.CreateTokenAsync(new CreateTokenRequest { TtlSeconds = ttl, Role = role }, TestCalls.WithDeadline));
+            await Node.Tokens.CreateTokenAsync(new CreateTokenRequest { TtlSeconds = ttl, Role = role }, TestCalls.WithDeadline)
+        );
 
     [Theory]
     [InlineData(1)]
@@ -87,7 +94,9 @@ public sealed class TokenServiceTests(OneNode cluster) : IClassFixture<OneNode>
         var token = await Node.Tokens.CreateTokenAsync(new CreateTokenRequest(), TestCalls.WithDeadline);
         Assert.Equal("usable", (await ListedAsync(token.Id)).State);
 
-        Assert.True((await Node.Tokens.RevokeTokenAsync(new RevokeTokenRequest { Id = token.Id }, TestCalls.WithDeadline)).Index > 0);
+        Assert.True(
+            (await Node.Tokens.RevokeTokenAsync(new RevokeTokenRequest { Id = token.Id }, TestCalls.WithDeadline)).Index > 0
+        );
         var listed = await ListedAsync(token.Id);
         Assert.Equal("revoked", listed.State);
         Assert.Equal($"{Pryvd.Hosting.Libc.EffectiveUser()}@n1", listed.CreatedBy);
@@ -98,8 +107,12 @@ public sealed class TokenServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [InlineData("no name at all", StatusCode.InvalidArgument)]
     [InlineData("", StatusCode.InvalidArgument)]
     public async Task An_unknown_token_cannot_be_revoked(string id, StatusCode expected) =>
-        await TestCalls.AssertRejectedAsync(expected, async () => await Node.Tokens.RevokeTokenAsync(new RevokeTokenRequest { Id = id }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(expected, async () =>
+            await Node.Tokens.RevokeTokenAsync(new RevokeTokenRequest { Id = id }, TestCalls.WithDeadline)
+        );
 
     private async Task<TokenInfo> ListedAsync(string id) =>
-        (await Node.Tokens.ListTokensAsync(new ListTokensRequest(), TestCalls.WithDeadline)).Tokens.Single(token => token.Id == id);
+        (await Node.Tokens.ListTokensAsync(new ListTokensRequest(), TestCalls.WithDeadline)).Tokens.Single(token =>
+            token.Id == id
+        );
 }

@@ -18,13 +18,23 @@ public sealed class UserServiceTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task Users_are_added_found_listed_in_pages_and_removed()
     {
         await ApplyAsync("mail", 2);
-        var added = await Users.AddUsersAsync(Add("mail", "Zoë=mail/0", "zara=mail/1", "zeno=mail/0", "yan=mail/0"), TestCalls.WithDeadline);
+        var added = await Users.AddUsersAsync(
+            Add("mail", "Zoë=mail/0", "zara=mail/1", "zeno=mail/0", "yan=mail/0"),
+            TestCalls.WithDeadline
+        );
         Assert.Equal(["mail/0", "mail/1", "mail/0", "mail/0"], added.Users.Select(user => user.Instance));
 
-        var home = Assert.Single((await Users.GetUserAsync(new GetUserRequest { Name = "ZOE\u0308" }, TestCalls.WithDeadline)).Homes);
+        var home = Assert.Single(
+            (await Users.GetUserAsync(new GetUserRequest { Name = "ZOE\u0308" }, TestCalls.WithDeadline)).Homes
+        );
         Assert.Equal(("zoë", "mail/0", false), (home.User.Name, home.User.Instance, home.Healthy));
 
-        var request = new ListUsersRequest { Instance = "mail/0", Prefix = "z", PageSize = 1 };
+        var request = new ListUsersRequest
+        {
+            Instance = "mail/0",
+            Prefix = "z",
+            PageSize = 1,
+        };
         var first = await Users.ListUsersAsync(request, TestCalls.WithDeadline);
         request.PageToken = first.NextPageToken;
         var second = await Users.ListUsersAsync(request, TestCalls.WithDeadline);
@@ -32,7 +42,9 @@ public sealed class UserServiceTests(OneNode cluster) : IClassFixture<OneNode>
         Assert.Equal(("", 3L), (second.NextPageToken, first.Counts.Single().Users));
 
         await Users.RemoveUsersAsync(new RemoveUsersRequest { Component = "mail", Names = { "zoë" } }, TestCalls.WithDeadline);
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Users.GetUserAsync(new GetUserRequest { Name = "zoë", Component = "mail" }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Users.GetUserAsync(new GetUserRequest { Name = "zoë", Component = "mail" }, TestCalls.WithDeadline)
+        );
     }
 
     [Fact]
@@ -41,8 +53,13 @@ public sealed class UserServiceTests(OneNode cluster) : IClassFixture<OneNode>
         await ApplyAsync("again", 2);
         var request = Add("again", "ana=again/1");
         request.RequestId = RequestIds.New(Node.Session.Store.Applied).ToString();
-        Assert.Equal(await Users.AddUsersAsync(request, TestCalls.WithDeadline), await Users.AddUsersAsync(request, TestCalls.WithDeadline));
-        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await Users.AddUsersAsync(Add("again", "ana=again/0"), TestCalls.WithDeadline));
+        Assert.Equal(
+            await Users.AddUsersAsync(request, TestCalls.WithDeadline),
+            await Users.AddUsersAsync(request, TestCalls.WithDeadline)
+        );
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
+            await Users.AddUsersAsync(Add("again", "ana=again/0"), TestCalls.WithDeadline)
+        );
         Assert.Contains("again/1", rejection.Status.Detail, StringComparison.Ordinal);
     }
 
@@ -55,20 +72,30 @@ public sealed class UserServiceTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task An_invalid_user_is_rejected(string user, StatusCode expected)
     {
         await ApplyAsync("bad", 1);
-        await TestCalls.AssertRejectedAsync(expected, async () => await Users.AddUsersAsync(Add("bad", user), TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(expected, async () =>
+            await Users.AddUsersAsync(Add("bad", user), TestCalls.WithDeadline)
+        );
     }
 
     /// <summary>S9: without the rejection, the new user ana would be deleted together with the removed one.</summary>
     [Fact]
     public async Task A_stopped_instance_does_not_accept_a_user_whose_name_it_is_about_to_delete()
     {
-        await Node.Session.ProposeAsync(Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Known }));
+        await Node.Session.ProposeAsync(
+            Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Known })
+        );
         await ApplyAsync("left", 2, "hooks: { delete: [/bin/x] }");
         await Users.AddUsersAsync(Add("left", "ana=left/0", "ben=left/0"), TestCalls.WithDeadline);
         await Users.RemoveUsersAsync(new RemoveUsersRequest { Component = "left", Names = { "ana" } }, TestCalls.WithDeadline);
 
-        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () => await Users.AddUsersAsync(Add("left", "cleo=left/0", "ana=left/0"), TestCalls.WithDeadline));
-        Assert.Contains("left/0 is not running, and may still have data of the removed user ana", rejection.Status.Detail, StringComparison.Ordinal);
+        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
+            await Users.AddUsersAsync(Add("left", "cleo=left/0", "ana=left/0"), TestCalls.WithDeadline)
+        );
+        Assert.Contains(
+            "left/0 is not running, and may still have data of the removed user ana",
+            rejection.Status.Detail,
+            StringComparison.Ordinal
+        );
         var added = await Users.AddUsersAsync(Add("left", "cleo=left/0", "ana=left/1"), TestCalls.WithDeadline);
         Assert.Equal(["left/0", "left/1"], added.Users.Select(user => user.Instance));
     }
@@ -87,13 +114,38 @@ public sealed class UserServiceTests(OneNode cluster) : IClassFixture<OneNode>
         var changes = await watch.NextAsync(2);
         Assert.Equal([("a", true), ("c", false)], changes.Select(change => (change.User.Name, change.Removed)));
 
-        using var later = Users.WatchUsers(new WatchUsersRequest { Component = "seen", Since = now[2].Position }, TestCalls.WithDeadline);
+        using var later = Users.WatchUsers(
+            new WatchUsersRequest { Component = "seen", Since = now[2].Position },
+            TestCalls.WithDeadline
+        );
         Assert.Equal(changes, await later.NextAsync(2));
     }
 
-    private async Task ApplyAsync(string name, int count, string more = "") => await new Components.ComponentsClient(Node.Channel).ApplyComponentsAsync(
-        new ApplyComponentsRequest { Files = { new ComponentFile { Name = "test.yaml", Yaml = $"component: {name}\ncommand: [/bin/x]\ncount: {count}\n{more}\n" } } }, TestCalls.WithDeadline);
+    private async Task ApplyAsync(string name, int count, string more = "") =>
+        await new Components.ComponentsClient(Node.Channel).ApplyComponentsAsync(
+            new ApplyComponentsRequest
+            {
+                Files =
+                {
+                    new ComponentFile
+                    {
+                        Name = "test.yaml",
+                        Yaml = $"component: {name}\ncommand: [/bin/x]\ncount: {count}\n{more}\n",
+                    },
+                },
+            },
+            TestCalls.WithDeadline
+        );
 
     private static AddUsersRequest Add(string component, params string[] users) =>
-        new() { Component = component, Users = { users.Select(user => user.Split('=')).Select(fields => new NewUser { Name = fields[0], Instance = fields.ElementAtOrDefault(1) ?? "" }) } };
+        new()
+        {
+            Component = component,
+            Users =
+            {
+                users
+                    .Select(user => user.Split('='))
+                    .Select(fields => new NewUser { Name = fields[0], Instance = fields.ElementAtOrDefault(1) ?? "" }),
+            },
+        };
 }

@@ -8,7 +8,8 @@ internal static class Within
     /// <summary>Waits until another thread makes a condition true.</summary>
     /// <param name="condition">The condition.</param>
     /// <param name="timeout">Timeout for operations that are slow by design. The default is <see cref="DefaultTimeout"/>.</param>
-    public static Task UntilAsync(Func<bool> condition, TimeSpan? timeout = null) => UntilAsync(() => Task.FromResult(condition()), timeout);
+    public static Task UntilAsync(Func<bool> condition, TimeSpan? timeout = null) =>
+        UntilAsync(() => Task.FromResult(condition()), timeout);
 
     /// <summary>Repeats an asynchronous check until it returns true.</summary>
     public static async Task UntilAsync(Func<Task<bool>> condition, TimeSpan? timeout = null)

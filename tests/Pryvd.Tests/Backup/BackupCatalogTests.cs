@@ -36,7 +36,9 @@ public sealed class BackupCatalogTests : IDisposable
     public async Task A_restore_preserves_links_modes_and_names_that_are_not_UTF8()
     {
         await PrepareAsync();
-        await ShellAsync("mkdir sub; echo one >sub/one; chmod 640 sub/one; ln -s /etc/passwd out; ln sub/one two; truncate -s 1M holes; touch \"$(printf 'caf\\351')\"; mkfifo pipe");
+        await ShellAsync(
+            "mkdir sub; echo one >sub/one; chmod 640 sub/one; ln -s /etc/passwd out; ln sub/one two; truncate -s 1M holes; touch \"$(printf 'caf\\351')\"; mkfifo pipe"
+        );
 
         // Creating a device file requires root.
         await ShellAsync("mkdir many; cd many; seq 10000 | xargs touch; [ \"$(id -u)\" != 0 ] || mknod null c 1 3");
@@ -77,24 +79,36 @@ public sealed class BackupCatalogTests : IDisposable
     public async Task A_change_that_keeps_size_and_time_is_in_the_next_backup_of_one_moment()
     {
         await PrepareAsync();
-        await RunAsync(_folder.Path, "mkdir disk; truncate -s 1G image; mkfs.ext4 -q image; mount -o loop image disk; mkdir disk/home");
+        await RunAsync(
+            _folder.Path,
+            "mkdir disk; truncate -s 1G image; mkfs.ext4 -q image; mount -o loop image disk; mkdir disk/home"
+        );
         try
         {
             var request = new BackupTaskSpec
             {
-                Action = BackupTaskSpec.Save, Subject = "core/1", Tags = StoredBackup.TagsOf(Cluster, "n1", 7), Paths = ["."],
-                Beside = _folder.In("disk/beside"), Before = _folder.In("before"),
+                Action = BackupTaskSpec.Save,
+                Subject = "core/1",
+                Tags = StoredBackup.TagsOf(Cluster, "n1", 7),
+                Paths = ["."],
+                Beside = _folder.In("disk/beside"),
+                Before = _folder.In("before"),
             };
             var modified = DateTime.UtcNow;
             foreach (var content in new[] { "one", "two" })
             {
                 await File.WriteAllTextAsync(_folder.In("disk/home/data"), content);
                 File.SetLastWriteTimeUtc(_folder.In("disk/home/data"), modified);
-                var saving = new SnapshotBackup(new BackupWriter(Open(), _progress.Add), request, _folder.In("disk/home"), async (work, stop) =>
-                {
-                    await work(stop);
-                    return null;
-                });
+                var saving = new SnapshotBackup(
+                    new BackupWriter(Open(), _progress.Add),
+                    request,
+                    _folder.In("disk/home"),
+                    async (work, stop) =>
+                    {
+                        await work(stop);
+                        return null;
+                    }
+                );
                 Assert.NotNull((await saving.RunAsync(default)).Saved);
             }
 
@@ -115,12 +129,16 @@ public sealed class BackupCatalogTests : IDisposable
         await ShellAsync("echo one >one");
         var copy = await SaveAsync("core/1");
         var repository = _folder.In("place");
-        await File.WriteAllTextAsync(_folder.In("server"), $"cp -n {repository}-snapshots/* {repository}/snapshots/; exec /usr/lib/openssh/sftp-server");
+        await File.WriteAllTextAsync(
+            _folder.In("server"),
+            $"cp -n {repository}-snapshots/* {repository}/snapshots/; exec /usr/lib/openssh/sftp-server"
+        );
         await RunAsync(_folder.Path, "cp -r place/snapshots place-snapshots");
         var keeping = new Repository(
             "server",
             new Dictionary<string, string>(Key("right")) { [Repository.LocationVariable] = $"sftp:server:{repository}" },
-            ["-o", $"sftp.command=sh {_folder.In("server")}"]);
+            ["-o", $"sftp.command=sh {_folder.In("server")}"]
+        );
 
         await Assert.ThrowsAsync<ResticException>(() => new BackupCatalog(keeping).DeleteAsync([copy], _progress.Add, default));
 
@@ -136,12 +154,29 @@ public sealed class BackupCatalogTests : IDisposable
         await File.WriteAllBytesAsync($"{Home}/mapped", new byte[4096]);
         using var file = MemoryMappedFile.CreateFromFile($"{Home}/mapped");
         using var page = file.CreateViewAccessor();
-        var request = new BackupTaskSpec { Action = BackupTaskSpec.Save, Subject = "core/1", Tags = StoredBackup.TagsOf(Cluster, "n1", 7), Paths = ["."] };
-        await Assert.ThrowsAsync<IOException>(() => BackupProcess.SaveAsync(new BackupWriter(Open(), _progress.Add), request, Home, new FakeBackupHooks(async (save, stop) =>
+        var request = new BackupTaskSpec
         {
-            page.Write(0, (byte)1);
-            throw new IOException(await save(stop));
-        }), _progress.Add, default));
+            Action = BackupTaskSpec.Save,
+            Subject = "core/1",
+            Tags = StoredBackup.TagsOf(Cluster, "n1", 7),
+            Paths = ["."],
+        };
+        await Assert.ThrowsAsync<IOException>(() =>
+            BackupProcess.SaveAsync(
+                new BackupWriter(Open(), _progress.Add),
+                request,
+                Home,
+                new FakeBackupHooks(
+                    async (save, stop) =>
+                    {
+                        page.Write(0, (byte)1);
+                        throw new IOException(await save(stop));
+                    }
+                ),
+                _progress.Add,
+                default
+            )
+        );
         page.Write(0, (byte)2);
 
         var copy = await SaveAsync("core/1");
@@ -159,7 +194,11 @@ public sealed class BackupCatalogTests : IDisposable
         await ShellAsync("echo one >data");
         await SaveAsync("core/1");
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") } })
+        daemon
+            .On<ListVarsRequest>(_ => new ListVarsReply
+            {
+                Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") },
+            })
             .On<ListNodesRequest>(_ => new ListNodesReply { Nodes = { new Node { Name = node } } })
             .On<StatusRequest>(_ => new StatusReply { Cluster = "prod", ClusterId = "0a1b2c3d4e5f" })
             .On<ListComponentsRequest>(_ => new ListComponentsReply());
@@ -187,7 +226,11 @@ public sealed class BackupCatalogTests : IDisposable
         await SaveOfAsync("test-99999999", "core/1");
         await SaveOfAsync("test-99999999", "core/2");
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") } })
+        daemon
+            .On<ListVarsRequest>(_ => new ListVarsReply
+            {
+                Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") },
+            })
             .On<StatusRequest>(_ => new StatusReply { Cluster = "prod", ClusterId = "0a1b2c3d4e5f" })
             .On<TakeBackupRequest>(_ => new TakeBackupReply());
 
@@ -201,8 +244,16 @@ public sealed class BackupCatalogTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "backup", "forget", "core", "--yes");
 
         Assert.Contains("test-99999999 has 2", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.Equal([("core/2", "test-99999999"), ("core/1", "test-99999999")], (await new BackupCatalog(Open()).ListAsync(default)).Select(copy => (copy.Subject, copy.Cluster)));
-        Assert.Equal(0, (await CliRun.RunAsync(daemon, ["backup", "forget", "core/1", "--yes", "--cluster", "test-99999999", .. named])).ExitCode);
+        Assert.Equal(
+            [("core/2", "test-99999999"), ("core/1", "test-99999999")],
+            (await new BackupCatalog(Open()).ListAsync(default)).Select(copy => (copy.Subject, copy.Cluster))
+        );
+        Assert.Equal(
+            0,
+            (
+                await CliRun.RunAsync(daemon, ["backup", "forget", "core/1", "--yes", "--cluster", "test-99999999", .. named])
+            ).ExitCode
+        );
         Assert.Equal("core/2", Assert.Single(await new BackupCatalog(Open()).ListAsync(default)).Subject);
     }
 
@@ -215,7 +266,12 @@ public sealed class BackupCatalogTests : IDisposable
         var commandLines = new HashSet<string>();
         while (!saving.IsCompleted)
         {
-            commandLines.UnionWith(Process.GetProcessesByName("restic").Select(CommandOf).Where(line => line.Contains(Cluster, StringComparison.Ordinal)));
+            commandLines.UnionWith(
+                Process
+                    .GetProcessesByName("restic")
+                    .Select(CommandOf)
+                    .Where(line => line.Contains(Cluster, StringComparison.Ordinal))
+            );
             await Task.Yield();
         }
 
@@ -246,7 +302,9 @@ public sealed class BackupCatalogTests : IDisposable
         var wrong = await Assert.ThrowsAsync<ResticException>(() => new BackupCatalog(Open(key: "wrong")).ListAsync(default));
         Assert.Contains("The key does not open the backups", wrong.Message, StringComparison.Ordinal);
 
-        var missing = await Assert.ThrowsAsync<ResticException>(() => new BackupCatalog(BackupLocations.Open(_folder.In("nowhere"), Key("right"), 0)).ListAsync(default));
+        var missing = await Assert.ThrowsAsync<ResticException>(() =>
+            new BackupCatalog(BackupLocations.Open(_folder.In("nowhere"), Key("right"), 0)).ListAsync(default)
+        );
         Assert.Contains("check that it is mounted", missing.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(_folder.In("nowhere")));
     }
@@ -258,16 +316,30 @@ public sealed class BackupCatalogTests : IDisposable
         await ShellAsync("head -c 300000 /dev/urandom >data");
         var copy = await SaveAsync("core/1");
         await RunAsync(_folder.Path, "cp -r place flipped; cp -r place lacking");
-        var pack = Path.GetRelativePath(_folder.In("place"), new DirectoryInfo(_folder.In("place/data")).GetFiles("*", SearchOption.AllDirectories).MaxBy(file => file.Length)!.FullName);
+        var pack = Path.GetRelativePath(
+            _folder.In("place"),
+            new DirectoryInfo(_folder.In("place/data"))
+                .GetFiles("*", SearchOption.AllDirectories)
+                .MaxBy(file => file.Length)!
+                .FullName
+        );
         await RunAsync(_folder.In("flipped"), $"chmod +w {pack}; printf X | dd of={pack} seek=100000 bs=1 conv=notrunc 2>&1");
         File.Delete(Path.Combine(_folder.In("lacking"), pack));
 
         // restic retries for half a minute, in case the repository is only slow.
-        await Task.WhenAll(new[] { "flipped", "lacking" }.Select(async repository =>
-        {
-            await Assert.ThrowsAsync<ResticException>(() => new BackupRestorer(Open(repository: repository), _ => { }).RunAsync(copy.Id, _folder.In($"{repository}-back"), default));
-            Assert.False(Directory.Exists(_folder.In($"{repository}-back")));
-        }));
+        await Task.WhenAll(
+            new[] { "flipped", "lacking" }.Select(async repository =>
+            {
+                await Assert.ThrowsAsync<ResticException>(() =>
+                    new BackupRestorer(Open(repository: repository), _ => { }).RunAsync(
+                        copy.Id,
+                        _folder.In($"{repository}-back"),
+                        default
+                    )
+                );
+                Assert.False(Directory.Exists(_folder.In($"{repository}-back")));
+            })
+        );
     }
 
     [ResticFact]
@@ -279,13 +351,20 @@ public sealed class BackupCatalogTests : IDisposable
         var failure = await Assert.ThrowsAsync<ResticException>(() => SaveAsync("core/1", ".", "/proc/1/mem"));
         var incomplete = (await new BackupCatalog(Open()).ListAsync(default))[0];
         Assert.Equal(("core/1", true), (incomplete.Subject, incomplete.IsIncomplete));
-        Assert.Contains($"Backup {incomplete.ShortId} has all others and is marked as incomplete: ", failure.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"Backup {incomplete.ShortId} has all others and is marked as incomplete: ",
+            failure.Message,
+            StringComparison.Ordinal
+        );
         Assert.Contains("/proc/1/mem", failure.Message, StringComparison.Ordinal);
 
         await SaveAsync("core/1");
         await SaveAsync("core/2");
         await new BackupPruner(Open()).RunAsync(Cluster, "last=1", DateTimeOffset.UtcNow, default);
-        Assert.Equal([("core/2", false), ("core/1", false), ("core/1", true)], (await new BackupCatalog(Open()).ListAsync(default)).Select(copy => (copy.Subject, copy.IsIncomplete)));
+        Assert.Equal(
+            [("core/2", false), ("core/1", false), ("core/1", true)],
+            (await new BackupCatalog(Open()).ListAsync(default)).Select(copy => (copy.Subject, copy.IsIncomplete))
+        );
     }
 
     /// <summary>Operators cancel a backup that hangs on a bad disk, and such machines tend to crash.</summary>
@@ -295,9 +374,17 @@ public sealed class BackupCatalogTests : IDisposable
         await PrepareAsync();
         await ShellAsync("echo one >one");
         var good = await SaveAsync("core/1");
-        var request = new BackupTaskSpec { Action = BackupTaskSpec.Save, Subject = "core/1", Tags = StoredBackup.TagsOf(Cluster, "n1", 7), Paths = [".", "/proc/1/mem"] };
+        var request = new BackupTaskSpec
+        {
+            Action = BackupTaskSpec.Save,
+            Subject = "core/1",
+            Tags = StoredBackup.TagsOf(Cluster, "n1", 7),
+            Paths = [".", "/proc/1/mem"],
+        };
         using var cancel = new CancellationTokenSource();
-        var saving = new BackupWriter(Open(), line => cancel.CancelAfter(line.Contains("cannot be read", StringComparison.Ordinal) ? 0 : Timeout.Infinite));
+        var saving = new BackupWriter(Open(), line =>
+            cancel.CancelAfter(line.Contains("cannot be read", StringComparison.Ordinal) ? 0 : Timeout.Infinite)
+        );
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => saving.RunAsync(request, Home, null, cancel.Token));
 
@@ -310,7 +397,12 @@ public sealed class BackupCatalogTests : IDisposable
         await PrepareAsync();
         await ShellAsync("truncate -s 20G large");
 
-        var errors = await new Restic(Open()) { AbortsOnUnreadable = true }.RunAsync(["backup", "--json", "--tag", StoredBackup.TagOf(Cluster), "/proc/1/mem", Home], "/", _ => { }, default);
+        var errors = await new Restic(Open()) { AbortsOnUnreadable = true }.RunAsync(
+            ["backup", "--json", "--tag", StoredBackup.TagOf(Cluster), "/proc/1/mem", Home],
+            "/",
+            _ => { },
+            default
+        );
 
         Assert.Contains("/proc/1/mem", errors, StringComparison.Ordinal);
         Assert.Empty(await new BackupCatalog(Open()).ListAsync(default));
@@ -324,13 +416,32 @@ public sealed class BackupCatalogTests : IDisposable
         await ShellAsync("echo one >one");
         await SaveAsync("core/1");
         var made = new DateTimeOffset(2035, 3, 25, 2, 30, 0, TimeSpan.Zero);
-        var request = new BackupTaskSpec { Action = BackupTaskSpec.Save, Subject = "core/1", Tags = StoredBackup.TagsOf(Cluster, "n1", 7), Paths = [Home], Options = ["--repo", _folder.In("place")], TimeMs = made.ToUnixTimeMilliseconds() };
+        var request = new BackupTaskSpec
+        {
+            Action = BackupTaskSpec.Save,
+            Subject = "core/1",
+            Tags = StoredBackup.TagsOf(Cluster, "n1", 7),
+            Paths = [Home],
+            Options = ["--repo", _folder.In("place")],
+            TimeMs = made.ToUnixTimeMilliseconds(),
+        };
 
-        var environment = new Dictionary<string, string> { [BackupTaskSpec.Variable] = request.ToJson(), [Repository.KeyVariable] = "right" };
-        Assert.Equal(0, await BackupProcess.RunAsync(name => environment.GetValueOrDefault(name), _progress.Add, hooks: null, default));
+        var environment = new Dictionary<string, string>
+        {
+            [BackupTaskSpec.Variable] = request.ToJson(),
+            [Repository.KeyVariable] = "right",
+        };
+        Assert.Equal(
+            0,
+            await BackupProcess.RunAsync(name => environment.GetValueOrDefault(name), _progress.Add, hooks: null, default)
+        );
 
         await new BackupPruner(Open()).RunAsync(Cluster, "last=1", made.AddHours(1), default);
-        Assert.InRange(Assert.Single(await new BackupCatalog(Open()).ListAsync(default)).Time, made.AddSeconds(-1), made.AddMinutes(2));
+        Assert.InRange(
+            Assert.Single(await new BackupCatalog(Open()).ListAsync(default)).Time,
+            made.AddSeconds(-1),
+            made.AddMinutes(2)
+        );
     }
 
     /// <summary>Earlier releases stamped backups with the local time of the machine.</summary>
@@ -339,12 +450,27 @@ public sealed class BackupCatalogTests : IDisposable
     {
         await PrepareAsync();
         await ShellAsync("echo old >one");
-        await new BackupWriter(Open(), _progress.Add) { Now = () => DateTimeOffset.UtcNow.AddDays(400) }.RunAsync(new BackupTaskSpec { Action = BackupTaskSpec.Save, Subject = "core/1", Tags = StoredBackup.TagsOf(Cluster, "n1", 7), Paths = ["."] }, Home, null, default);
+        await new BackupWriter(Open(), _progress.Add) { Now = () => DateTimeOffset.UtcNow.AddDays(400) }.RunAsync(
+            new BackupTaskSpec
+            {
+                Action = BackupTaskSpec.Save,
+                Subject = "core/1",
+                Tags = StoredBackup.TagsOf(Cluster, "n1", 7),
+                Paths = ["."],
+            },
+            Home,
+            null,
+            default
+        );
         await ShellAsync("echo new >one");
         await SaveAsync("core/1");
         await new BackupPruner(Open()).RunAsync(Cluster, "last=1", DateTimeOffset.UtcNow, default);
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") } })
+        daemon
+            .On<ListVarsRequest>(_ => new ListVarsReply
+            {
+                Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") },
+            })
             .On<StatusRequest>(_ => new StatusReply { Cluster = "prod", ClusterId = "0a1b2c3d4e5f" });
 
         Assert.Equal(0, (await CliRun.RunAsync(daemon, "backup", "restore", "core/1", "--to", RestoreFolder)).ExitCode);
@@ -358,10 +484,21 @@ public sealed class BackupCatalogTests : IDisposable
     {
         await PrepareAsync();
         await ShellAsync("head -c 60000000 /dev/urandom >data");
-        await File.WriteAllTextAsync(_folder.In("server"), "{ head -c 20000000; while kill -0 $PPID; do sleep 0.1; done 2>/dev/null; } | /usr/lib/openssh/sftp-server");
-        var server = new Repository("the server", new Dictionary<string, string>(Key("right")) { [Repository.LocationVariable] = $"sftp:server:{_folder.In("place")}" }, ["-o", $"sftp.command=sh {_folder.In("server")}"]);
+        await File.WriteAllTextAsync(
+            _folder.In("server"),
+            "{ head -c 20000000; while kill -0 $PPID; do sleep 0.1; done 2>/dev/null; } | /usr/lib/openssh/sftp-server"
+        );
+        var server = new Repository(
+            "the server",
+            new Dictionary<string, string>(Key("right")) { [Repository.LocationVariable] = $"sftp:server:{_folder.In("place")}" },
+            ["-o", $"sftp.command=sh {_folder.In("server")}"]
+        );
 
-        var failure = await Assert.ThrowsAsync<ResticException>(() => new Restic(server) { IdleTimeout = TimeSpan.FromSeconds(1) }.RunAsync(["backup", "--json", "."], Home, _ => { }, default).WaitAsync(TimeSpan.FromSeconds(60)));
+        var failure = await Assert.ThrowsAsync<ResticException>(() =>
+            new Restic(server) { IdleTimeout = TimeSpan.FromSeconds(1) }
+                .RunAsync(["backup", "--json", "."], Home, _ => { }, default)
+                .WaitAsync(TimeSpan.FromSeconds(60))
+        );
 
         Assert.StartsWith("the server cannot be reached: no answer within 1 s", failure.Message, StringComparison.Ordinal);
     }
@@ -373,7 +510,17 @@ public sealed class BackupCatalogTests : IDisposable
         await PrepareAsync();
         await ShellAsync("echo one >one");
         await SaveAsync("core/1");
-        await Task.WhenAll(Enumerable.Range(0, 3).SelectMany(_ => new[] { SaveAsync("core/1") as Task, new BackupPruner(Open()).RunAsync(Cluster, "last=9", DateTimeOffset.UtcNow, default) }));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, 3)
+                .SelectMany(_ =>
+                    new[]
+                    {
+                        SaveAsync("core/1") as Task,
+                        new BackupPruner(Open()).RunAsync(Cluster, "last=9", DateTimeOffset.UtcNow, default),
+                    }
+                )
+        );
         Assert.Equal(4, (await new BackupCatalog(Open()).ListAsync(default)).Count);
     }
 
@@ -401,9 +548,15 @@ public sealed class BackupCatalogTests : IDisposable
         await PrepareAsync();
         await ShellAsync("head -c 30000000 /dev/urandom >data");
         await SaveAsync("core/1");
-        using var remote = await LockedAsync("exec unshare --uts --pid --fork --kill-child sh -c 'hostname elsewhere; restic --limit-download 3000 check --read-data & until ls $RESTIC_REPOSITORY/locks | grep -qE ^.{64}$; do :; done; kill -STOP $!; read word; kill -CONT $!; wait'");
+        using var remote = await LockedAsync(
+            "exec unshare --uts --pid --fork --kill-child sh -c 'hostname elsewhere; restic --limit-download 3000 check --read-data & until ls $RESTIC_REPOSITORY/locks | grep -qE ^.{64}$; do :; done; kill -STOP $!; read word; kill -CONT $!; wait'"
+        );
         var saving = new BackupWriter(Open(), _progress.Add).WaitAsync(default);
-        for (var waited = Stopwatch.StartNew(); !_progress.Any(message => message.Contains("waiting for another process", StringComparison.Ordinal));)
+        for (
+            var waited = Stopwatch.StartNew();
+            !_progress.Any(message => message.Contains("waiting for another process", StringComparison.Ordinal));
+
+        )
         {
             Assert.InRange(waited.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(60));
             await Task.Yield();
@@ -439,7 +592,10 @@ public sealed class BackupCatalogTests : IDisposable
         var page = await File.ReadAllTextAsync(Path.Combine(House.Repository.Root, "docs/backups.md"));
         var commands = page[page.IndexOf("export RESTIC_REPOSITORY", StringComparison.Ordinal)..].Split("```")[0];
         await File.WriteAllTextAsync(_folder.In("key"), "right\n");
-        var output = await RunAsync(_folder.Path, commands.Replace("/mnt/backups", _folder.In("place"), StringComparison.Ordinal));
+        var output = await RunAsync(
+            _folder.Path,
+            commands.Replace("/mnt/backups", _folder.In("place"), StringComparison.Ordinal)
+        );
         Assert.Contains("core/1", output, StringComparison.Ordinal);
         Assert.Equal("one\n", await File.ReadAllTextAsync(_folder.In("restored/one")));
     }
@@ -454,7 +610,9 @@ public sealed class BackupCatalogTests : IDisposable
         await RunAsync(_folder.Path, "mount -t tmpfs -o size=72m tmpfs disk");
         try
         {
-            var error = await Assert.ThrowsAsync<ResticException>(() => new BackupRestorer(Open(), _progress.Add).RunAsync(copy.Id, _folder.In("disk/back"), default));
+            var error = await Assert.ThrowsAsync<ResticException>(() =>
+                new BackupRestorer(Open(), _progress.Add).RunAsync(copy.Id, _folder.In("disk/back"), default)
+            );
             Assert.Contains("Not enough space for 11.4 MiB", error.Message, StringComparison.Ordinal);
             Assert.Empty(Directory.GetFileSystemEntries(_folder.In("disk")));
         }
@@ -488,10 +646,19 @@ public sealed class BackupCatalogTests : IDisposable
     /// <summary>Starts a restic script that takes an exclusive lock, and waits until the lock exists.</summary>
     private async Task<Process> LockedAsync(string script)
     {
-        var start = new ProcessStartInfo("/bin/sh", ["-c", script]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo("/bin/sh", ["-c", script])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         (start.Environment["RESTIC_REPOSITORY"], start.Environment["RESTIC_PASSWORD"]) = (_folder.In("place"), "right");
         var process = Process.Start(start)!;
-        for (var waited = Stopwatch.StartNew(); !Directory.GetFiles(_folder.In("place/locks")).Any(lockFile => Path.GetFileName(lockFile).Length == 64);)
+        for (
+            var waited = Stopwatch.StartNew();
+            !Directory.GetFiles(_folder.In("place/locks")).Any(lockFile => Path.GetFileName(lockFile).Length == 64);
+
+        )
         {
             Assert.InRange(waited.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(60));
             await Task.Yield();
@@ -504,7 +671,8 @@ public sealed class BackupCatalogTests : IDisposable
 
     private static Dictionary<string, string> Key(string key) => new() { [Repository.KeyVariable] = key };
 
-    private Repository Open(string key = "right", string repository = "place") => BackupLocations.Open(_folder.In(repository), Key(key), rate: 0);
+    private Repository Open(string key = "right", string repository = "place") =>
+        BackupLocations.Open(_folder.In(repository), Key(key), rate: 0);
 
     private async Task PrepareAsync()
     {
@@ -518,42 +686,68 @@ public sealed class BackupCatalogTests : IDisposable
     private Task<StoredBackup> SaveOfAsync(string cluster, string subject) => SaveAsync(subject, () => { }, [], cluster);
 
     /// <param name="before">Simulates writes of the instance just before its files are read.</param>
-    private Task<StoredBackup> SaveAsync(string subject, Action before, params string[] paths) => SaveAsync(subject, before, paths, Cluster);
+    private Task<StoredBackup> SaveAsync(string subject, Action before, params string[] paths) =>
+        SaveAsync(subject, before, paths, Cluster);
 
     private async Task<StoredBackup> SaveAsync(string subject, Action before, string[] paths, string cluster)
     {
-        var request = new BackupTaskSpec { Action = BackupTaskSpec.Save, Subject = subject, Tags = StoredBackup.TagsOf(cluster, "n1", 7), Paths = paths.Length == 0 ? ["."] : paths };
-        await BackupProcess.SaveAsync(new BackupWriter(Open(), _progress.Add), BackupTaskSpec.Parse(request.ToJson()), Home, new FakeBackupHooks((save, stop) =>
+        var request = new BackupTaskSpec
         {
-            before();
-            return save(stop);
-        }), _progress.Add, default);
+            Action = BackupTaskSpec.Save,
+            Subject = subject,
+            Tags = StoredBackup.TagsOf(cluster, "n1", 7),
+            Paths = paths.Length == 0 ? ["."] : paths,
+        };
+        await BackupProcess.SaveAsync(
+            new BackupWriter(Open(), _progress.Add),
+            BackupTaskSpec.Parse(request.ToJson()),
+            Home,
+            new FakeBackupHooks(
+                (save, stop) =>
+                {
+                    before();
+                    return save(stop);
+                }
+            ),
+            _progress.Add,
+            default
+        );
         return (await new BackupCatalog(Open()).ListAsync(default))[0];
     }
 
-    private Task<string> FetchAsync(string copy) => new BackupRestorer(Open(), _progress.Add).RunAsync(copy, RestoreFolder, default);
+    private Task<string> FetchAsync(string copy) =>
+        new BackupRestorer(Open(), _progress.Add).RunAsync(copy, RestoreFolder, default);
 
     /// <summary>
     /// Lists type, mode, size, link count, name and link target of every entry in a folder, followed by a hash of the file
     /// contents.
     /// </summary>
-    private static Task<string> ListingAsync(string folder) => RunAsync(folder, "find . -mindepth 1 \\( -type d -printf '%y %m %p\\n' -o -printf '%y %m %s %n %p %l\\n' \\) | LC_ALL=C sort | od -c; find . -type f -print0 | LC_ALL=C sort -z | xargs -0 cat | sha256sum");
+    private static Task<string> ListingAsync(string folder) =>
+        RunAsync(
+            folder,
+            "find . -mindepth 1 \\( -type d -printf '%y %m %p\\n' -o -printf '%y %m %s %n %p %l\\n' \\) | LC_ALL=C sort | od -c; find . -type f -print0 | LC_ALL=C sort -z | xargs -0 cat | sha256sum"
+        );
 
     private Task<string> ShellAsync(string script) => RunAsync(Home, script);
 
     private static async Task<string> RunAsync(string folder, string script)
     {
-        using var shell = Process.Start(new ProcessStartInfo("/bin/sh", ["-ec", script]) { WorkingDirectory = folder, RedirectStandardOutput = true })!;
+        using var shell = Process.Start(
+            new ProcessStartInfo("/bin/sh", ["-ec", script]) { WorkingDirectory = folder, RedirectStandardOutput = true }
+        )!;
         var output = await shell.StandardOutput.ReadToEndAsync();
         await shell.WaitForExitAsync();
         Assert.Equal(0, shell.ExitCode);
         return output;
     }
 
-    private sealed class FakeBackupHooks(Func<Func<CancellationToken, Task<string>>, CancellationToken, Task<string>> during) : IBackupHooks
+    private sealed class FakeBackupHooks(Func<Func<CancellationToken, Task<string>>, CancellationToken, Task<string>> during)
+        : IBackupHooks
     {
-        public Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel) => during(save, cancel);
+        public Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel) =>
+            during(save, cancel);
 
-        public Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel) => throw new NotSupportedException();
+        public Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel) =>
+            throw new NotSupportedException();
     }
 }

@@ -31,12 +31,26 @@ public sealed class BackupScheduleTests
         state = state with
         {
             Backups = state.Backups.Add(BackupSettings.Scheduled, Ms("2031-06-01T03:00")).Add("core/0", Ms("2031-06-01T03:00")),
-            Cluster = new ClusterInfo { Id = "c", Name = "c", Epoch = Pryv.Consensus.Epoch.First, ClusterVersion = 2, AuthorityCertificate = default!, WrappedKeys = default!, RecoveryPublicKey = default!, TimeSetBackMs = Ms("2026-06-01T12:00") },
+            Cluster = new ClusterInfo
+            {
+                Id = "c",
+                Name = "c",
+                Epoch = Pryv.Consensus.Epoch.First,
+                ClusterVersion = 2,
+                AuthorityCertificate = default!,
+                WrappedKeys = default!,
+                RecoveryPublicKey = default!,
+                TimeSetBackMs = Ms("2026-06-01T12:00"),
+            },
             TimeMs = Ms("2026-06-02T03:00"),
         };
         Assert.False(BackupSchedule.IsDue(state, Ms("2026-06-02T02:59")));
         Assert.True(BackupSchedule.IsDue(state, Ms("2026-06-02T03:00")));
-        Assert.Contains("no recent backup of core/0", BackupSchedule.FindError(state with { TimeMs = Ms("2026-06-03T03:00") }, Core), StringComparison.Ordinal);
+        Assert.Contains(
+            "no recent backup of core/0",
+            BackupSchedule.FindError(state with { TimeMs = Ms("2026-06-03T03:00") }, Core),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -44,12 +58,24 @@ public sealed class BackupScheduleTests
     {
         var state = State("0 3 * * *", set: "2026-05-01T12:00");
         Assert.Null(BackupSchedule.FindError(state with { TimeMs = Ms("2026-05-03T02:59") }, Core));
-        Assert.Contains("no recent backup of core/0", BackupSchedule.FindError(state with { TimeMs = Ms("2026-05-03T03:00") }, Core), StringComparison.Ordinal);
+        Assert.Contains(
+            "no recent backup of core/0",
+            BackupSchedule.FindError(state with { TimeMs = Ms("2026-05-03T03:00") }, Core),
+            StringComparison.Ordinal
+        );
 
         var saved = state with { Backups = state.Backups.Add("core/0", Ms("2026-05-02T03:05")), TimeMs = Ms("2026-05-04T02:59") };
         Assert.Null(BackupSchedule.FindError(saved, Core));
-        Assert.Contains("is not a valid schedule", BackupSchedule.FindError(State("61 3 * * *", set: "2026-05-01T12:00"), Core), StringComparison.Ordinal);
-        Assert.Contains("is never due", BackupSchedule.FindError(State("0 3 31 2 *", set: "2026-05-01T12:00"), Core), StringComparison.Ordinal);
+        Assert.Contains(
+            "is not a valid schedule",
+            BackupSchedule.FindError(State("61 3 * * *", set: "2026-05-01T12:00"), Core),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "is never due",
+            BackupSchedule.FindError(State("0 3 31 2 *", set: "2026-05-01T12:00"), Core),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>A backup that was only due, or that is in a previous repository, does not count.</summary>
@@ -57,11 +83,21 @@ public sealed class BackupScheduleTests
     public void The_summary_covers_only_backups_in_the_current_repository()
     {
         var state = State("0 3 * * *", set: "2026-05-01T12:00");
-        var started = state with { Backups = state.Backups.Add(BackupSettings.Scheduled, Ms("2026-05-02T03:00")).Add("core/0", Ms("2026-04-30T03:00")) };
+        var started = state with
+        {
+            Backups = state.Backups.Add(BackupSettings.Scheduled, Ms("2026-05-02T03:00")).Add("core/0", Ms("2026-04-30T03:00")),
+        };
         Assert.Equal("in /backups, none yet", BackupSchedule.Summary(started, ["cluster", "core/0"]));
 
-        var saved = started with { Backups = started.Backups.Add("cluster", Ms("2026-05-02T03:01")), TimeMs = Ms("2026-05-03T03:00") };
-        Assert.Equal("in /backups, the last one 2026-05-02 03:01 UTC, none yet of core/0", BackupSchedule.Summary(saved, ["cluster", "core/0"]));
+        var saved = started with
+        {
+            Backups = started.Backups.Add("cluster", Ms("2026-05-02T03:01")),
+            TimeMs = Ms("2026-05-03T03:00"),
+        };
+        Assert.Equal(
+            "in /backups, the last one 2026-05-02 03:01 UTC, none yet of core/0",
+            BackupSchedule.Summary(saved, ["cluster", "core/0"])
+        );
         Assert.Equal("in /backups, the last one 2026-05-02 03:01 UTC", BackupSchedule.Summary(saved, ["cluster"]));
     }
 
@@ -71,26 +107,33 @@ public sealed class BackupScheduleTests
     [InlineData(BackupSettings.RateKey, "\"fast\"", "bytes a second")]
     [InlineData(BackupSettings.ToKey, "7", "must be a text")]
     public void An_invalid_setting_is_rejected_with_an_example(string key, string json, string reason) =>
-        Assert.Contains(reason, SettingRule.Validate(new VarName(VarScope.Cluster, key), json, secret: false, CommandVersions.Second), StringComparison.Ordinal);
+        Assert.Contains(
+            reason,
+            SettingRule.Validate(new VarName(VarScope.Cluster, key), json, secret: false, CommandVersions.Second),
+            StringComparison.Ordinal
+        );
 
-    private static long Ms(string time) => DateTimeOffset.Parse($"{time}Z", System.Globalization.CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
+    private static long Ms(string time) =>
+        DateTimeOffset.Parse($"{time}Z", System.Globalization.CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
 
-    private static ClusterState State(string cron, string set) => ClusterState.Empty with
-    {
-        Vars = VarTable.Empty.Put(Var(BackupSettings.ToKey, "/backups", set)).Put(Var(BackupSettings.ScheduleKey, cron, set)),
-        TimeMs = Ms(set),
-    };
+    private static ClusterState State(string cron, string set) =>
+        ClusterState.Empty with
+        {
+            Vars = VarTable.Empty.Put(Var(BackupSettings.ToKey, "/backups", set)).Put(Var(BackupSettings.ScheduleKey, cron, set)),
+            TimeMs = Ms(set),
+        };
 
-    private static ExtraVar Var(string key, string value, string set) => new()
-    {
-        Name = new VarName(VarScope.Cluster, key),
-        Value = Utf8Text.From($"\"{value}\""),
-        Sealed = Google.Protobuf.ByteString.Empty,
-        Deleted = false,
-        Version = 1,
-        OldestVersion = 1,
-        Index = Pryv.Consensus.LogIndex.Zero,
-        TimeMs = Ms(set),
-        Actor = new Actor("n1", 0, 1),
-    };
+    private static ExtraVar Var(string key, string value, string set) =>
+        new()
+        {
+            Name = new VarName(VarScope.Cluster, key),
+            Value = Utf8Text.From($"\"{value}\""),
+            Sealed = Google.Protobuf.ByteString.Empty,
+            Deleted = false,
+            Version = 1,
+            OldestVersion = 1,
+            Index = Pryv.Consensus.LogIndex.Zero,
+            TimeMs = Ms(set),
+            Actor = new Actor("n1", 0, 1),
+        };
 }

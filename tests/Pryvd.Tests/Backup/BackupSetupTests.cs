@@ -39,10 +39,20 @@ public sealed class BackupSetupTests : IAsyncLifetime
     [ResticFact]
     public async Task A_new_repository_gets_nightly_backups_unless_the_schedule_is_none()
     {
-        Assert.Contains("each night", (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("place"))).Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains(_daemon.RequestsOf<SetVarsRequest>().Last().Vars, item => item is { Key: BackupSettings.ScheduleKey, Json: "\"0 3 * * *\"" });
+        Assert.Contains(
+            "each night",
+            (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("place"))).Out.ToString(),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(_daemon.RequestsOf<SetVarsRequest>().Last().Vars, item =>
+            item is { Key: BackupSettings.ScheduleKey, Json: "\"0 3 * * *\"" }
+        );
 
-        Assert.Contains("There are no automatic backups", (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("other"), "--schedule", "none")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "There are no automatic backups",
+            (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("other"), "--schedule", "none")).Out.ToString(),
+            StringComparison.Ordinal
+        );
         Assert.DoesNotContain(_daemon.RequestsOf<SetVarsRequest>().Last().Vars, item => item.Key == BackupSettings.ScheduleKey);
     }
 
@@ -63,7 +73,10 @@ public sealed class BackupSetupTests : IAsyncLifetime
         Assert.InRange(Stopwatch.GetElapsedTime(began), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(30));
 
         unresponsive.Stop();
-        _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { StoredVar(BackupSettings.ToKey, server), StoredVar(BackupSettings.PasswordKey, "key") } });
+        _daemon.On<ListVarsRequest>(_ => new ListVarsReply
+        {
+            Vars = { StoredVar(BackupSettings.ToKey, server), StoredVar(BackupSettings.PasswordKey, "key") },
+        });
         foreach (var command in new[] { "list", "setup" })
         {
             run = await CliRun.RunAsync(_daemon, "backup", command);
@@ -81,7 +94,11 @@ public sealed class BackupSetupTests : IAsyncLifetime
     public async Task A_folder_that_had_to_be_created_is_reported()
     {
         var made = await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("plcae"));
-        Assert.Contains($"the folder {_folder.In("plcae")} did not exist and was created", made.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            $"the folder {_folder.In("plcae")} did not exist and was created",
+            made.Error.ToString(),
+            StringComparison.Ordinal
+        );
 
         Directory.CreateDirectory(_folder.In("place"));
         Assert.Equal("", (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("place"))).Error.ToString());
@@ -102,7 +119,10 @@ public sealed class BackupSetupTests : IAsyncLifetime
     [ResticFact]
     public async Task A_repository_that_cannot_be_created_leaves_the_settings_unchanged()
     {
-        _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { StoredVar(BackupSettings.ToKey, "/former"), StoredVar(BackupSettings.PasswordKey, "old") } });
+        _daemon.On<ListVarsRequest>(_ => new ListVarsReply
+        {
+            Vars = { StoredVar(BackupSettings.ToKey, "/former"), StoredVar(BackupSettings.PasswordKey, "old") },
+        });
         var run = await CliRun.RunAsync(_daemon, "backup", "setup", "local:/proc/no-place", "--keep", "last=3");
 
         Assert.Equal(1, run.ExitCode);
@@ -110,7 +130,11 @@ public sealed class BackupSetupTests : IAsyncLifetime
         Assert.Equal(["\"/former\"", "\"old\""], sets[^1].Vars.Select(item => item.Json));
         Assert.Equal([false, true], sets[^1].Vars.Select(item => item.Secret));
         Assert.Equal(BackupSettings.KeepKey, Assert.Single(_daemon.RequestsOf<DeleteVarRequest>()).Key);
-        Assert.Contains(ExtraVar.Unquote(sets[0].Vars.Single(item => item.Key == BackupSettings.PasswordKey).Json), run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            ExtraVar.Unquote(sets[0].Vars.Single(item => item.Key == BackupSettings.PasswordKey).Json),
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [ResticFact]
@@ -128,7 +152,18 @@ public sealed class BackupSetupTests : IAsyncLifetime
         Assert.All(set, item => Assert.True(item.Secret || !item.Json.Contains("s3cr3t", StringComparison.Ordinal)));
 
         // The stored variables are enough to open the repository again, without passing its address.
-        _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { set.Select(item => new Var { Key = item.Key, Json = item.Json, Secret = item.Secret }) } });
+        _daemon.On<ListVarsRequest>(_ => new ListVarsReply
+        {
+            Vars =
+            {
+                set.Select(item => new Var
+                {
+                    Key = item.Key,
+                    Json = item.Json,
+                    Secret = item.Secret,
+                }),
+            },
+        });
         var list = await CliRun.RunAsync(_daemon, "backup", "list");
         Assert.Equal((0, "note: there are no such backups.\n"), (list.ExitCode, list.Error.ToString()));
         Assert.Equal(0, (await CliRun.RunAsync(_daemon, "backup", "setup", "--rate", "1MiB")).ExitCode);
@@ -147,5 +182,11 @@ public sealed class BackupSetupTests : IAsyncLifetime
         Assert.Equal(shown, BackupLocations.Open(repository, new Dictionary<string, string>(), rate: 0).Location);
     }
 
-    private static Var StoredVar(string key, string value) => new() { Key = key, Json = $"\"{value}\"", Secret = key == BackupSettings.PasswordKey };
+    private static Var StoredVar(string key, string value) =>
+        new()
+        {
+            Key = key,
+            Json = $"\"{value}\"",
+            Secret = key == BackupSettings.PasswordKey,
+        };
 }

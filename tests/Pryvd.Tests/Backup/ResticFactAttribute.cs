@@ -24,5 +24,6 @@ internal sealed class ResticFactAttribute : FactAttribute
         }
     }
 
-    private static bool IsResticInstalled() => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Any(folder => File.Exists(Path.Combine(folder, "restic")));
+    private static bool IsResticInstalled() =>
+        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Any(folder => File.Exists(Path.Combine(folder, "restic")));
 }

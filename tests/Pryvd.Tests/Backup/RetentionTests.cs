@@ -19,10 +19,21 @@ public sealed class RetentionTests
     [InlineData("", "0 3 * * *", null)]
     public void The_last_copy_is_deleted_when_the_policy_keeps_newer_ones_in_its_place(string keep, string schedule, string? end)
     {
-        var settings = new BackupSettings { To = "", Schedule = schedule, ScheduleSetMs = 0, Keep = keep, Rate = 0 };
+        var settings = new BackupSettings
+        {
+            To = "",
+            Schedule = schedule,
+            ScheduleSetMs = 0,
+            Keep = keep,
+            Rate = 0,
+        };
         DateTimeOffset[] made = [Now.AddDays(-22), Now.AddDays(-1), Now.AddHours(-1)];
 
-        Assert.Equal(end, EndOf(settings, [.. made.Select(time => Copy("core/0", time))])?.ToString("yyyy-MM-dd HH:mm", System.Globalization.CultureInfo.InvariantCulture));
+        Assert.Equal(
+            end,
+            EndOf(settings, [.. made.Select(time => Copy("core/0", time))])
+                ?.ToString("yyyy-MM-dd HH:mm", System.Globalization.CultureInfo.InvariantCulture)
+        );
     }
 
     /// <summary>core/0 is saved, core/1 exists without scheduled backups, core/2 was scaled away, and old/0 was deleted.</summary>
@@ -35,9 +46,18 @@ public sealed class RetentionTests
     {
         var random = new Random(keep.Length);
         string[] subjects = ["cluster", "core/0", "core/1", "core/2", "old/0", "user/old/ana"];
-        var copies = subjects.SelectMany(subject => Enumerable.Range(0, 20).Select(_ => Copy(subject, Now.AddHours(-random.Next(9_000))))).ToList();
+        var copies = subjects
+            .SelectMany(subject => Enumerable.Range(0, 20).Select(_ => Copy(subject, Now.AddHours(-random.Next(9_000)))))
+            .ToList();
         var original = copies.Select(copy => copy.Id).ToHashSet();
-        var settings = new BackupSettings { To = "", Schedule = "0 3 * * *", ScheduleSetMs = 0, Keep = keep, Rate = 0 };
+        var settings = new BackupSettings
+        {
+            To = "",
+            Schedule = "0 3 * * *",
+            ScheduleSetMs = 0,
+            Keep = keep,
+            Rate = 0,
+        };
         var predicted = Retention.ExpiryTimes(settings, copies, Subjects, Now);
 
         var deleted = new Dictionary<string, DateTimeOffset>();
@@ -51,7 +71,10 @@ public sealed class RetentionTests
             }
         }
 
-        Assert.Equal(predicted.OrderBy(item => item.Key), deleted.Where(item => original.Contains(item.Key)).OrderBy(item => item.Key));
+        Assert.Equal(
+            predicted.OrderBy(item => item.Key),
+            deleted.Where(item => original.Contains(item.Key)).OrderBy(item => item.Key)
+        );
         Assert.Equal(["core/1"], copies.Where(copy => original.Contains(copy.Id)).Select(copy => copy.Subject).Distinct());
     }
 
@@ -75,24 +98,49 @@ public sealed class RetentionTests
     public void The_oldest_backup_stays_while_a_rule_has_unused_slots()
     {
         var first = new DateTimeOffset(2027, 1, 4, 3, 0, 0, TimeSpan.Zero);
-        var settings = new BackupSettings { To = "", Schedule = "0 3 * * *", ScheduleSetMs = 0, Keep = BackupSettings.DefaultKeep, Rate = 0 };
+        var settings = new BackupSettings
+        {
+            To = "",
+            Schedule = "0 3 * * *",
+            ScheduleSetMs = 0,
+            Keep = BackupSettings.DefaultKeep,
+            Rate = 0,
+        };
 
         var times = Retention.ExpiryTimes(settings, [Copy("core/0", first)], Subjects, first);
 
         Assert.Equal(new DateTimeOffset(2027, 6, 1, 3, 0, 0, TimeSpan.Zero), Assert.Single(times).Value);
     }
 
-    private static BackupSubjects Subjects => BackupSubjects.Create([new InstanceId("core", 0)], [new InstanceId("core", 1), new InstanceId("core", 3)]);
+    private static BackupSubjects Subjects =>
+        BackupSubjects.Create([new InstanceId("core", 0)], [new InstanceId("core", 1), new InstanceId("core", 3)]);
 
-    private static StoredBackup Copy(string subject, DateTimeOffset time) => new($"{Guid.NewGuid():N}", subject, "prod", "n1", 1, time, null);
+    private static StoredBackup Copy(string subject, DateTimeOffset time) =>
+        new($"{Guid.NewGuid():N}", subject, "prod", "n1", 1, time, null);
 
     private static DateTimeOffset? EndOf(BackupSettings settings, StoredBackup[] copies) =>
-        Retention.ExpiryTimes(settings, copies, Subjects, Now) is var times && times.Count == copies.Length ? times.Values.Max() : null;
+        Retention.ExpiryTimes(settings, copies, Subjects, Now) is var times && times.Count == copies.Length
+            ? times.Values.Max()
+            : null;
 
     [Theory]
     [InlineData("daily=7 weekly=4", 211)]
     [InlineData("yearly=9999", null)]
     [InlineData("", null)]
     public void A_removed_user_is_remembered_as_long_as_a_backup_can_exist(string keep, int? days) =>
-        Assert.Equal(days, RetentionSpan.Longest(new BackupSettings { To = "/backups", Schedule = "0 3 * * *", ScheduleSetMs = 0, Keep = keep, Rate = 0 })?.Days);
+        Assert.Equal(
+            days,
+            RetentionSpan
+                .Longest(
+                    new BackupSettings
+                    {
+                        To = "/backups",
+                        Schedule = "0 3 * * *",
+                        ScheduleSetMs = 0,
+                        Keep = keep,
+                        Rate = 0,
+                    }
+                )
+                ?.Days
+        );
 }

@@ -34,7 +34,10 @@ public sealed class SharedFolderTests
             return folder.In(name);
         }
 
-        Assert.Equal(SharedFolder.FingerprintOf(CreateRepository("a", "one")), SharedFolder.FingerprintOf(CreateRepository("b", "one")));
+        Assert.Equal(
+            SharedFolder.FingerprintOf(CreateRepository("a", "one")),
+            SharedFolder.FingerprintOf(CreateRepository("b", "one"))
+        );
         Assert.NotEqual(SharedFolder.FingerprintOf(folder.In("a")), SharedFolder.FingerprintOf(CreateRepository("c", "two")));
         Assert.Null(SharedFolder.FingerprintOf(folder.In("none")));
         Assert.Null(SharedFolder.FingerprintOf("relative"));

@@ -29,13 +29,17 @@ public sealed class TreeCopyTests : IDisposable
     {
         var (first, count) = (Number("TREE_SEED", fallback: 1), Number("TREE_SEEDS", fallback: SeedsInCi));
         var failed = new ConcurrentQueue<string>();
-        await Parallel.ForEachAsync(Enumerable.Range(first, count), new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (seed, _) =>
-        {
-            if (await FindDifferencesAsync(seed) is { Length: > 0 } differences)
+        await Parallel.ForEachAsync(
+            Enumerable.Range(first, count),
+            new ParallelOptions { MaxDegreeOfParallelism = 4 },
+            async (seed, _) =>
             {
-                failed.Enqueue($"make e2e-trees SEED={seed}\n{differences}");
+                if (await FindDifferencesAsync(seed) is { Length: > 0 } differences)
+                {
+                    failed.Enqueue($"make e2e-trees SEED={seed}\n{differences}");
+                }
             }
-        });
+        );
         Assert.True(failed.IsEmpty, $"{failed.Count} of {count} copies differ from their source:\n{string.Join('\n', failed)}");
     }
 
@@ -87,10 +91,16 @@ public sealed class TreeCopyTests : IDisposable
         }
     }
 
-    private static int Number(string variable, int fallback) => int.TryParse(Environment.GetEnvironmentVariable(variable), out var number) ? number : fallback;
+    private static int Number(string variable, int fallback) =>
+        int.TryParse(Environment.GetEnvironmentVariable(variable), out var number) ? number : fallback;
 
     private static Process Start(params string[] arguments) =>
-        Process.Start(new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Script), .. arguments]) { RedirectStandardOutput = true })!;
+        Process.Start(
+            new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Script), .. arguments])
+            {
+                RedirectStandardOutput = true,
+            }
+        )!;
 
     private static async Task<string> RunAsync(params string[] arguments)
     {

@@ -19,7 +19,10 @@ internal readonly record struct Cost(TimeSpan Time, long Bytes)
 
     public override string ToString() => $"{Time.TotalMilliseconds:N0} ms and {Bytes / 1024.0 / 1024:N1} MiB";
 
-    private static TimeSpan Now() => ClockGetTime(ThreadCpuClock, out var now) == 0 ? TimeSpan.FromSeconds(now.Seconds) + TimeSpan.FromMicroseconds(now.Nanoseconds / 1_000.0) : throw new InvalidOperationException("no time of the thread");
+    private static TimeSpan Now() =>
+        ClockGetTime(ThreadCpuClock, out var now) == 0
+            ? TimeSpan.FromSeconds(now.Seconds) + TimeSpan.FromMicroseconds(now.Nanoseconds / 1_000.0)
+            : throw new InvalidOperationException("no time of the thread");
 
     [DllImport("libc", EntryPoint = "clock_gettime")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

@@ -20,13 +20,13 @@ using Pryvd.Guard;
 using Pryvd.Guard.Containers;
 using Pryvd.Guard.Protocol;
 using Pryvd.Hosting;
-using Pryvd.ServiceDns;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Users;
 using Pryvd.Peers;
 using Pryvd.Rpc;
+using Pryvd.ServiceDns;
 using Pryvd.Tests.Api;
 using Pryvd.Tests.Cli;
 using Pryvd.Tests.House;
@@ -79,7 +79,10 @@ public sealed partial class WaysInTests : IAsyncLifetime
             await input.AssertRejected();
             var (time, bytes) = (Stopwatch.GetElapsedTime(began), GC.GetTotalAllocatedBytes(precise: true) - before);
             Assert.True(time < MaxTime && bytes < MaxAllocatedBytes, $"{input.Name}: {time} and {bytes} bytes");
-            rows.Append(CultureInfo.InvariantCulture, $"| {input.Name} | {input.Limit} | {Math.Max(1, time.TotalMilliseconds):N0} ms | {Math.Max(0.1, bytes / 1024.0 / 1024):N1} MiB |\n");
+            rows.Append(
+                CultureInfo.InvariantCulture,
+                $"| {input.Name} | {input.Limit} | {Math.Max(1, time.TotalMilliseconds):N0} ms | {Math.Max(0.1, bytes / 1024.0 / 1024):N1} MiB |\n"
+            );
         }
 
         if (isWritten)
@@ -91,43 +94,113 @@ public sealed partial class WaysInTests : IAsyncLifetime
     }
 
     private IEnumerable<Input> Inputs() =>
-    [
-        new("settings of a node", $"{Number(ConfigFile.MaxLength)} characters", () => RunSync(() => Assert.NotEmpty(DaemonConfiguration.Check(Text("settings", ConfigFile.MaxLength)).Errors))),
-        new("component files, compose files, units, crontabs and templates", Size(ComposeFolder.MaxBytes), () => CommandAsync("component", "plan", Text("component", ComposeFolder.MaxBytes))),
-        new("a file of variables", Size(VarFile.MaxBytes), () => CommandAsync("var", "import", SparseFile("variables", VarFile.MaxBytes))),
-        new("the value of a variable", Size(VarText.MaxValueBytes), () => CommandAsync("var", "set", $"a=@{Text("value", VarText.MaxValueBytes)}")),
-        new("a line in a list of users", $"{Number(UserImport.MaxLine)} characters", () => CommandAsync("user", "add", "--file", Text("users", UserImport.MaxLine))),
-        new("tokens and keys in files", Size(BoundedText.MaxSecret), () => Assert.ThrowsAsync<CliException>(() => BoundedText.FromFile(Text("token", BoundedText.MaxSecret), BoundedText.MaxSecret, CancellationToken.None))),
-        new("certificates and tokens for HTTP", Size(HttpToken.MaxFileBytes), () => RunSync(() => Assert.Throws<StartupException>(() => HttpToken.ReadAll(Text("tokens", HttpToken.MaxFileBytes))))),
-        new("a snapshot", "what its first page says", () => Assert.ThrowsAsync<OfflineSnapshotException>(async () =>
-            await new OfflineSnapshots(TimeProvider.System).Restore(new RestoreRequest(SparseFile("snapshot", 512 << 20), _folder.In("restored"), null, "", null, null), CancellationToken.None))),
-        new("a list of machines", Size(MachineList.MaxBytes), () => RunSync(() => Assert.Contains("too long", MachineList.Read(Encoding.UTF8.GetBytes("[" + new string(' ', Times * MachineList.MaxBytes))).Error, StringComparison.Ordinal))),
-        new("a request on the local socket", Size(LocalListener.MaxMessageBytes), SocketAsync),
-        new("a request over HTTP", Size(WebServer.MaxBodyBytes), HttpAsync),
-        new("the names in a request over HTTP", "32 KiB", HeadersAsync),
-        new("a request of a stranger on the peer port", Size(PeerProtocol.MaxMessageBytes), UnauthenticatedPeerAsync),
-        new("a message on the guard's socket", Size(GuardFrames.MaxMessageBytes), () => RunSync(() => Assert.Throws<GuardException>(() => GuardFrames.LengthAt(BitConverter.GetBytes(Times * GuardFrames.MaxMessageBytes))))),
-        new("an answer of a container engine", Size(EngineResponse.MaxJsonBytes), () => RunSync(() => Assert.Throws<EngineException>(() => EngineResponse.Read(new Zeros("HTTP/1.1 200 OK\r\n\r\n", Times * (long)EngineResponse.MaxJsonBytes), "a").Json()))),
-        new("a question over DNS", Size(DnsServer.MaxQueryBytes), () => RunSync(() => Assert.True(DnsQuery.Parse(new byte[Times * DnsServer.MaxQueryBytes]) is not { Error: DnsResult.Ok }))),
-        new("an archive, unpacked", $"{UnpackLimits.Default.Ratio} times its size, {Size(UnpackLimits.Default.FreeBytes)} in any case", () => RunSync(Unpack)),
-        new("what an image says of itself", Size(ImageArchive.MaxManifestBytes), () => RunSync(() => Assert.Throws<InvalidDataException>(() => ImageArchive.IdOf(Image())))),
-        new("the name of a variable", $"{Names.MaxKey} characters", () => TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () => await _node.Vars.SetVarsAsync(TestCalls.Set("", new string('a', Times * Names.MaxKey), "1"), TestCalls.WithDeadline))),
-        new("the name of a component", $"{SpecLimits.NameCharacters} characters", () => RunSync(() => Assert.False(SpecRules.IsComponentName(new string('a', Times * SpecLimits.NameCharacters))))),
-        new("the name of a user", $"{UserName.MaxBytes} bytes", () => RunSync(() => Assert.Null(UserName.Parse(new string('a', Times * UserName.MaxBytes), out _)))),
-    ];
+        [
+            new("settings of a node", $"{Number(ConfigFile.MaxLength)} characters", () =>
+                RunSync(() => Assert.NotEmpty(DaemonConfiguration.Check(Text("settings", ConfigFile.MaxLength)).Errors))
+            ),
+            new("component files, compose files, units, crontabs and templates", Size(ComposeFolder.MaxBytes), () =>
+                CommandAsync("component", "plan", Text("component", ComposeFolder.MaxBytes))
+            ),
+            new("a file of variables", Size(VarFile.MaxBytes), () =>
+                CommandAsync("var", "import", SparseFile("variables", VarFile.MaxBytes))
+            ),
+            new("the value of a variable", Size(VarText.MaxValueBytes), () =>
+                CommandAsync("var", "set", $"a=@{Text("value", VarText.MaxValueBytes)}")
+            ),
+            new("a line in a list of users", $"{Number(UserImport.MaxLine)} characters", () =>
+                CommandAsync("user", "add", "--file", Text("users", UserImport.MaxLine))
+            ),
+            new("tokens and keys in files", Size(BoundedText.MaxSecret), () =>
+                Assert.ThrowsAsync<CliException>(() =>
+                    BoundedText.FromFile(Text("token", BoundedText.MaxSecret), BoundedText.MaxSecret, CancellationToken.None)
+                )
+            ),
+            new("certificates and tokens for HTTP", Size(HttpToken.MaxFileBytes), () =>
+                RunSync(() => Assert.Throws<StartupException>(() => HttpToken.ReadAll(Text("tokens", HttpToken.MaxFileBytes))))
+            ),
+            new("a snapshot", "what its first page says", () =>
+                Assert.ThrowsAsync<OfflineSnapshotException>(async () =>
+                    await new OfflineSnapshots(TimeProvider.System).Restore(
+                        new RestoreRequest(SparseFile("snapshot", 512 << 20), _folder.In("restored"), null, "", null, null),
+                        CancellationToken.None
+                    )
+                )
+            ),
+            new("a list of machines", Size(MachineList.MaxBytes), () =>
+                RunSync(() =>
+                    Assert.Contains(
+                        "too long",
+                        MachineList.Read(Encoding.UTF8.GetBytes("[" + new string(' ', Times * MachineList.MaxBytes))).Error,
+                        StringComparison.Ordinal
+                    )
+                )
+            ),
+            new("a request on the local socket", Size(LocalListener.MaxMessageBytes), SocketAsync),
+            new("a request over HTTP", Size(WebServer.MaxBodyBytes), HttpAsync),
+            new("the names in a request over HTTP", "32 KiB", HeadersAsync),
+            new("a request of a stranger on the peer port", Size(PeerProtocol.MaxMessageBytes), UnauthenticatedPeerAsync),
+            new("a message on the guard's socket", Size(GuardFrames.MaxMessageBytes), () =>
+                RunSync(() =>
+                    Assert.Throws<GuardException>(() =>
+                        GuardFrames.LengthAt(BitConverter.GetBytes(Times * GuardFrames.MaxMessageBytes))
+                    )
+                )
+            ),
+            new("an answer of a container engine", Size(EngineResponse.MaxJsonBytes), () =>
+                RunSync(() =>
+                    Assert.Throws<EngineException>(() =>
+                        EngineResponse
+                            .Read(new Zeros("HTTP/1.1 200 OK\r\n\r\n", Times * (long)EngineResponse.MaxJsonBytes), "a")
+                            .Json()
+                    )
+                )
+            ),
+            new("a question over DNS", Size(DnsServer.MaxQueryBytes), () =>
+                RunSync(() =>
+                    Assert.True(DnsQuery.Parse(new byte[Times * DnsServer.MaxQueryBytes]) is not { Error: DnsResult.Ok })
+                )
+            ),
+            new(
+                "an archive, unpacked",
+                $"{UnpackLimits.Default.Ratio} times its size, {Size(UnpackLimits.Default.FreeBytes)} in any case",
+                () => RunSync(Unpack)
+            ),
+            new("what an image says of itself", Size(ImageArchive.MaxManifestBytes), () =>
+                RunSync(() => Assert.Throws<InvalidDataException>(() => ImageArchive.IdOf(Image())))
+            ),
+            new("the name of a variable", $"{Names.MaxKey} characters", () =>
+                TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+                    await _node.Vars.SetVarsAsync(
+                        TestCalls.Set("", new string('a', Times * Names.MaxKey), "1"),
+                        TestCalls.WithDeadline
+                    )
+                )
+            ),
+            new("the name of a component", $"{SpecLimits.NameCharacters} characters", () =>
+                RunSync(() => Assert.False(SpecRules.IsComponentName(new string('a', Times * SpecLimits.NameCharacters))))
+            ),
+            new("the name of a user", $"{UserName.MaxBytes} bytes", () =>
+                RunSync(() => Assert.Null(UserName.Parse(new string('a', Times * UserName.MaxBytes), out _)))
+            ),
+        ];
 
     private static async Task CommandAsync(params string[] arguments)
     {
         var run = await CliRun.RunAsync(null, arguments);
         var error = $"{run.Error}";
-        var namesLimit = error.Contains("larger than the limit", StringComparison.Ordinal) || error.Contains("more than", StringComparison.Ordinal);
+        var namesLimit =
+            error.Contains("larger than the limit", StringComparison.Ordinal)
+            || error.Contains("more than", StringComparison.Ordinal);
         Assert.True(run.ExitCode != ExitCode.Done && namesLimit, $"{run.ExitCode}: {run.Error}");
     }
 
     private async Task SocketAsync()
     {
         using var client = new HttpClient(GrpcTransport.UnixSocket(_node.Socket));
-        Assert.Equal($"{(int)StatusCode.ResourceExhausted}", await GrpcAsync(client, "http://localhost/pryv.v1.Vars/SetVars", LocalListener.MaxMessageBytes));
+        Assert.Equal(
+            $"{(int)StatusCode.ResourceExhausted}",
+            await GrpcAsync(client, "http://localhost/pryv.v1.Vars/SetVars", LocalListener.MaxMessageBytes)
+        );
     }
 
     private async Task UnauthenticatedPeerAsync()
@@ -135,24 +208,48 @@ public sealed partial class WaysInTests : IAsyncLifetime
         var handler = GrpcTransport.Tcp();
         handler.SslOptions.RemoteCertificateValidationCallback = (_, _, _, _) => true;
         using var client = new HttpClient(handler);
-        Assert.NotEqual("0", await GrpcAsync(client, $"https://{_node.Host.Address}/pryv.internal.v1.Admission/Admit", PeerProtocol.MaxMessageBytes));
+        Assert.NotEqual(
+            "0",
+            await GrpcAsync(
+                client,
+                $"https://{_node.Host.Address}/pryv.internal.v1.Admission/Admit",
+                PeerProtocol.MaxMessageBytes
+            )
+        );
     }
 
     /// <returns>The gRPC status of the call, which may arrive before the whole request is sent.</returns>
     private static async Task<string> GrpcAsync(HttpClient client, string address, int limit)
     {
         var length = BitConverter.GetBytes(IPAddress.HostToNetworkOrder(Times * limit));
-        using var request = new HttpRequestMessage(HttpMethod.Post, address) { Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        using var request = new HttpRequestMessage(HttpMethod.Post, address)
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
         request.Headers.TE.Add(new TransferCodingWithQualityHeaderValue("trailers"));
-        request.Content = new StreamContent(new Zeros($"\0{Encoding.Latin1.GetString(length)}", Times * (long)limit)) { Headers = { ContentType = new MediaTypeHeaderValue("application/grpc") } };
+        request.Content = new StreamContent(new Zeros($"\0{Encoding.Latin1.GetString(length)}", Times * (long)limit))
+        {
+            Headers = { ContentType = new MediaTypeHeaderValue("application/grpc") },
+        };
         using var reply = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         await reply.Content.CopyToAsync(Stream.Null);
-        return (reply.TrailingHeaders.TryGetValues("grpc-status", out var late) ? late : reply.Headers.GetValues("grpc-status")).Single();
+        return (
+            reply.TrailingHeaders.TryGetValues("grpc-status", out var late) ? late : reply.Headers.GetValues("grpc-status")
+        ).Single();
     }
 
-    private Task HttpAsync() => AssertHttpStatusAsync($"POST /v1/Vars/SetVars HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {Times * WebServer.MaxBodyBytes}\r\n\r\n", " 4");
+    private Task HttpAsync() =>
+        AssertHttpStatusAsync(
+            $"POST /v1/Vars/SetVars HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {Times * WebServer.MaxBodyBytes}\r\n\r\n",
+            " 4"
+        );
 
-    private Task HeadersAsync() => AssertHttpStatusAsync($"GET / HTTP/1.1\r\nHost: localhost\r\n{string.Concat(Enumerable.Range(0, 90).Select(i => $"a{i}: {new string('a', 3_600)}\r\n"))}\r\n", " 431 ");
+    private Task HeadersAsync() =>
+        AssertHttpStatusAsync(
+            $"GET / HTTP/1.1\r\nHost: localhost\r\n{string.Concat(Enumerable.Range(0, 90).Select(i => $"a{i}: {new string('a', 3_600)}\r\n"))}\r\n",
+            " 431 "
+        );
 
     private async Task AssertHttpStatusAsync(string request, string status)
     {
@@ -181,12 +278,24 @@ public sealed partial class WaysInTests : IAsyncLifetime
             // gzip cannot compress well enough for more than five times the limit.
             using var packed = new GZipStream(File.Create(archive), CompressionLevel.SmallestSize);
             using var tar = new TarWriter(packed);
-            tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, "a") { DataStream = new Zeros("", Times / 2 * UnpackLimits.Default.FreeBytes) });
+            tar.WriteEntry(
+                new PaxTarEntry(TarEntryType.RegularFile, "a")
+                {
+                    DataStream = new Zeros("", Times / 2 * UnpackLimits.Default.FreeBytes),
+                }
+            );
         }
 
         var folder = _folder.In($"{Guid.NewGuid():N}");
         Directory.CreateDirectory(folder);
-        Assert.Throws<ArtifactException>(() => Unpacker.Unpack(archive, new ArtifactRef(new string('0', 64), 0, ArtifactFormat.TarGz, "a"), folder, UnpackLimits.Default));
+        Assert.Throws<ArtifactException>(() =>
+            Unpacker.Unpack(
+                archive,
+                new ArtifactRef(new string('0', 64), 0, ArtifactFormat.TarGz, "a"),
+                folder,
+                UnpackLimits.Default
+            )
+        );
         Directory.Delete(folder, recursive: true);
     }
 
@@ -196,7 +305,12 @@ public sealed partial class WaysInTests : IAsyncLifetime
         if (!File.Exists(image))
         {
             using var tar = new TarWriter(File.Create(image));
-            tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, "manifest.json") { DataStream = new Zeros("[", Times * ImageArchive.MaxManifestBytes) });
+            tar.WriteEntry(
+                new PaxTarEntry(TarEntryType.RegularFile, "manifest.json")
+                {
+                    DataStream = new Zeros("[", Times * ImageArchive.MaxManifestBytes),
+                }
+            );
         }
 
         return image;
@@ -252,7 +366,11 @@ public sealed partial class WaysInTests : IAsyncLifetime
 
         public override long Length => head.Length + length;
 
-        public override long Position { get => _at; set => _at = value; }
+        public override long Position
+        {
+            get => _at;
+            set => _at = value;
+        }
 
         public override int Read(byte[] buffer, int offset, int count)
         {
@@ -266,9 +384,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
 
         public override long Seek(long offset, SeekOrigin origin) => _at = offset;
 
-        public override void Flush()
-        {
-        }
+        public override void Flush() { }
 
         public override void SetLength(long value) => throw new NotSupportedException();
 

@@ -60,7 +60,12 @@ internal sealed class CliRun(FakeDaemon? daemon)
             Clock = Clock,
             Environment = Environment.GetValueOrDefault,
         };
-        return ExitCode = await CommandLine.Run(args, terminal, IsClient ? null : new DaemonEntryPoints(Probe.Run, _ => 0, Snapshots), stop);
+        return ExitCode = await CommandLine.Run(
+            args,
+            terminal,
+            IsClient ? null : new DaemonEntryPoints(Probe.Run, _ => 0, Snapshots),
+            stop
+        );
     }
 
     public CliRun WithInput(string text)

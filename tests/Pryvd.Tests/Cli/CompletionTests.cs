@@ -49,7 +49,15 @@ public sealed class CompletionTests
     public async Task Only_names_with_the_typed_prefix_are_offered()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<Pryv.V1.ListNodesRequest>(_ => new Pryv.V1.ListNodesReply { Nodes = { new Pryv.V1.Node { Name = "n1" }, new Pryv.V1.Node { Name = "n2" }, new Pryv.V1.Node { Name = "paris" } } });
+        daemon.On<Pryv.V1.ListNodesRequest>(_ => new Pryv.V1.ListNodesReply
+        {
+            Nodes =
+            {
+                new Pryv.V1.Node { Name = "n1" },
+                new Pryv.V1.Node { Name = "n2" },
+                new Pryv.V1.Node { Name = "paris" },
+            },
+        });
 
         Assert.Equal("n1\nn2\n", (await CliRun.RunAsync(daemon, "names", "nodes", "n")).Out.ToString()!.ReplaceLineEndings("\n"));
         Assert.True(Assert.Single(daemon.RequestsOf<Pryv.V1.ListNodesRequest>()).Mode.Stale);
@@ -70,8 +78,16 @@ public sealed class CompletionTests
         using var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(folder.In("script"), (await CliRun.RunAsync(null, "completion", "bash")).Out.ToString());
         var words = string.Join(' ', line.Split(' ').Select(word => $"'{word}'"));
-        var script = $"set -u; cd '{folder.Path}'\n{before}\nsource '{folder.In("script")}'; COMP_WORDS=({words}); COMP_CWORD={line.Split(' ').Length - 1}; _pryvd; printf '%s\\n' \"${{COMPREPLY[@]}}\"";
-        using var bash = Process.Start(new ProcessStartInfo("bash") { ArgumentList = { "--norc", "-c", script }, RedirectStandardOutput = true, RedirectStandardError = true })!;
+        var script =
+            $"set -u; cd '{folder.Path}'\n{before}\nsource '{folder.In("script")}'; COMP_WORDS=({words}); COMP_CWORD={line.Split(' ').Length - 1}; _pryvd; printf '%s\\n' \"${{COMPREPLY[@]}}\"";
+        using var bash = Process.Start(
+            new ProcessStartInfo("bash")
+            {
+                ArgumentList = { "--norc", "-c", script },
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        )!;
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
         var output = await bash.StandardOutput.ReadToEndAsync(deadline.Token);
         Assert.Equal("", await bash.StandardError.ReadToEndAsync(deadline.Token));

@@ -24,15 +24,39 @@ public sealed class ComponentApplyTests : IDisposable
     [Fact]
     public async Task R5_history_and_diff_show_the_changes_and_rollback_restores_a_version()
     {
-        const string spec = """{"name":"web","count":COUNT,"driver":"process","artifact":null,"command":["/bin/web"],"prepare":[],"environment":{},"ports":[],"checks":[],"resources":{"cpu_millis":0,"memory_mb":0},"constraints":[],"spread":[],"home":"wait","exclusive":true,"restart":{"first_delay_ms":500,"last_delay_ms":30000,"loop_crashes":5,"loop_window_ms":60000,"unhealthy":true},"stop":{"signal":"SIGTERM","grace_ms":10000},"user":null,"priority":50,"routes":[],"logs":{"file_bytes":16777216,"files":4}}""";
+        const string spec =
+            """{"name":"web","count":COUNT,"driver":"process","artifact":null,"command":["/bin/web"],"prepare":[],"environment":{},"ports":[],"checks":[],"resources":{"cpu_millis":0,"memory_mb":0},"constraints":[],"spread":[],"home":"wait","exclusive":true,"restart":{"first_delay_ms":500,"last_delay_ms":30000,"loop_crashes":5,"loop_window_ms":60000,"unhealthy":true},"stop":{"signal":"SIGTERM","grace_ms":10000},"user":null,"priority":50,"routes":[],"logs":{"file_bytes":16777216,"files":4}}""";
         await using var daemon = await HealthyWaitTests.StartDaemon();
         daemon.On<GetComponentHistoryRequest>(_ => new GetComponentHistoryReply
         {
             RollbackTo = 1,
             Versions =
             {
-                new ComponentVersion { Version = 2, TimeMs = 1_763_690_400_123, Actor = "0@n1", Cause = "component apply", Fate = "open", SpecJson = spec.Replace("COUNT", "2", StringComparison.Ordinal), Fields = { new FieldDiff { Path = "count", Old = "1", New = "2" } } },
-                new ComponentVersion { Version = 1, Fate = "failed", Reason = "web/0 crashed", SpecJson = spec.Replace("COUNT", "1", StringComparison.Ordinal) },
+                new ComponentVersion
+                {
+                    Version = 2,
+                    TimeMs = 1_763_690_400_123,
+                    Actor = "0@n1",
+                    Cause = "component apply",
+                    Fate = "open",
+                    SpecJson = spec.Replace("COUNT", "2", StringComparison.Ordinal),
+                    Fields =
+                    {
+                        new FieldDiff
+                        {
+                            Path = "count",
+                            Old = "1",
+                            New = "2",
+                        },
+                    },
+                },
+                new ComponentVersion
+                {
+                    Version = 1,
+                    Fate = "failed",
+                    Reason = "web/0 crashed",
+                    SpecJson = spec.Replace("COUNT", "1", StringComparison.Ordinal),
+                },
             },
         });
         var run = await CliRun.RunAsync(daemon, "component", "history", "web");
@@ -42,11 +66,22 @@ public sealed class ComponentApplyTests : IDisposable
         Assert.Equal("component web, version 1 -> 2\n    count: 1 -> 2\n", run.Out.ToString());
         Assert.Equal(ExitCode.NotFound, (await CliRun.RunAsync(daemon, "component", "diff", "web", "--from", "7")).ExitCode);
 
-        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply { Versions = { 2 }, Components = { new ComponentDiff { Name = "web", Change = "changed" } } });
+        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply
+        {
+            Versions = { 2 },
+            Components =
+            {
+                new ComponentDiff { Name = "web", Change = "changed" },
+            },
+        });
         Assert.Equal(ExitCode.WrongUsage, (await CliRun.RunAsync(daemon, "component", "rollback", "web")).ExitCode);
         run = await CliRun.RunAsync(daemon, "component", "rollback", "web", "--yes");
         Assert.Equal(ExitCode.Done, run.ExitCode);
-        Assert.Contains("'pryvd component export web' prints the file of the running version", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "'pryvd component export web' prints the file of the running version",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
         var request = Assert.Single(daemon.RequestsOf<ApplyComponentsRequest>());
         Assert.Equal(("web", 1L, 2L), (request.Former.Component, request.Former.Version, request.SeenVersions.Single()));
     }
@@ -56,7 +91,9 @@ public sealed class ComponentApplyTests : IDisposable
     {
         const string error = "web.yaml:3:1: there is no key 'port' here. Did you mean 'ports'?";
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<PlanComponentsRequest>(_ => throw FakeDaemon.Rejection(StatusCode.InvalidArgument, error)).Hang<TakeImageRequest>();
+        daemon
+            .On<PlanComponentsRequest>(_ => throw FakeDaemon.Rejection(StatusCode.InvalidArgument, error))
+            .Hang<TakeImageRequest>();
         await File.WriteAllTextAsync(Path_, "component: web\nimage: example/web:1\nport: 80\n");
 
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
@@ -70,11 +107,21 @@ public sealed class ComponentApplyTests : IDisposable
     {
         await using var daemon = await HealthyWaitTests.StartDaemon();
         HealthyWaitTests.WatchSends(daemon, HealthyWaitTests.Web(HealthyWaitTests.NewInstance("web/0", "healthy")));
-        daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { Secret("OLD_PASSWORD", "same"), new Var { Key = "OPEN_PASSWORD", Json = "\"open\"" } } });
+        daemon.On<ListVarsRequest>(_ => new ListVarsReply
+        {
+            Vars =
+            {
+                Secret("OLD_PASSWORD", "same"),
+                new Var { Key = "OPEN_PASSWORD", Json = "\"open\"" },
+            },
+        });
         daemon.On<SetVarsRequest>(_ => new WriteReply());
         daemon.On<GetComponentHistoryRequest>(_ => throw FakeDaemon.Rejection(StatusCode.NotFound, "none"));
         await File.WriteAllTextAsync(_folder.In(".env"), "OLD_PASSWORD=same\nNEW_PASSWORD=geheim\nOPEN_PASSWORD=open\n");
-        await File.WriteAllTextAsync(_folder.In("compose.yaml"), "name: web\nservices: { app: { build: ., x-pryvd: { command: [run] }, environment: ['A=${OLD_PASSWORD}', 'B=${NEW_PASSWORD}', 'C=${OPEN_PASSWORD}'] } }\n");
+        await File.WriteAllTextAsync(
+            _folder.In("compose.yaml"),
+            "name: web\nservices: { app: { build: ., x-pryvd: { command: [run] }, environment: ['A=${OLD_PASSWORD}', 'B=${NEW_PASSWORD}', 'C=${OPEN_PASSWORD}'] } }\n"
+        );
         daemon.On<TakeImageRequest>(_ => new ArtifactContent { Sha256 = new string('1', 64), ImageId = "sha256:1" });
 
         var run = await CliRun.RunAsync(daemon, "component", "apply", _folder.In("compose.yaml"), "--yes");
@@ -82,8 +129,15 @@ public sealed class ComponentApplyTests : IDisposable
         Assert.Contains("+ secret NEW_PASSWORD of web\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("docker compose build", run.Error.ToString(), StringComparison.Ordinal);
         var set = Assert.Single(daemon.RequestsOf<SetVarsRequest>());
-        Assert.Equal(["component/web NEW_PASSWORD \"geheim\" True", "component/web OPEN_PASSWORD \"open\" True"], set.Vars.Select(item => $"{item.Scope} {item.Key} {item.Json} {item.Secret}"));
-        Assert.StartsWith("component: web\n", daemon.RequestsOf<ApplyComponentsRequest>()[0].Files[0].Yaml, StringComparison.Ordinal);
+        Assert.Equal(
+            ["component/web NEW_PASSWORD \"geheim\" True", "component/web OPEN_PASSWORD \"open\" True"],
+            set.Vars.Select(item => $"{item.Scope} {item.Key} {item.Json} {item.Secret}")
+        );
+        Assert.StartsWith(
+            "component: web\n",
+            daemon.RequestsOf<ApplyComponentsRequest>()[0].Files[0].Yaml,
+            StringComparison.Ordinal
+        );
         Assert.Contains("command: [run]", daemon.RequestsOf<ApplyComponentsRequest>()[0].Files[0].Yaml, StringComparison.Ordinal);
     }
 
@@ -93,39 +147,99 @@ public sealed class ComponentApplyTests : IDisposable
     {
         await using var daemon = await HealthyWaitTests.StartDaemon();
         HealthyWaitTests.WatchSends(daemon, HealthyWaitTests.Web(HealthyWaitTests.NewInstance("web/0", "healthy")));
-        var set = new List<Var> { Secret("DB_PASSWORD", "first"), Secret("DB_PASSWORD_2", "second"), Secret("MAIL_TOKEN", "mine"), Secret("BY_HAND", "mine"), new() { Key = "DB_PASSWORD_9", Json = "9" } };
-        string[][] named = [["DB_PASSWORD", "DB_PASSWORD_2", "MAIL_TOKEN"], ["DB_PASSWORD", "DB_PASSWORD_2", "MAIL_TOKEN"], ["DB_PASSWORD", "DB_PASSWORD_2", "DB_PASSWORD_3"], ["DB_PASSWORD_2", "DB_PASSWORD_3"]];
+        var set = new List<Var>
+        {
+            Secret("DB_PASSWORD", "first"),
+            Secret("DB_PASSWORD_2", "second"),
+            Secret("MAIL_TOKEN", "mine"),
+            Secret("BY_HAND", "mine"),
+            new() { Key = "DB_PASSWORD_9", Json = "9" },
+        };
+        string[][] named =
+        [
+            ["DB_PASSWORD", "DB_PASSWORD_2", "MAIL_TOKEN"],
+            ["DB_PASSWORD", "DB_PASSWORD_2", "MAIL_TOKEN"],
+            ["DB_PASSWORD", "DB_PASSWORD_2", "DB_PASSWORD_3"],
+            ["DB_PASSWORD_2", "DB_PASSWORD_3"],
+        ];
         daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { set } });
-        daemon.On<SetVarsRequest>(request => { set.AddRange(request.Vars.Select(item => new Var { Key = item.Key, Json = item.Json, Secret = true })); return new WriteReply(); });
-        daemon.On<DeleteVarRequest>(request => { set.RemoveAll(item => item.Key == request.Key); return new WriteReply(); });
-        daemon.On<GetComponentHistoryRequest>(_ => new GetComponentHistoryReply { Versions = { new ComponentVersion { SpecJson = SpecOf(named[daemon.RequestsOf<ApplyComponentsRequest>().Count]) } } });
+        daemon.On<SetVarsRequest>(request =>
+        {
+            set.AddRange(
+                request.Vars.Select(item => new Var
+                {
+                    Key = item.Key,
+                    Json = item.Json,
+                    Secret = true,
+                })
+            );
+            return new WriteReply();
+        });
+        daemon.On<DeleteVarRequest>(request =>
+        {
+            set.RemoveAll(item => item.Key == request.Key);
+            return new WriteReply();
+        });
+        daemon.On<GetComponentHistoryRequest>(_ => new GetComponentHistoryReply
+        {
+            Versions = { new ComponentVersion { SpecJson = SpecOf(named[daemon.RequestsOf<ApplyComponentsRequest>().Count]) } },
+        });
         daemon.On<TakeImageRequest>(_ => new ArtifactContent { Sha256 = new string('1', 64), ImageId = "sha256:1" });
 
         Assert.Equal("", await Applied("second", "first"));
         Assert.Equal("+ secret DB_PASSWORD_3 of web", await Applied("second", "third"));
         Assert.Equal("- secret DB_PASSWORD of web", await Applied("third"));
         Assert.Equal(["DB_PASSWORD_2", "MAIL_TOKEN", "BY_HAND", "DB_PASSWORD_9", "DB_PASSWORD_3"], set.Select(item => item.Key));
-        Assert.Contains("${var.DB_PASSWORD_3}", daemon.RequestsOf<ApplyComponentsRequest>()[^1].Files[0].Yaml, StringComparison.Ordinal);
+        Assert.Contains(
+            "${var.DB_PASSWORD_3}",
+            daemon.RequestsOf<ApplyComponentsRequest>()[^1].Files[0].Yaml,
+            StringComparison.Ordinal
+        );
 
         async Task<string> Applied(params string[] passwords)
         {
-            var services = passwords.Select((password, i) => $"  db{i}: {{ image: db, x-pryvd: {{ command: [run] }}, environment: {{ DB_PASSWORD: {password} }} }}\n");
+            var services = passwords.Select(
+                (password, i) =>
+                    $"  db{i}: {{ image: db, x-pryvd: {{ command: [run] }}, environment: {{ DB_PASSWORD: {password} }} }}\n"
+            );
             await File.WriteAllTextAsync(_folder.In("compose.yaml"), $"name: web\nservices:\n{string.Concat(services)}");
             var run = await CliRun.RunAsync(daemon, "component", "apply", _folder.In("compose.yaml"), "--yes");
             Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
-            return string.Join(',', run.Out.ToString().Split('\n').Where(line => line.Contains(" secret ", StringComparison.Ordinal)));
+            return string.Join(
+                ',',
+                run.Out.ToString().Split('\n').Where(line => line.Contains(" secret ", StringComparison.Ordinal))
+            );
         }
     }
 
-    private static Var Secret(string key, string value) => new() { Key = key, Json = $"\"{value}\"", Secret = true };
+    private static Var Secret(string key, string value) =>
+        new()
+        {
+            Key = key,
+            Json = $"\"{value}\"",
+            Secret = true,
+        };
 
     private static string SpecOf(IEnumerable<string> variables) =>
-        SpecJson.Write(SpecFiles.Read([new SpecFile("", $"component: web\ncommand: [/bin/web, {string.Join(", ", variables.Select(name => $"'${{var.{name}}}'"))}]\n", new Dictionary<string, ArtifactInfo>())]).Specs[0]);
+        SpecJson.Write(
+            SpecFiles
+                .Read([
+                    new SpecFile(
+                        "",
+                        $"component: web\ncommand: [/bin/web, {string.Join(", ", variables.Select(name => $"'${{var.{name}}}'"))}]\n",
+                        new Dictionary<string, ArtifactInfo>()
+                    ),
+                ])
+                .Specs[0]
+        );
 
     [Fact]
     public async Task A_byte_order_mark_is_stripped()
     {
-        await File.WriteAllBytesAsync(Path_, [.. System.Text.Encoding.UTF8.Preamble, .. System.Text.Encoding.UTF8.GetBytes(Yaml)]);
+        await File.WriteAllBytesAsync(
+            Path_,
+            [.. System.Text.Encoding.UTF8.Preamble, .. System.Text.Encoding.UTF8.GetBytes(Yaml)]
+        );
         await using var daemon = await HealthyWaitTests.StartDaemon();
         Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes")).ExitCode);
         Assert.Equal(Yaml, daemon.RequestsOf<ApplyComponentsRequest>()[0].Files[0].Yaml);
@@ -135,16 +249,38 @@ public sealed class ComponentApplyTests : IDisposable
     public async Task Apply_shows_the_planned_decisions_even_without_a_prompt()
     {
         await using var daemon = await HealthyWaitTests.StartDaemon();
-        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply { Decisions = { new PlannedDecision { Action = "place", Instance = "web/1", Node = "n2", Reason = "its data is there" } } });
+        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply
+        {
+            Decisions =
+            {
+                new PlannedDecision
+                {
+                    Action = "place",
+                    Instance = "web/1",
+                    Node = "n2",
+                    Reason = "its data is there",
+                },
+            },
+        });
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "--detach");
-        Assert.Contains("~ component web (changed)\n  place web/1 on n2: its data is there\n", run.Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "~ component web (changed)\n  place web/1 on n2: its data is there\n",
+            run.Out.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Apply_asks_first_and_a_no_changes_nothing()
     {
         await using var daemon = await HealthyWaitTests.StartDaemon();
-        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply { Components = { new ComponentDiff { Name = "web", Change = "new" } } });
+        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply
+        {
+            Components =
+            {
+                new ComponentDiff { Name = "web", Change = "new" },
+            },
+        });
         Assert.Equal(ExitCode.WrongUsage, (await CliRun.RunAsync(daemon, "component", "apply", Path_)).ExitCode);
         var no = new CliRun(daemon) { CanPrompt = true }.WithInput("n\n");
         Assert.Equal(ExitCode.Failed, await no.ExecuteAsync(["component", "apply", Path_]));

@@ -22,7 +22,10 @@ public sealed class ComponentConcurrentChangeTests : IDisposable
     [InlineData("trigger web")]
     public async Task Commands_fail_when_the_component_is_being_deleted(string line)
     {
-        var (before, deleting) = (Web(line.StartsWith("trigger", StringComparison.Ordinal) ? "scheduled" : "healthy"), Web("healthy"));
+        var (before, deleting) = (
+            Web(line.StartsWith("trigger", StringComparison.Ordinal) ? "scheduled" : "healthy"),
+            Web("healthy")
+        );
         (deleting.Deleting, deleting.Stopped) = (true, line.StartsWith("stop", StringComparison.Ordinal));
         var run = await Run(line, before, deleting);
         Assert.Contains(run.ExitCode, new[] { ExitCode.NotFound, ExitCode.Conflict });
@@ -47,7 +50,10 @@ public sealed class ComponentConcurrentChangeTests : IDisposable
         var updating = HealthyWaitTests.WithUpdate("updating", "2 of 3 instances have the new version", Web("healthy"));
         updating.Instances.Add(HealthyWaitTests.NewInstance("web/2", "unknown", "still has version 1"));
         var run = await Run("restart web --yes", Web("healthy"), updating);
-        Assert.Equal((ExitCode.Done, "2 of 3 instances of web restarted and healthy.\n"), (run.ExitCode, run.Out.ToString()[^47..]));
+        Assert.Equal(
+            (ExitCode.Done, "2 of 3 instances of web restarted and healthy.\n"),
+            (run.ExitCode, run.Out.ToString()[^47..])
+        );
     }
 
     [Fact]
@@ -57,10 +63,26 @@ public sealed class ComponentConcurrentChangeTests : IDisposable
         stopped.Stopped = true;
 
         // The cluster's clock was set back after the last run.
-        stopped.Instances.ToList().ForEach(instance => instance.Runs.Insert(0, new PastRun { StartMs = 3, EndMs = 4, Failure = "it was stopped before it had ended" }));
+        stopped
+            .Instances.ToList()
+            .ForEach(instance =>
+                instance.Runs.Insert(
+                    0,
+                    new PastRun
+                    {
+                        StartMs = 3,
+                        EndMs = 4,
+                        Failure = "it was stopped before it had ended",
+                    }
+                )
+            );
         var run = await Run("trigger web", Web("scheduled"), stopped);
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("note: web/0 failed: it was stopped before it had ended\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "note: web/0 failed: it was stopped before it had ended\n",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -81,7 +103,11 @@ public sealed class ComponentConcurrentChangeTests : IDisposable
         failed.Instances.ToList().ForEach(instance => instance.Detail = "There is no such program.");
         var run = await Run("trigger web", Web("scheduled"), failed, "60s", new HealthyWaitTests.FastClock());
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("error: web/0 cannot run on n1: There is no such program; web/1 cannot run on n1: There is no such program.\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "error: web/0 cannot run on n1: There is no such program; web/1 cannot run on n1: There is no such program.\n",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -100,27 +126,54 @@ public sealed class ComponentConcurrentChangeTests : IDisposable
     }
 
     /// <summary>Runs a command while the component changes from one state to another.</summary>
-    private async Task<CliRun> Run(string line, Component before, Component after, string timeout = "5s", TimeProvider? clock = null)
+    private async Task<CliRun> Run(
+        string line,
+        Component before,
+        Component after,
+        string timeout = "5s",
+        TimeProvider? clock = null
+    )
     {
         await File.WriteAllTextAsync(_folder.In("web.yaml"), "component: web\ncommand: [/bin/web]\n");
         await using var daemon = await FakeDaemon.Started();
-        var applied = new ApplyComponentsReply { Index = 7, Components = { new ComponentDiff { Name = "web", Change = "changed" } }, Versions = { 2 } };
-        daemon.On<ApplyComponentsRequest>(_ => applied).On<ScaleComponentRequest>(_ => applied).On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = before });
-        daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
+        var applied = new ApplyComponentsReply
         {
-            await write(new ComponentNews { Component = after });
-            await write(new ComponentNews { Synced = true });
-            await Task.Delay(Timeout.Infinite, stop);
-        });
+            Index = 7,
+            Components =
+            {
+                new ComponentDiff { Name = "web", Change = "changed" },
+            },
+            Versions = { 2 },
+        };
+        daemon
+            .On<ApplyComponentsRequest>(_ => applied)
+            .On<ScaleComponentRequest>(_ => applied)
+            .On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = before });
+        daemon.OnStream<WatchComponentsRequest>(
+            async (_, write, stop) =>
+            {
+                await write(new ComponentNews { Component = after });
+                await write(new ComponentNews { Synced = true });
+                await Task.Delay(Timeout.Infinite, stop);
+            }
+        );
         var run = new CliRun(daemon) { Clock = clock ?? TimeProvider.System };
-        await run.ExecuteAsync(["component", .. line.Replace("FILE", _folder.In("web.yaml"), StringComparison.Ordinal).Split(' '), "--timeout", timeout]);
+        await run.ExecuteAsync([
+            "component",
+            .. line.Replace("FILE", _folder.In("web.yaml"), StringComparison.Ordinal).Split(' '),
+            "--timeout",
+            timeout,
+        ]);
         return run;
     }
 
     private static Component Web(string state)
     {
-        var web = HealthyWaitTests.Web(HealthyWaitTests.NewInstance("web/0", state, ""), HealthyWaitTests.NewInstance("web/1", state, ""));
+        var web = HealthyWaitTests.Web(
+            HealthyWaitTests.NewInstance("web/0", state, ""),
+            HealthyWaitTests.NewInstance("web/1", state, "")
+        );
         foreach (var instance in web.Instances)
         {
             instance.NextRunMs = 100;

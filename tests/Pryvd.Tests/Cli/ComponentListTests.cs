@@ -26,10 +26,23 @@ public sealed class ComponentListTests
     public async Task Restarts_of_the_last_day_are_counted_with_the_last_one()
     {
         var web = Web("healthy", "healthy");
-        web.Instances[1].Restarts = new Restarts { Count = 3, LastMs = (Now - TimeSpan.FromMinutes(5)).ToUnixTimeMilliseconds(), Last = "it exited with code 137" };
+        web.Instances[1].Restarts = new Restarts
+        {
+            Count = 3,
+            LastMs = (Now - TimeSpan.FromMinutes(5)).ToUnixTimeMilliseconds(),
+            Last = "it exited with code 137",
+        };
 
-        Assert.EndsWith($" n0,n1 {Now - TimeSpan.FromHours(1):yyyy-MM-dd HH:mm:ss} 3, last 5 min ago", await Line(web, "list"), StringComparison.Ordinal);
-        Assert.Contains($" 3 0 {Now - TimeSpan.FromMinutes(5):yyyy-MM-dd HH:mm:ss}: it exited with code 137", await Line(web, "show", "web/1"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            $" n0,n1 {Now - TimeSpan.FromHours(1):yyyy-MM-dd HH:mm:ss} 3, last 5 min ago",
+            await Line(web, "list"),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            $" 3 0 {Now - TimeSpan.FromMinutes(5):yyyy-MM-dd HH:mm:ss}: it exited with code 137",
+            await Line(web, "show", "web/1"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -45,15 +58,31 @@ public sealed class ComponentListTests
     private static async Task<string> Line(Component component, params string[] arguments)
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { component } }).On<GetComponentRequest>(_ => new GetComponentReply { Component = component });
+        daemon
+            .On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { component } })
+            .On<GetComponentRequest>(_ => new GetComponentReply { Component = component });
         var run = new CliRun(daemon);
         await run.ExecuteAsync(["component", .. arguments]);
         return string.Join(' ', run.Out.ToString().Split('\n')[1].Split(' ', StringSplitOptions.RemoveEmptyEntries));
     }
 
-    private static Component Web(params string[] states) => new()
-    {
-        Name = "web",
-        Instances = { states.Select((state, i) => new Instance { Id = $"web/{i}", Node = $"n{i}", State = state, Wanted = true, SinceMs = (Now - TimeSpan.FromHours(1)).ToUnixTimeMilliseconds() }) },
-    };
+    private static Component Web(params string[] states) =>
+        new()
+        {
+            Name = "web",
+            Instances =
+            {
+                states.Select(
+                    (state, i) =>
+                        new Instance
+                        {
+                            Id = $"web/{i}",
+                            Node = $"n{i}",
+                            State = state,
+                            Wanted = true,
+                            SinceMs = (Now - TimeSpan.FromHours(1)).ToUnixTimeMilliseconds(),
+                        }
+                ),
+            },
+        };
 }

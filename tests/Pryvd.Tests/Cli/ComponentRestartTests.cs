@@ -27,8 +27,14 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         await Running("healthy", "healthy", "unhealthy");
         var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
 
-        Assert.Equal(("core", "restart_in_turn"), Assert.Single(_daemon.RequestsOf<ChangeComponentRequest>().Select(request => (request.Target, request.Change))));
-        Assert.Equal("note: The 3 running instances of core restart one after the other, each when the one before is healthy.\n", run.Error.ToString());
+        Assert.Equal(
+            ("core", "restart_in_turn"),
+            Assert.Single(_daemon.RequestsOf<ChangeComponentRequest>().Select(request => (request.Target, request.Change)))
+        );
+        Assert.Equal(
+            "note: The 3 running instances of core restart one after the other, each when the one before is healthy.\n",
+            run.Error.ToString()
+        );
         Assert.Equal(
             """
             core/0  n0  healthy
@@ -43,7 +49,8 @@ public sealed class ComponentRestartTests : IAsyncLifetime
             3 of 3 instances of core restarted and healthy.
 
             """,
-            run.Out.ToString());
+            run.Out.ToString()
+        );
         Assert.Equal(ExitCode.Done, run.ExitCode);
     }
 
@@ -72,7 +79,8 @@ public sealed class ComponentRestartTests : IAsyncLifetime
 
             """,
             run.Error.ToString(),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -82,7 +90,11 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         _instances["core/0"].Detail = Slow;
         var run = await CliRun.RunAsync(_daemon, "component", "restart", "core", "--timeout", "1s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("error: The restart of core is halted, because after 1 s core/0 is pending on n0 (slow). 1 of 2 instances have restarted.\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "error: The restart of core is halted, because after 1 s core/0 is pending on n0 (slow). 1 of 2 instances have restarted.\n",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -94,7 +106,11 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
 
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
-        Assert.EndsWith("note: core/1 is left out: node n1 is dead; it last reported healthy.\nnote: core/2 is left out: it is stopped.\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "note: core/1 is left out: node n1 is dead; it last reported healthy.\nnote: core/2 is left out: it is stopped.\n",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
         Assert.EndsWith("2 of 4 instances of core restarted and healthy.\n", run.Out.ToString(), StringComparison.Ordinal);
     }
 
@@ -106,7 +122,9 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Equal(
-            "note: The only running instance of core restarts. The component is unavailable meanwhile.\nnote: core/1 is left out: node n1 is dead; it last reported healthy.\n", run.Error.ToString());
+            "note: The only running instance of core restarts. The component is unavailable meanwhile.\nnote: core/1 is left out: node n1 is dead; it last reported healthy.\n",
+            run.Error.ToString()
+        );
     }
 
     [Fact]
@@ -120,7 +138,11 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         await run.Out.WaitForAsync("core/1  n1  pending");
         await stop.CancelAsync();
         Assert.Equal(ExitCode.Interrupted, await running);
-        Assert.Contains("note: the change continues in the cluster; 'pryvd component pause core' pauses it.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "note: the change continues in the cluster; 'pryvd component pause core' pauses it.",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
 
         _isPaused = true;
         var paused = await CliRun.RunAsync(_daemon, "component", "restart", "core");
@@ -129,11 +151,23 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("restart core --all-at-once", 2, "All 2 running instances of core restart at the same time. The component is unavailable meanwhile.")]
+    [InlineData(
+        "restart core --all-at-once",
+        2,
+        "All 2 running instances of core restart at the same time. The component is unavailable meanwhile."
+    )]
     [InlineData("restart core", 1, "The only running instance of core restarts. The component is unavailable meanwhile.")]
-    [InlineData("stop core", 1, "The only instance of core stops. The component is unavailable until 'pryvd component start core'.")]
+    [InlineData(
+        "stop core",
+        1,
+        "The only instance of core stops. The component is unavailable until 'pryvd component start core'."
+    )]
     [InlineData("stop core", 2, "All 2 instances of core stop. The component is unavailable until 'pryvd component start core'.")]
-    public async Task An_outage_of_a_whole_component_is_announced_and_needs_confirmation_only_on_a_terminal(string line, int instances, string expected)
+    public async Task An_outage_of_a_whole_component_is_announced_and_needs_confirmation_only_on_a_terminal(
+        string line,
+        int instances,
+        string expected
+    )
     {
         await Running([.. Enumerable.Repeat("healthy", instances)]);
         string[] arguments = ["component", .. line.Split(' ')];
@@ -145,8 +179,13 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         var script = await CliRun.RunAsync(_daemon, arguments);
         Assert.Equal((ExitCode.Done, $"note: {expected}\n"), (script.ExitCode, script.Error.ToString()));
         var confirmed = new CliRun(_daemon) { CanPrompt = true, OutIsTerminal = true };
-        Assert.Equal((ExitCode.Done, $"note: {expected}\n"), (await confirmed.ExecuteAsync([.. arguments, "--yes"]), confirmed.Error.ToString()));
-        Assert.All(_daemon.RequestsOf<ChangeComponentRequest>(), request => Assert.Equal(("core", arguments[1]), (request.Target, request.Change)));
+        Assert.Equal(
+            (ExitCode.Done, $"note: {expected}\n"),
+            (await confirmed.ExecuteAsync([.. arguments, "--yes"]), confirmed.Error.ToString())
+        );
+        Assert.All(_daemon.RequestsOf<ChangeComponentRequest>(), request =>
+            Assert.Equal(("core", arguments[1]), (request.Target, request.Change))
+        );
         Assert.Equal(2, _daemon.RequestsOf<ChangeComponentRequest>().Count);
     }
 
@@ -154,18 +193,32 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     public async Task A_restart_of_a_stopped_component_says_how_to_start_it()
     {
         await Running("stopped");
-        _daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "core", Stopped = true } });
+        _daemon.On<GetComponentRequest>(_ => new GetComponentReply
+        {
+            Component = new Component { Name = "core", Stopped = true },
+        });
         var run = await CliRun.RunAsync(_daemon, "component", "restart", "core");
-        Assert.Equal((ExitCode.Done, "core is stopped, so nothing restarts; 'pryvd component start core' starts it.\n"), (run.ExitCode, run.Out.ToString()));
+        Assert.Equal(
+            (ExitCode.Done, "core is stopped, so nothing restarts; 'pryvd component start core' starts it.\n"),
+            (run.ExitCode, run.Out.ToString())
+        );
     }
 
     [Fact]
     public async Task A_restart_on_an_unreachable_node_is_not_reported_as_in_progress()
     {
         await Running("healthy", "unknown");
-        Assert.StartsWith("core/0 is being restarted; ", (await CliRun.RunAsync(_daemon, "component", "restart", "core/0")).Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "core/0 is being restarted; ",
+            (await CliRun.RunAsync(_daemon, "component", "restart", "core/0")).Out.ToString(),
+            StringComparison.Ordinal
+        );
         _instances["core/0"].Outdated = false;
-        Assert.StartsWith("core/1 is unreachable; it restarts when its node is back", (await CliRun.RunAsync(_daemon, "component", "restart", "core/1")).Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "core/1 is unreachable; it restarts when its node is back",
+            (await CliRun.RunAsync(_daemon, "component", "restart", "core/1")).Out.ToString(),
+            StringComparison.Ordinal
+        );
         Assert.Equal(["core/0", "core/1"], Restarted);
     }
 
@@ -177,32 +230,49 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         _daemon = await FakeDaemon.Started();
         foreach (var (state, number) in states.Select((state, number) => (state, number)))
         {
-            _instances[$"core/{number}"] = new Instance { Id = $"core/{number}", Node = $"n{number}", State = state, Wanted = true, SpecVersion = 1, Home = "wait" };
+            _instances[$"core/{number}"] = new Instance
+            {
+                Id = $"core/{number}",
+                Node = $"n{number}",
+                State = state,
+                Wanted = true,
+                SpecVersion = 1,
+                Home = "wait",
+            };
         }
 
-        _daemon.On<ChangeComponentRequest>(request => Reply(() =>
-        {
-            _isStopped |= request.Change == "stop";
-            if (request.Target.Contains('/', StringComparison.Ordinal))
+        _daemon.On<ChangeComponentRequest>(request =>
+            Reply(() =>
             {
-                _instances[request.Target].Outdated = true;
-            }
-            else if (request.Change == "restart_in_turn")
-            {
-                _toRestart.AddRange(_instances.Values.Where(instance => instance is { Wanted: true, State: not "unknown" }).OrderBy(instance => instance.State == "healthy").Select(instance => instance.Id));
-            }
-        }));
+                _isStopped |= request.Change == "stop";
+                if (request.Target.Contains('/', StringComparison.Ordinal))
+                {
+                    _instances[request.Target].Outdated = true;
+                }
+                else if (request.Change == "restart_in_turn")
+                {
+                    _toRestart.AddRange(
+                        _instances
+                            .Values.Where(instance => instance is { Wanted: true, State: not "unknown" })
+                            .OrderBy(instance => instance.State == "healthy")
+                            .Select(instance => instance.Id)
+                    );
+                }
+            })
+        );
         _daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = ReadAndAdvance() });
-        _daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
-        {
-            for (Component? sent = null, now = ReadAndAdvance(); !now.Equals(sent); (sent, now) = (now, ReadAndAdvance()))
+        _daemon.OnStream<WatchComponentsRequest>(
+            async (_, write, stop) =>
             {
-                await write(new ComponentNews { Component = now });
-                await (sent is null ? write(new ComponentNews { Synced = true }) : Task.CompletedTask);
-            }
+                for (Component? sent = null, now = ReadAndAdvance(); !now.Equals(sent); (sent, now) = (now, ReadAndAdvance()))
+                {
+                    await write(new ComponentNews { Component = now });
+                    await (sent is null ? write(new ComponentNews { Synced = true }) : Task.CompletedTask);
+                }
 
-            await Task.Delay(Timeout.Infinite, stop);
-        });
+                await Task.Delay(Timeout.Infinite, stop);
+            }
+        );
     }
 
     /// <summary>Returns the current state of the component, and then advances it by one step.</summary>
@@ -210,11 +280,25 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     {
         lock (_gate)
         {
-            var component = new Component { Name = "core", Stopped = _isStopped, Instances = { _instances.Values.Select(instance => instance.Clone()) }, Update = Update() };
-            component.Instances.Where(instance => instance is { Wanted: true } and ({ Outdated: true } or { State: not "healthy" })).ToList()
+            var component = new Component
+            {
+                Name = "core",
+                Stopped = _isStopped,
+                Instances = { _instances.Values.Select(instance => instance.Clone()) },
+                Update = Update(),
+            };
+            component
+                .Instances.Where(instance => instance is { Wanted: true } and ({ Outdated: true } or { State: not "healthy" }))
+                .ToList()
                 .ForEach(instance => instance.Missing = $"is {instance.State} on {instance.Node} ({instance.Detail})");
             _instances.Values.ToList().ForEach(Step);
-            if (_toRestart.Count > 0 && !_isPaused && _instances.Values.All(instance => _toRestart.Contains(instance.Id) || instance is { Outdated: false, State: "healthy" or "unknown" }))
+            if (
+                _toRestart.Count > 0
+                && !_isPaused
+                && _instances.Values.All(instance =>
+                    _toRestart.Contains(instance.Id) || instance is { Outdated: false, State: "healthy" or "unknown" }
+                )
+            )
             {
                 _instances[_toRestart[0]].Outdated = true;
                 _toRestart.RemoveAt(0);
@@ -227,24 +311,32 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     /// <summary>Returns the update status as the cluster would report it.</summary>
     private ComponentUpdate? Update()
     {
-        var (all, broken) = (_instances.Values.Count(instance => instance is { Wanted: true, State: not "unknown" }), _instances.Values.FirstOrDefault(instance => instance.State == "crash_loop"));
+        var (all, broken) = (
+            _instances.Values.Count(instance => instance is { Wanted: true, State: not "unknown" }),
+            _instances.Values.FirstOrDefault(instance => instance.State == "crash_loop")
+        );
         var unpausedState = broken is null ? "restarting" : "halted";
-        return _toRestart.Count == 0 ? null : new ComponentUpdate
-        {
-            State = _isPaused ? "paused" : unpausedState,
-            Detail = broken is null ? $"{all - _toRestart.Count} of {all} instances have restarted" : $"{broken.Id} is crash_loop: {Broken}",
-        };
+        return _toRestart.Count == 0
+            ? null
+            : new ComponentUpdate
+            {
+                State = _isPaused ? "paused" : unpausedState,
+                Detail = broken is null
+                    ? $"{all - _toRestart.Count} of {all} instances have restarted"
+                    : $"{broken.Id} is crash_loop: {Broken}",
+            };
     }
 
-    private static void Step(Instance instance) => (instance.Outdated, instance.State) = instance switch
-    {
-        { Outdated: true, State: "unknown" } => (false, "unknown"),
-        { Outdated: true, Detail: Broken } => (false, "crash_loop"),
-        { Outdated: true, Detail: Slow } => (false, "pending"),
-        { Outdated: true } => (false, "starting"),
-        { State: "starting" } => (false, "healthy"),
-        _ => (false, instance.State),
-    };
+    private static void Step(Instance instance) =>
+        (instance.Outdated, instance.State) = instance switch
+        {
+            { Outdated: true, State: "unknown" } => (false, "unknown"),
+            { Outdated: true, Detail: Broken } => (false, "crash_loop"),
+            { Outdated: true, Detail: Slow } => (false, "pending"),
+            { Outdated: true } => (false, "starting"),
+            { State: "starting" } => (false, "healthy"),
+            _ => (false, instance.State),
+        };
 
     private IMessage Reply(Action change)
     {

@@ -10,7 +10,10 @@ public sealed class ComponentTakeOverTests
     [ProgramFact("sh", asRoot: true)]
     public async Task A_file_that_is_not_a_compose_project_is_rejected_with_the_import_command()
     {
-        await AssertRejected("[Unit]\nDescription=An app\n[Service]\nExecStart=/bin/app\n", "is a systemd unit, and only compose projects can be taken over");
+        await AssertRejected(
+            "[Unit]\nDescription=An app\n[Service]\nExecStart=/bin/app\n",
+            "is a systemd unit, and only compose projects can be taken over"
+        );
         await AssertRejected("0 3 * * * /bin/app\n", "is a crontab, and only compose projects can be taken over");
     }
 
@@ -21,9 +24,17 @@ public sealed class ComponentTakeOverTests
         using var folder = new TemporaryFolder();
         var engineCalls = new List<string>();
         using var engine = new FakeEngine(engineCalls.Add).Add("db", environment: ["DB_PASSWORD=real"]);
-        await File.WriteAllTextAsync(folder.In("compose.yaml"), "name: wiki\nservices: { db: { image: 'db:1', environment: ['DB_PASSWORD=${DB_PASSWORD}'], mem_limit: '${MEMORY}', cpus: '${CPUS:-1}' } }\n");
+        await File.WriteAllTextAsync(
+            folder.In("compose.yaml"),
+            "name: wiki\nservices: { db: { image: 'db:1', environment: ['DB_PASSWORD=${DB_PASSWORD}'], mem_limit: '${MEMORY}', cpus: '${CPUS:-1}' } }\n"
+        );
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<StatusRequest>(_ => new StatusReply { State = "running", DataFolder = folder.In("data"), ContainerEngine = engine.SocketPath });
+        daemon.On<StatusRequest>(_ => new StatusReply
+        {
+            State = "running",
+            DataFolder = folder.In("data"),
+            ContainerEngine = engine.SocketPath,
+        });
 
         var run = await CliRun.RunAsync(daemon, "component", "take-over", folder.In("compose.yaml"), "--yes");
 

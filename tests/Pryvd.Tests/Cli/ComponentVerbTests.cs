@@ -26,7 +26,10 @@ public sealed class ComponentVerbTests : IDisposable
     [InlineData("component resume core", """{ "requestId": "id-1", "target": "core", "change": "resume" }""")]
     [InlineData("component promote core", """{ "requestId": "id-1", "target": "core", "change": "promote" }""")]
     [InlineData("component restart core/0 --detach", """{ "requestId": "id-1", "target": "core/0", "change": "restart" }""")]
-    [InlineData("component delete core --if-version 3 --yes --detach", """{ "requestId": "id-1", "name": "core", "ifVersion": "3", "data": "expires" }""")]
+    [InlineData(
+        "component delete core --if-version 3 --yes --detach",
+        """{ "requestId": "id-1", "name": "core", "ifVersion": "3", "data": "expires" }"""
+    )]
     [InlineData("component explain core/0", """{ "instance": "core/0", "mode": { } }""")]
     [InlineData("component explain core/0 --stale", """{ "instance": "core/0", "mode": { "stale": true } }""")]
     [InlineData("component adopt core/1 --from /srv/core", """{ "instance": "core/1", "adopt": "/srv/core" }""")]
@@ -49,19 +52,47 @@ public sealed class ComponentVerbTests : IDisposable
     public async Task An_instance_that_exited_is_shown_with_the_last_lines_of_its_output(string line, string first)
     {
         await using var daemon = await DaemonWithCrashLoop();
-        daemon.OnStream<ReadLogsRequest>((request, write, _) => write(new LogLines { Lines = { Enumerable.Range(1, 30).Select(i => new LogLine { Text = ByteString.CopyFromUtf8(i == 30 ? new string('x', 9_000) : $"line {i}") }) } }));
+        daemon.OnStream<ReadLogsRequest>(
+            (request, write, _) =>
+                write(
+                    new LogLines
+                    {
+                        Lines =
+                        {
+                            Enumerable
+                                .Range(1, 30)
+                                .Select(i => new LogLine
+                                {
+                                    Text = ByteString.CopyFromUtf8(i == 30 ? new string('x', 9_000) : $"line {i}"),
+                                }),
+                        },
+                    }
+                )
+        );
         string[] arguments = ["component", .. line.Split(' ')];
         var run = await CliRun.RunAsync(daemon, arguments);
 
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.Contains(first, run.Out.ToString(), StringComparison.Ordinal);
         Assert.EndsWith($"\n  line 28\n  line 29\n  {new string('x', 500)}\n", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains("last output of web/1; 'pryvd logs web/1' shows more:\n  line 11\n", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.Equal(("web/1", 20, false), daemon.RequestsOf<ReadLogsRequest>().Select(request => (request.Instance, request.Tail, request.Follow)).Single());
+        Assert.Contains(
+            "last output of web/1; 'pryvd logs web/1' shows more:\n  line 11\n",
+            run.Out.ToString(),
+            StringComparison.Ordinal
+        );
+        Assert.Equal(
+            ("web/1", 20, false),
+            daemon.RequestsOf<ReadLogsRequest>().Select(request => (request.Instance, request.Tail, request.Follow)).Single()
+        );
 
-        daemon.OnStreamReject<ReadLogsRequest>(new RpcException(new Status(StatusCode.Unavailable, "Node n1 cannot be reached.")));
+        daemon.OnStreamReject<ReadLogsRequest>(
+            new RpcException(new Status(StatusCode.Unavailable, "Node n1 cannot be reached."))
+        );
         run = await CliRun.RunAsync(daemon, arguments);
-        Assert.Equal((ExitCode.Done, "note: the last output of web/1 cannot be shown: Node n1 cannot be reached.\n"), (run.ExitCode, run.Error.ToString()));
+        Assert.Equal(
+            (ExitCode.Done, "note: the last output of web/1 cannot be shown: Node n1 cannot be reached.\n"),
+            (run.ExitCode, run.Error.ToString())
+        );
         Assert.Contains("exit code 1", run.Out.ToString(), StringComparison.Ordinal);
     }
 
@@ -81,19 +112,46 @@ public sealed class ComponentVerbTests : IDisposable
     public async Task An_unplaced_instance_is_shown_with_the_command_that_explains_why()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "web", Instances = { new Instance { Id = "web/0", State = "pending" } } } });
-        Assert.Contains("'pryvd component explain web/0' says what it waits for", (await CliRun.RunAsync(daemon, "component", "show", "web")).Out.ToString(), StringComparison.Ordinal);
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply
+        {
+            Component = new Component
+            {
+                Name = "web",
+                Instances =
+                {
+                    new Instance { Id = "web/0", State = "pending" },
+                },
+            },
+        });
+        Assert.Contains(
+            "'pryvd component explain web/0' says what it waits for",
+            (await CliRun.RunAsync(daemon, "component", "show", "web")).Out.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Scale_requests_a_count_and_reports_the_result()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<ScaleComponentRequest>(_ => new ApplyComponentsReply { Components = { new ComponentDiff { Name = "core", Change = "changed" } }, Versions = { 4 } });
+        daemon.On<ScaleComponentRequest>(_ => new ApplyComponentsReply
+        {
+            Components =
+            {
+                new ComponentDiff { Name = "core", Change = "changed" },
+            },
+            Versions = { 4 },
+        });
         var run = await CliRun.RunAsync(daemon, "component", "scale", "core=3", "--detach");
 
-        Assert.Equal((ExitCode.Done, "core has 3 instances now; 'pryvd component show core' shows the progress.\n"), (run.ExitCode, run.Out.ToString()));
-        Assert.Equal("""{ "requestId": "id-1", "name": "core", "count": 3 }""", JsonFormatter.Default.Format(daemon.Requests.Last()));
+        Assert.Equal(
+            (ExitCode.Done, "core has 3 instances now; 'pryvd component show core' shows the progress.\n"),
+            (run.ExitCode, run.Out.ToString())
+        );
+        Assert.Equal(
+            """{ "requestId": "id-1", "name": "core", "count": 3 }""",
+            JsonFormatter.Default.Format(daemon.Requests.Last())
+        );
     }
 
     [Theory]
@@ -109,11 +167,28 @@ public sealed class ComponentVerbTests : IDisposable
             Name = "core",
             Count = 1,
             Command = [],
-            Parts = [new() { Name = "db", Count = 1, Command = ["x"], Folders = new SortedDictionary<string, string> { ["db"] = "/db" } }],
+            Parts =
+            [
+                new()
+                {
+                    Name = "db",
+                    Count = 1,
+                    Command = ["x"],
+                    Folders = new SortedDictionary<string, string> { ["db"] = "/db" },
+                },
+            ],
         };
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "core", SpecJson = Pryvd.Model.Components.SpecJson.Write(spec) } });
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply
+        {
+            Component = new Component { Name = "core", SpecJson = Pryvd.Model.Components.SpecJson.Write(spec) },
+        });
         daemon.On<ScaleComponentRequest>(_ => new ApplyComponentsReply { Versions = { 4 } });
-        Assert.Equal(expected, (await CliRun.RunAsync(daemon, "component", "scale", target, "--detach")).Error.ToString() is { Length: > 0 } note ? note[6..Math.Min(note.Length, expected.Length + 6)] : "");
+        Assert.Equal(
+            expected,
+            (await CliRun.RunAsync(daemon, "component", "scale", target, "--detach")).Error.ToString() is { Length: > 0 } note
+                ? note[6..Math.Min(note.Length, expected.Length + 6)]
+                : ""
+        );
 
         var interactive = new CliRun(daemon) { CanPrompt = true, OutIsTerminal = true }.WithInput("n\n");
         await interactive.ExecuteAsync(["component", "scale", target, "--detach"]);
@@ -131,7 +206,23 @@ public sealed class ComponentVerbTests : IDisposable
 
         daemon.On<ListComponentsRequest>(_ => new ListComponentsReply
         {
-            Components = { new Component { Name = "core", Instances = { new Instance { Id = "core/1", Node = "n2", State = "data_lost", Detail = "do this or that" } } } },
+            Components =
+            {
+                new Component
+                {
+                    Name = "core",
+                    Instances =
+                    {
+                        new Instance
+                        {
+                            Id = "core/1",
+                            Node = "n2",
+                            State = "data_lost",
+                            Detail = "do this or that",
+                        },
+                    },
+                },
+            },
         });
         run = await CliRun.RunAsync(daemon, "component", "list");
         Assert.Contains("core/1 on node n2 is without its data: do this or that", run.Error.ToString(), StringComparison.Ordinal);
@@ -142,11 +233,29 @@ public sealed class ComponentVerbTests : IDisposable
     [InlineData(2_000, 0, "'pryvd component failover core/1' fails over to its standby on node n3")]
     [InlineData(0, 1_000, "'pryvd backup restore core/1' restores its backup of")]
     [InlineData(0, 1_001, "node n2 came back with a disk from")]
-    public async Task Invariant_11_the_prompt_to_abandon_data_names_the_copies_that_exist(int standbyMs, int diskMs, string expected)
+    public async Task Invariant_11_the_prompt_to_abandon_data_names_the_copies_that_exist(
+        int standbyMs,
+        int diskMs,
+        string expected
+    )
     {
-        var lost = new Instance { Id = "core/1", Node = "n2", State = "data_lost", SavedMs = 1_000, DiskMs = diskMs, Standby = new Standby { Node = "n3", MomentMs = standbyMs } };
+        var lost = new Instance
+        {
+            Id = "core/1",
+            Node = "n2",
+            State = "data_lost",
+            SavedMs = 1_000,
+            DiskMs = diskMs,
+            Standby = new Standby { Node = "n3", MomentMs = standbyMs },
+        };
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { new Component { Name = "core", Instances = { lost } } } });
+        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply
+        {
+            Components =
+            {
+                new Component { Name = "core", Instances = { lost } },
+            },
+        });
         var run = new CliRun(daemon) { CanPrompt = true }.WithInput("n\n");
         Assert.Equal(ExitCode.Failed, await run.ExecuteAsync(["component", "forget-data", "core/1"]));
         Assert.Contains(expected, run.Error.ToString(), StringComparison.Ordinal);
@@ -156,21 +265,59 @@ public sealed class ComponentVerbTests : IDisposable
     public async Task Plan_tells_by_its_exit_code_whether_something_would_change()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply { Components = { new ComponentDiff { Name = "web", Change = "unchanged" } } });
+        daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply
+        {
+            Components =
+            {
+                new ComponentDiff { Name = "web", Change = "unchanged" },
+            },
+        });
         Assert.Equal(0, (await CliRun.RunAsync(daemon, "component", "plan", Path_)).ExitCode);
 
         daemon.On<PlanComponentsRequest>(_ => new PlanComponentsReply
         {
-            Components = { new ComponentDiff { Name = "web", Change = "changed", Fields = { new FieldDiff { Path = "count", Old = "1", New = "2" } } } },
-            Decisions = { new PlannedDecision { Action = "place", Instance = "web/1", Node = "n2", Reason = "spread" } },
-            Waits = { new PlanWait { Instance = "web/2", Reason = "no node has the tag" } },
+            Components =
+            {
+                new ComponentDiff
+                {
+                    Name = "web",
+                    Change = "changed",
+                    Fields =
+                    {
+                        new FieldDiff
+                        {
+                            Path = "count",
+                            Old = "1",
+                            New = "2",
+                        },
+                    },
+                },
+            },
+            Decisions =
+            {
+                new PlannedDecision
+                {
+                    Action = "place",
+                    Instance = "web/1",
+                    Node = "n2",
+                    Reason = "spread",
+                },
+            },
+            Waits =
+            {
+                new PlanWait { Instance = "web/2", Reason = "no node has the tag" },
+            },
         });
         var run = await CliRun.RunAsync(daemon, "component", "plan", Path_);
         Assert.Equal(1, run.ExitCode);
         Assert.Equal(
-            "~ component web (changed)\n    count: 1 -> 2\n  place web/1 on n2: spread\n  web/2 waits: no node has the tag\n", run.Out.ToString());
+            "~ component web (changed)\n    count: 1 -> 2\n  place web/1 on n2: spread\n  web/2 waits: no node has the tag\n",
+            run.Out.ToString()
+        );
 
-        daemon.On<PlanComponentsRequest>(_ => throw new RpcException(new Status(StatusCode.InvalidArgument, "web.yaml:1:1: one\nweb.yaml:2:1: two")));
+        daemon.On<PlanComponentsRequest>(_ =>
+            throw new RpcException(new Status(StatusCode.InvalidArgument, "web.yaml:1:1: one\nweb.yaml:2:1: two"))
+        );
         run = await CliRun.RunAsync(daemon, "component", "plan", Path_);
         Assert.Equal((255, "error: web.yaml:1:1: one\nerror: web.yaml:2:1: two\n"), (run.ExitCode, run.Error.ToString()));
     }
@@ -184,7 +331,24 @@ public sealed class ComponentVerbTests : IDisposable
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ListComponentsRequest>(_ => new ListComponentsReply
         {
-            Components = { new Component { Name = "web", Stopped = true, Instances = { new Instance { Id = "web/0", Node = "n1", State = state, SinceMs = 1_700_000_000_000 } } } },
+            Components =
+            {
+                new Component
+                {
+                    Name = "web",
+                    Stopped = true,
+                    Instances =
+                    {
+                        new Instance
+                        {
+                            Id = "web/0",
+                            Node = "n1",
+                            State = state,
+                            SinceMs = 1_700_000_000_000,
+                        },
+                    },
+                },
+            },
         });
         Assert.Matches($"web +{shown}", (await CliRun.RunAsync(daemon, "component", "list")).Out.ToString().TrimEnd('\n'));
     }
@@ -193,7 +357,10 @@ public sealed class ComponentVerbTests : IDisposable
     public async Task R5_a_list_does_not_hide_an_update_that_is_halted()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { HealthyWaitTests.WithUpdate("halted", "web/0 is crash_loop", HealthyWaitTests.Web()) } });
+        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply
+        {
+            Components = { HealthyWaitTests.WithUpdate("halted", "web/0 is crash_loop", HealthyWaitTests.Web()) },
+        });
         var run = await CliRun.RunAsync(daemon, "component", "list");
         Assert.Contains("running, halted", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("the update of web is halted: web/0 is crash_loop", run.Error.ToString(), StringComparison.Ordinal);
@@ -204,7 +371,10 @@ public sealed class ComponentVerbTests : IDisposable
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = HealthyWaitTests.WithUpdate("paused", "", HealthyWaitTests.Web()) });
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply
+        {
+            Component = HealthyWaitTests.WithUpdate("paused", "", HealthyWaitTests.Web()),
+        });
         var run = await CliRun.RunAsync(daemon, "component", "promote", "web");
         Assert.Contains("paused: it continues after 'pryvd component resume web'", run.Out.ToString(), StringComparison.Ordinal);
     }
@@ -215,7 +385,14 @@ public sealed class ComponentVerbTests : IDisposable
         var crashing = HealthyWaitTests.NewInstance("web/1", "crash_loop");
         crashing.Detail = "exit code 1";
         return (await FakeDaemon.Started())
-            .On<GetComponentRequest>(_ => new GetComponentReply { Component = new Component { Name = "web", Instances = { HealthyWaitTests.NewInstance("web/0", "healthy"), crashing } } })
+            .On<GetComponentRequest>(_ => new GetComponentReply
+            {
+                Component = new Component
+                {
+                    Name = "web",
+                    Instances = { HealthyWaitTests.NewInstance("web/0", "healthy"), crashing },
+                },
+            })
             .On<ExplainInstanceRequest>(_ => new ExplainInstanceReply { Instance = crashing });
     }
 }

@@ -75,7 +75,11 @@ public sealed class ContextTests : IAsyncLifetime
 
         Assert.Contains("this machine again", (await OkAsync("context remove there")).Out.ToString(), StringComparison.Ordinal);
 
-        Assert.Contains("""{"name":"default","address":"/run/pryvd/pryvd.sock","used":true}""", WithoutWhitespace((await OkAsync("context list -o json")).Out.ToString()), StringComparison.Ordinal);
+        Assert.Contains(
+            """{"name":"default","address":"/run/pryvd/pryvd.sock","used":true}""",
+            WithoutWhitespace((await OkAsync("context list -o json")).Out.ToString()),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -84,7 +88,11 @@ public sealed class ContextTests : IAsyncLifetime
         Directory.CreateDirectory(_home.In("pryvd"));
         await File.WriteAllTextAsync(_home.In("pryvd/contexts.json"), "[]");
 
-        Assert.Contains("contexts.json is not a valid context file", (await RunAsync("token list")).Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "contexts.json is not a valid context file",
+            (await RunAsync("token list")).Error.ToString(),
+            StringComparison.Ordinal
+        );
         await OkAsync($"token list --socket {_here.Socket}");
     }
 
@@ -99,9 +107,18 @@ public sealed class ContextTests : IAsyncLifetime
         await OkAsync("token list --context far", ("PATH", tools));
         Assert.Equal((0, 1), RequestCounts());
         var missing = await RunAsync("var get x --context far", ("PATH", tools));
-        Assert.Equal((ExitCode.NotFound, true), (missing.ExitCode, missing.Error.ToString()!.Contains("no variable 'x'", StringComparison.Ordinal)));
+        Assert.Equal(
+            (ExitCode.NotFound, true),
+            (missing.ExitCode, missing.Error.ToString()!.Contains("no variable 'x'", StringComparison.Ordinal))
+        );
 
-        _there.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { new Var { Key = "pryvd.backup.to", Json = "\"/mnt/backups\"" } } });
+        _there.On<ListVarsRequest>(_ => new ListVarsReply
+        {
+            Vars =
+            {
+                new Var { Key = "pryvd.backup.to", Json = "\"/mnt/backups\"" },
+            },
+        });
         var elsewhere = await RunAsync("backup list --context far", ("PATH", tools));
         Assert.Equal(ExitCode.WrongUsage, elsewhere.ExitCode);
         Assert.Contains("run the command on a node, such as far.example", elsewhere.Error.ToString(), StringComparison.Ordinal);
@@ -109,14 +126,26 @@ public sealed class ContextTests : IAsyncLifetime
         // Now the backup folder also exists on this machine.
         var mounted = Directory.CreateDirectory(_home.In("backups")).FullName;
         await File.WriteAllTextAsync(Path.Combine(mounted, "config"), "of restic");
-        _there.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { new Var { Key = "pryvd.backup.to", Json = $"\"{mounted}\"" } } });
-        Assert.DoesNotContain("run the command on a node", (await RunAsync("backup list --context far", ("PATH", tools))).Error.ToString(), StringComparison.Ordinal);
+        _there.On<ListVarsRequest>(_ => new ListVarsReply
+        {
+            Vars =
+            {
+                new Var { Key = "pryvd.backup.to", Json = $"\"{mounted}\"" },
+            },
+        });
+        Assert.DoesNotContain(
+            "run the command on a node",
+            (await RunAsync("backup list --context far", ("PATH", tools))).Error.ToString(),
+            StringComparison.Ordinal
+        );
 
         await OkAsync("context add nobody ssh://far.example/no/socket");
         var unreachable = await RunAsync("token list --context nobody --timeout 5s", ("PATH", tools));
         Assert.Equal(ExitCode.Failed, unreachable.ExitCode);
         Assert.Contains("daemon on far.example does not answer", unreachable.Error.ToString(), StringComparison.Ordinal);
-        Assert.DoesNotContain(Directory.EnumerateDirectories(Path.GetTempPath(), "pryvd-ssh-*"), folder => File.Exists(Path.Combine(folder, "s")));
+        Assert.DoesNotContain(Directory.EnumerateDirectories(Path.GetTempPath(), "pryvd-ssh-*"), folder =>
+            File.Exists(Path.Combine(folder, "s"))
+        );
     }
 
     [ProgramFact("sshd")]
@@ -126,7 +155,8 @@ public sealed class ContextTests : IAsyncLifetime
         taken.Start();
         var tools = await SshAsync(
             $"RemoteCommand true\n  RequestTTY force\n  SessionType none\n  StdinNull yes\n  ForkAfterAuthentication yes\n  ExitOnForwardFailure yes\n  ClearAllForwardings yes\n  LocalForward {taken.LocalEndpoint} n1:80",
-            """ForceCommand printf '\033]0;n1\007'; eval "$SSH_ORIGINAL_COMMAND" """);
+            """ForceCommand printf '\033]0;n1\007'; eval "$SSH_ORIGINAL_COMMAND" """
+        );
         await OkAsync($"context add far ssh://far.example{_there.Socket}");
 
         await OkAsync("token list --context far --timeout 20s", ("PATH", tools));
@@ -141,13 +171,29 @@ public sealed class ContextTests : IAsyncLifetime
     public async Task Connections_use_the_streams_of_ssh_when_it_cannot_forward_a_socket()
     {
         var there = Path.Combine(Directory.CreateDirectory(_home.In("there")).FullName, "pryvd");
-        await File.WriteAllTextAsync(there, $"#!/bin/sh\nexec {Environment.ProcessPath} {typeof(Daemon).Assembly.Location} \"$@\"\n");
+        await File.WriteAllTextAsync(
+            there,
+            $"#!/bin/sh\nexec {Environment.ProcessPath} {typeof(Daemon).Assembly.Location} \"$@\"\n"
+        );
         File.SetUnixFileMode(there, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        var tools = await SshAsync(serverSettings: $"""ForceCommand printf 'hello\n'; PATH={_home.In("there")}:$PATH; eval "$SSH_ORIGINAL_COMMAND" """);
-        var terminal = new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, In = Stream.Null, Environment = name => name == "PATH" ? tools : null };
+        var tools = await SshAsync(
+            serverSettings: $"""ForceCommand printf 'hello\n'; PATH={_home.In("there")}:$PATH; eval "$SSH_ORIGINAL_COMMAND" """
+        );
+        var terminal = new Terminal
+        {
+            Out = TextWriter.Null,
+            Error = TextWriter.Null,
+            In = Stream.Null,
+            Environment = name => name == "PATH" ? tools : null,
+        };
 
-        using var connection = new Connection(SshPipe.Open(ContextAddress.Parse($"ssh://far.example{_there.Socket}")!, terminal, TimeSpan.FromSeconds(30), default), "far.example");
-        await Task.WhenAll(Enumerable.Range(0, 20).Select(async _ => await connection.Tokens.ListTokensAsync(new ListTokensRequest())));
+        using var connection = new Connection(
+            SshPipe.Open(ContextAddress.Parse($"ssh://far.example{_there.Socket}")!, terminal, TimeSpan.FromSeconds(30), default),
+            "far.example"
+        );
+        await Task.WhenAll(
+            Enumerable.Range(0, 20).Select(async _ => await connection.Tokens.ListTokensAsync(new ListTokensRequest()))
+        );
         await using var second = await connection.OpenAsync(default);
 
         Assert.Equal((0, 20), RequestCounts());
@@ -171,8 +217,14 @@ public sealed class ContextTests : IAsyncLifetime
         var tools = Directory.CreateDirectory(_home.In("tools")).FullName;
         await OutsideProgram.RunAsync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", _home.In("key")]);
         File.Copy(_home.In("key.pub"), _home.In("authorized"));
-        await File.WriteAllTextAsync(_home.In("sshd_config"), $"HostKey {_home.In("key")}\nAuthorizedKeysFile {_home.In("authorized")}\nStrictModes no\nPermitRootLogin yes\nUsePAM no\nPidFile none\n{serverSettings}\n");
-        await File.WriteAllTextAsync(_home.In("config"), $"Host *\n  {settings}\n  IdentityFile {_home.In("key")}\n  IdentitiesOnly yes\n  StrictHostKeyChecking no\n  UserKnownHostsFile /dev/null\n  LogLevel ERROR\n  ProxyCommand sh -c 'mkdir -p /run/sshd 2>/dev/null; exec $(command -v sshd) -i -f {_home.In("sshd_config")}'\n");
+        await File.WriteAllTextAsync(
+            _home.In("sshd_config"),
+            $"HostKey {_home.In("key")}\nAuthorizedKeysFile {_home.In("authorized")}\nStrictModes no\nPermitRootLogin yes\nUsePAM no\nPidFile none\n{serverSettings}\n"
+        );
+        await File.WriteAllTextAsync(
+            _home.In("config"),
+            $"Host *\n  {settings}\n  IdentityFile {_home.In("key")}\n  IdentitiesOnly yes\n  StrictHostKeyChecking no\n  UserKnownHostsFile /dev/null\n  LogLevel ERROR\n  ProxyCommand sh -c 'mkdir -p /run/sshd 2>/dev/null; exec $(command -v sshd) -i -f {_home.In("sshd_config")}'\n"
+        );
         var path = Environment.GetEnvironmentVariable("PATH");
         var real = (await OutsideProgram.RunAsync("sh", ["-c", "command -v ssh"])).Trim();
         await File.WriteAllTextAsync(Path.Combine(tools, "ssh"), $"#!/bin/sh\nexec {real} -F {_home.In("config")} \"$@\"\n");
@@ -180,7 +232,8 @@ public sealed class ContextTests : IAsyncLifetime
         return $"{tools}:{path}";
     }
 
-    private (int Here, int There) RequestCounts() => (_here.RequestsOf<ListTokensRequest>().Count, _there.RequestsOf<ListTokensRequest>().Count);
+    private (int Here, int There) RequestCounts() =>
+        (_here.RequestsOf<ListTokensRequest>().Count, _there.RequestsOf<ListTokensRequest>().Count);
 
     private static string WithoutWhitespace(string text) => string.Concat(text.Where(character => !char.IsWhiteSpace(character)));
 

@@ -37,7 +37,14 @@ public sealed class ExitCodeTests
     public async Task A_timeout_is_blamed_on_a_missing_leader_only_if_the_status_confirms_it(bool quorum, string leader, int exit)
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.Hang<GetVarRequest>().On<StatusRequest>(_ => new StatusReply { State = "running", Quorum = quorum, Leader = leader });
+        daemon
+            .Hang<GetVarRequest>()
+            .On<StatusRequest>(_ => new StatusReply
+            {
+                State = "running",
+                Quorum = quorum,
+                Leader = leader,
+            });
         var run = await CliRun.RunAsync(daemon, "var", "get", "a", "--timeout", "100ms");
         Assert.Equal(exit, run.ExitCode);
         Assert.Contains("The request timed out", run.Error.ToString(), StringComparison.Ordinal);
@@ -93,11 +100,13 @@ public sealed class ExitCodeTests
     {
         await using var daemon = await FakeDaemon.Started();
         using var stop = new CancellationTokenSource();
-        daemon.OnStream<WatchEventsRequest>(async (_, write, cancelled) =>
-        {
-            await write(new Event { Position = "1:1:0", Kind = "k" });
-            await Task.Delay(Timeout.Infinite, cancelled);
-        });
+        daemon.OnStream<WatchEventsRequest>(
+            async (_, write, cancelled) =>
+            {
+                await write(new Event { Position = "1:1:0", Kind = "k" });
+                await Task.Delay(Timeout.Infinite, cancelled);
+            }
+        );
         var run = new CliRun(daemon);
         var running = run.ExecuteAsync(["event", "watch"], stop.Token);
         await run.Out.WaitForAsync("1:1:0");

@@ -17,9 +17,19 @@ internal sealed class FakeDaemon : IAsyncDisposable
 {
     private static readonly FileDescriptor[] _files =
     [
-        ClusterReflection.Descriptor, TokenReflection.Descriptor, NodeReflection.Descriptor, VarReflection.Descriptor,
-        EventReflection.Descriptor, RaftReflection.Descriptor, SnapshotReflection.Descriptor, ComponentReflection.Descriptor, JobReflection.Descriptor,
-        UserReflection.Descriptor, BackupReflection.Descriptor, FigureReflection.Descriptor, ReceiverReflection.Descriptor,
+        ClusterReflection.Descriptor,
+        TokenReflection.Descriptor,
+        NodeReflection.Descriptor,
+        VarReflection.Descriptor,
+        EventReflection.Descriptor,
+        RaftReflection.Descriptor,
+        SnapshotReflection.Descriptor,
+        ComponentReflection.Descriptor,
+        JobReflection.Descriptor,
+        UserReflection.Descriptor,
+        BackupReflection.Descriptor,
+        FigureReflection.Descriptor,
+        ReceiverReflection.Descriptor,
     ];
 
     private readonly TemporaryFolder _folder = new();
@@ -35,7 +45,10 @@ internal sealed class FakeDaemon : IAsyncDisposable
     public static async Task<FakeDaemon> Started()
     {
         var daemon = new FakeDaemon();
-        daemon.On<NewRequestIdRequest>(_ => new NewRequestIdReply { RequestId = $"id-{daemon.RequestsOf<NewRequestIdRequest>().Count}" });
+        daemon.On<NewRequestIdRequest>(_ => new NewRequestIdReply
+        {
+            RequestId = $"id-{daemon.RequestsOf<NewRequestIdRequest>().Count}",
+        });
         await daemon.Start();
         return daemon;
     }
@@ -51,27 +64,31 @@ internal sealed class FakeDaemon : IAsyncDisposable
         return new RpcException(new Status(code, detail), trailers);
     }
 
-    public FakeDaemon On<TRequest>(Func<TRequest, IMessage> answer) where TRequest : IMessage
+    public FakeDaemon On<TRequest>(Func<TRequest, IMessage> answer)
+        where TRequest : IMessage
     {
         _answers[typeof(TRequest)] = request => Task.FromResult(answer((TRequest)request));
         return this;
     }
 
     /// <summary>Makes requests of this type hang forever.</summary>
-    public FakeDaemon Hang<TRequest>() where TRequest : IMessage
+    public FakeDaemon Hang<TRequest>()
+        where TRequest : IMessage
     {
         _answers[typeof(TRequest)] = _ => new TaskCompletionSource<IMessage>().Task;
         return this;
     }
 
-    public FakeDaemon OnStream<TRequest>(Func<TRequest, Func<IMessage, Task>, CancellationToken, Task> answer) where TRequest : IMessage
+    public FakeDaemon OnStream<TRequest>(Func<TRequest, Func<IMessage, Task>, CancellationToken, Task> answer)
+        where TRequest : IMessage
     {
         _streams[typeof(TRequest)] = (request, write, stop) => answer((TRequest)request, write, stop);
         return this;
     }
 
     /// <summary>Rejects a streaming call before any message is sent.</summary>
-    public FakeDaemon OnStreamReject<TRequest>(RpcException rejection) where TRequest : IMessage
+    public FakeDaemon OnStreamReject<TRequest>(RpcException rejection)
+        where TRequest : IMessage
     {
         _rejections[typeof(TRequest)] = rejection;
         return this;
@@ -84,7 +101,9 @@ internal sealed class FakeDaemon : IAsyncDisposable
         File.Delete(Socket);
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.ListenUnixSocket(Socket, listen => listen.Protocols = HttpProtocols.Http2));
+        builder.WebHost.ConfigureKestrel(kestrel =>
+            kestrel.ListenUnixSocket(Socket, listen => listen.Protocols = HttpProtocols.Http2)
+        );
         builder.Services.AddGrpc();
         _app = builder.Build();
         foreach (var service in _files.SelectMany(file => file.Services))
@@ -121,7 +140,13 @@ internal sealed class FakeDaemon : IAsyncDisposable
         foreach (var rpc in service.Methods)
         {
             var type = rpc.IsServerStreaming ? MethodType.ServerStreaming : MethodType.Unary;
-            var method = new Method<IMessage, IMessage>(type, service.FullName, rpc.Name, MarshallerOf(rpc.InputType), MarshallerOf(rpc.OutputType));
+            var method = new Method<IMessage, IMessage>(
+                type,
+                service.FullName,
+                rpc.Name,
+                MarshallerOf(rpc.InputType),
+                MarshallerOf(rpc.OutputType)
+            );
             _ = rpc.IsServerStreaming
                 ? definition.AddMethod(method, (request, writer, context) => Stream(request, writer, context))
                 : definition.AddMethod(method, (request, _) => Answer(request, rpc.OutputType));
@@ -136,7 +161,9 @@ internal sealed class FakeDaemon : IAsyncDisposable
     private Task<IMessage> Answer(IMessage request, MessageDescriptor reply)
     {
         Requests.Enqueue(request);
-        return _answers.TryGetValue(request.GetType(), out var answer) ? answer(request) : Task.FromResult(reply.Parser.ParseFrom([]));
+        return _answers.TryGetValue(request.GetType(), out var answer)
+            ? answer(request)
+            : Task.FromResult(reply.Parser.ParseFrom([]));
     }
 
     private async Task Stream(IMessage request, IServerStreamWriter<IMessage> writer, ServerCallContext context)

@@ -19,7 +19,10 @@ public sealed class FuzzTests
         await FuzzRuns.EachAsync(Runs, async random =>
         {
             var args = Enumerable.Range(0, random.Next(0, 7)).Select(_ => RandomArgument(random, candidates)).ToArray();
-            var run = new CliRun(null) { Environment = { ["PRYVD_SOCKET"] = folder.In("none.sock"), ["PRYVD_CONFIG"] = folder.In("none.yaml") } };
+            var run = new CliRun(null)
+            {
+                Environment = { ["PRYVD_SOCKET"] = folder.In("none.sock"), ["PRYVD_CONFIG"] = folder.In("none.yaml") },
+            };
             var exit = await run.ExecuteAsync(args);
             var report = $"{string.Join(' ', args)}\n{run.Error}";
             Assert.True(exit is (>= 0 and <= 5) or 255, $"exit {exit}, {report}");
@@ -28,15 +31,48 @@ public sealed class FuzzTests
         });
     }
 
-    private static string RandomArgument(Random random, string[] candidates) => random.Next(8) switch
-    {
-        0 => new string([.. Enumerable.Range(0, random.Next(0, 12)).Select(_ => (char)random.Next(1, 300))]),
-        1 => candidates[random.Next(candidates.Length)] + candidates[random.Next(candidates.Length)],
-        _ => candidates[random.Next(candidates.Length)],
-    };
+    private static string RandomArgument(Random random, string[] candidates) =>
+        random.Next(8) switch
+        {
+            0 => new string([.. Enumerable.Range(0, random.Next(0, 12)).Select(_ => (char)random.Next(1, 300))]),
+            1 => candidates[random.Next(candidates.Length)] + candidates[random.Next(candidates.Length)],
+            _ => candidates[random.Next(candidates.Length)],
+        };
 
     // Leaves out 'dev', which would start real daemons.
-    private static IEnumerable<string> CandidateArguments(TemporaryFolder folder) => Tree.Paths().SelectMany(path => path.Split(' ')).Where(word => word != "dev")
-        .Concat(Tree.Verbs().SelectMany(verb => verb.Options.Select(option => option.Name)))
-        .Concat(["-o", "json", "table", "--socket", folder.In("s"), "--timeout", "10ms", "--", "-", "=", "a=b", "a=@", "a=@/nope", "a=-", "@x", "[suggest:3]", "[diagram]", "-h", "--help", "--version", "cluster", "group/x", "1", "-1", "\u0000", "😀", "\ud800", new string('x', 3000)]);
+    private static IEnumerable<string> CandidateArguments(TemporaryFolder folder) =>
+        Tree.Paths()
+            .SelectMany(path => path.Split(' '))
+            .Where(word => word != "dev")
+            .Concat(Tree.Verbs().SelectMany(verb => verb.Options.Select(option => option.Name)))
+            .Concat([
+                "-o",
+                "json",
+                "table",
+                "--socket",
+                folder.In("s"),
+                "--timeout",
+                "10ms",
+                "--",
+                "-",
+                "=",
+                "a=b",
+                "a=@",
+                "a=@/nope",
+                "a=-",
+                "@x",
+                "[suggest:3]",
+                "[diagram]",
+                "-h",
+                "--help",
+                "--version",
+                "cluster",
+                "group/x",
+                "1",
+                "-1",
+                "\u0000",
+                "😀",
+                "\ud800",
+                new string('x', 3000),
+            ]);
 }

@@ -20,12 +20,18 @@ public sealed class HealthyWaitTests : IDisposable
     public async Task Apply_waits_until_all_instances_are_healthy_in_the_new_version_and_shows_the_steps()
     {
         await using var daemon = await StartDaemon();
-        WatchSends(daemon, Web(NewInstance("web/0", "healthy", "still has version 1")), Web(NewInstance("web/0", "starting")), Web(NewInstance("web/0", "healthy")));
+        WatchSends(
+            daemon,
+            Web(NewInstance("web/0", "healthy", "still has version 1")),
+            Web(NewInstance("web/0", "starting")),
+            Web(NewInstance("web/0", "healthy"))
+        );
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.Equal(
             "~ component web (changed)\nweb/0  n1  healthy\nweb/0  n1  starting\nweb/0  n1  healthy\n1 component applied, 1 changed; all instances are healthy.\n",
-            run.Out.ToString());
+            run.Out.ToString()
+        );
         Assert.Equal(ComponentApplyTests.Yaml, daemon.RequestsOf<ApplyComponentsRequest>()[0].Files[0].Yaml);
         Assert.Equal(["web"], Assert.Single(daemon.RequestsOf<WatchComponentsRequest>()).Names);
     }
@@ -34,10 +40,21 @@ public sealed class HealthyWaitTests : IDisposable
     public async Task Apply_fails_when_its_update_is_halted_or_replaced_by_a_newer_version()
     {
         await using var daemon = await StartDaemon();
-        WatchSends(daemon, WithUpdate("halted", "web/0 is crash_loop: exit code 1", Web(NewInstance("web/0", "crash_loop"), NewInstance("web/1", "healthy", "still has version 1"))));
+        WatchSends(
+            daemon,
+            WithUpdate(
+                "halted",
+                "web/0 is crash_loop: exit code 1",
+                Web(NewInstance("web/0", "crash_loop"), NewInstance("web/1", "healthy", "still has version 1"))
+            )
+        );
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("its update is halted: web/0 is crash_loop: exit code 1.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "its update is halted: web/0 is crash_loop: exit code 1.",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
 
         WatchSends(daemon, Web(NewInstance("web/0", "starting")), Version(3, Web(NewInstance("web/0", "healthy"))));
         run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
@@ -49,7 +66,12 @@ public sealed class HealthyWaitTests : IDisposable
     public async Task R5_apply_waits_for_the_end_of_the_update_and_reports_why_it_was_rolled_back()
     {
         await using var daemon = await StartDaemon();
-        WatchSends(daemon, WithUpdate("updating", "", Web(NewInstance("web/0", "healthy"))), WithUpdate("updating", "1 of 1", Web(NewInstance("web/0", "unhealthy"))), Web(NewInstance("web/0", "healthy")));
+        WatchSends(
+            daemon,
+            WithUpdate("updating", "", Web(NewInstance("web/0", "healthy"))),
+            WithUpdate("updating", "1 of 1", Web(NewInstance("web/0", "unhealthy"))),
+            Web(NewInstance("web/0", "healthy"))
+        );
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Contains("web/0  n1  unhealthy\nweb/0  n1  healthy\n", run.Out.ToString(), StringComparison.Ordinal);
@@ -59,7 +81,11 @@ public sealed class HealthyWaitTests : IDisposable
         WatchSends(daemon, Web(NewInstance("web/0", "starting")), rolledBack);
         run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("Version 2 of web failed and was rolled back automatically: web/0 crashed.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "Version 2 of web failed and was rolled back automatically: web/0 crashed.",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -68,7 +94,14 @@ public sealed class HealthyWaitTests : IDisposable
     public async Task R5_apply_returns_when_the_update_waits_for_an_operator(string state, int exitCode, string expected)
     {
         await using var daemon = await StartDaemon();
-        WatchSends(daemon, WithUpdate(state, "look at it", Web(NewInstance("web/0", "healthy"), NewInstance("web/1", "healthy", "still has version 1"))));
+        WatchSends(
+            daemon,
+            WithUpdate(
+                state,
+                "look at it",
+                Web(NewInstance("web/0", "healthy"), NewInstance("web/1", "healthy", "still has version 1"))
+            )
+        );
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(exitCode, run.ExitCode);
         Assert.Contains(expected, run.Out.ToString() + run.Error, StringComparison.Ordinal);
@@ -78,10 +111,18 @@ public sealed class HealthyWaitTests : IDisposable
     public async Task V5_each_instance_has_one_line_on_a_terminal()
     {
         await using var daemon = await StartDaemon();
-        WatchSends(daemon, Web(NewInstance("web/0", "starting"), NewInstance("web/1", "healthy")), Web(NewInstance("web/0", "healthy"), NewInstance("web/1", "healthy")));
+        WatchSends(
+            daemon,
+            Web(NewInstance("web/0", "starting"), NewInstance("web/1", "healthy")),
+            Web(NewInstance("web/0", "healthy"), NewInstance("web/1", "healthy"))
+        );
         var run = new CliRun(daemon) { OutIsTerminal = true };
         Assert.Equal(ExitCode.Done, await run.ExecuteAsync(["component", "apply", Path_, "--yes"]));
-        Assert.Contains("\u001b[2Aweb/0  n1  healthy\u001b[K\nweb/1  n1  healthy\u001b[K\n", run.Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "\u001b[2Aweb/0  n1  healthy\u001b[K\nweb/1  n1  healthy\u001b[K\n",
+            run.Out.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -92,13 +133,19 @@ public sealed class HealthyWaitTests : IDisposable
     public async Task Apply_keeps_waiting_across_a_restart_of_the_daemon()
     {
         await using var daemon = await StartDaemon();
-        daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
-        {
-            var isBack = daemon.RequestsOf<WatchComponentsRequest>().Count > 2;
-            await write(new ComponentNews { Component = Web(NewInstance("web/0", isBack ? "healthy" : "starting")) });
-            await (daemon.RequestsOf<WatchComponentsRequest>().Count == 2 ? throw FakeDaemon.Rejection(StatusCode.Unavailable, "going away") : write(Synced));
-            await (isBack ? Task.Delay(Timeout.Infinite, stop) : Task.CompletedTask);
-        });
+        daemon.OnStream<WatchComponentsRequest>(
+            async (_, write, stop) =>
+            {
+                var isBack = daemon.RequestsOf<WatchComponentsRequest>().Count > 2;
+                await write(new ComponentNews { Component = Web(NewInstance("web/0", isBack ? "healthy" : "starting")) });
+                await (
+                    daemon.RequestsOf<WatchComponentsRequest>().Count == 2
+                        ? throw FakeDaemon.Rejection(StatusCode.Unavailable, "going away")
+                        : write(Synced)
+                );
+                await (isBack ? Task.Delay(Timeout.Infinite, stop) : Task.CompletedTask);
+            }
+        );
         Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes")).ExitCode);
         Assert.Equal(3, daemon.RequestsOf<WatchComponentsRequest>().Count);
     }
@@ -112,8 +159,16 @@ public sealed class HealthyWaitTests : IDisposable
         WatchSends(daemon, stopped);
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.EndsWith("\n1 component applied, 1 changed.\n", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains("component web is stopped, so none of it runs; 'pryvd component start web' starts it.", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.Contains("\"healthy\": false", (await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "-o", "json")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "component web is stopped, so none of it runs; 'pryvd component start web' starts it.",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "\"healthy\": false",
+            (await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "-o", "json")).Out.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>The stop must be complete because the operator may copy the data next.</summary>
@@ -121,21 +176,39 @@ public sealed class HealthyWaitTests : IDisposable
     public async Task A_stop_waits_until_the_instances_have_exited_and_names_the_unreachable_ones()
     {
         await using var daemon = await StartDaemon();
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = Web(NewInstance("web/0", "healthy")) }).On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
+        daemon
+            .On<GetComponentRequest>(_ => new GetComponentReply { Component = Web(NewInstance("web/0", "healthy")) })
+            .On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
         var unreachable = NewInstance("web/1", "unknown", "");
         unreachable.Detail = "node n2 is dead; it last reported healthy";
-        Component[] steps = [Web(NewInstance("web/0", "healthy", "is to stop"), unreachable), Web(NewInstance("web/0", "stopped", ""), unreachable)];
+        Component[] steps =
+        [
+            Web(NewInstance("web/0", "healthy", "is to stop"), unreachable),
+            Web(NewInstance("web/0", "stopped", ""), unreachable),
+        ];
         steps.ToList().ForEach(step => step.Stopped = true);
         WatchSends(daemon, steps);
         var run = await CliRun.RunAsync(daemon, "component", "stop", "web");
-        Assert.EndsWith("web/0  n1  stopped\nweb is stopped; 'pryvd component start web' starts it.\n", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.EndsWith("note: web/1 may still run: node n2 is dead; it last reported healthy.\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "web/0  n1  stopped\nweb is stopped; 'pryvd component start web' starts it.\n",
+            run.Out.ToString(),
+            StringComparison.Ordinal
+        );
+        Assert.EndsWith(
+            "note: web/1 may still run: node n2 is dead; it last reported healthy.\n",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
 
         WatchSends(daemon, steps[0]);
         run = await CliRun.RunAsync(daemon, "component", "stop", "web", "--timeout", "1s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("web is being stopped, but after 1 s web/0 is to stop.", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.StartsWith("web is being stopped; ", (await CliRun.RunAsync(daemon, "component", "stop", "web", "--detach")).Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "web is being stopped; ",
+            (await CliRun.RunAsync(daemon, "component", "stop", "web", "--detach")).Out.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -143,12 +216,20 @@ public sealed class HealthyWaitTests : IDisposable
     {
         await using var daemon = await StartDaemon();
         daemon.On<DeleteComponentRequest>(_ => new WriteReply { Index = 7 });
-        Component[] steps = [Web(NewInstance("web/0", "healthy", "is to stop"), NewInstance("web/1", "unknown", "")), Web(NewInstance("web/1", "unknown", ""))];
+        Component[] steps =
+        [
+            Web(NewInstance("web/0", "healthy", "is to stop"), NewInstance("web/1", "unknown", "")),
+            Web(NewInstance("web/1", "unknown", "")),
+        ];
         steps.ToList().ForEach(step => step.Deleting = true);
         WatchSends(daemon, steps);
         var run = await CliRun.RunAsync(daemon, "component", "delete", "web", "--yes");
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
-        Assert.EndsWith("note: the deletion of web completes when the node of web/1 can be reached.\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "note: the deletion of web completes when the node of web/1 can be reached.\n",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
 
         WatchSends(daemon, steps[0]);
         run = await CliRun.RunAsync(daemon, "component", "delete", "web", "--yes", "--timeout", "1s");
@@ -165,9 +246,17 @@ public sealed class HealthyWaitTests : IDisposable
     public async Task The_delete_prompt_says_what_the_daemon_keeps(string afterDelete, string prompt)
     {
         await using var daemon = await StartDaemon();
-        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = Web(NewInstance("web/0", "healthy")), AfterDelete = afterDelete });
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply
+        {
+            Component = Web(NewInstance("web/0", "healthy")),
+            AfterDelete = afterDelete,
+        });
 
-        Assert.Contains(prompt, (await CliRun.RunAsync(daemon, "component", "delete", "web")).Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            prompt,
+            (await CliRun.RunAsync(daemon, "component", "delete", "web")).Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -177,33 +266,64 @@ public sealed class HealthyWaitTests : IDisposable
         daemon.OnStreamReject<WatchComponentsRequest>(FakeDaemon.Rejection(StatusCode.Unimplemented, "unknown method"));
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Single(daemon.RequestsOf<ApplyComponentsRequest>());
-        Assert.Contains("error: The change continues in the cluster, but the daemon is older", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "error: The change continues in the cluster, but the daemon is older",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Apply_ends_when_its_component_is_deleted_meanwhile()
     {
         await using var daemon = await StartDaemon();
-        daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
-        {
-            await write(new ComponentNews { Component = Web(NewInstance("web/0", "starting")) });
-            await write(Synced);
-            await write(new ComponentNews { Component = new Component { Name = "web" }, Removed = true });
-            await Task.Delay(Timeout.Infinite, stop);
-        });
+        daemon.OnStream<WatchComponentsRequest>(
+            async (_, write, stop) =>
+            {
+                await write(new ComponentNews { Component = Web(NewInstance("web/0", "starting")) });
+                await write(Synced);
+                await write(
+                    new ComponentNews
+                    {
+                        Component = new Component { Name = "web" },
+                        Removed = true,
+                    }
+                );
+                await Task.Delay(Timeout.Infinite, stop);
+            }
+        );
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.NotFound, run.ExitCode);
-        Assert.Contains("Component web was deleted before all of it was healthy.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "Component web was deleted before all of it was healthy.",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Apply_says_what_it_waited_for_when_it_times_out()
     {
         await using var daemon = await StartDaemon();
-        WatchSends(daemon, Web(NewInstance("web/0", "crash_loop"), new Instance { Id = "web/1", State = "pending", Missing = "has no node yet" }));
+        WatchSends(
+            daemon,
+            Web(
+                NewInstance("web/0", "crash_loop"),
+                new Instance
+                {
+                    Id = "web/1",
+                    State = "pending",
+                    Missing = "has no node yet",
+                }
+            )
+        );
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "--timeout", "1s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("after 1 s not all instances are healthy: web/0 is crash_loop; web/1 has no node yet.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "after 1 s not all instances are healthy: web/0 is crash_loop; web/1 has no node yet.",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
         Assert.Contains("pryvd component explain web/0", run.Error.ToString(), StringComparison.Ordinal);
     }
 
@@ -214,8 +334,16 @@ public sealed class HealthyWaitTests : IDisposable
         WatchSends(daemon, Web(NewInstance("web/0", "crash_loop")), Web(NewInstance("web/0", "starting")));
         var run = new CliRun(daemon) { Clock = new FastClock() };
         Assert.Equal(ExitCode.Failed, await run.ExecuteAsync(["component", "apply", Path_, "--yes"]));
-        Assert.Contains("some instances do not become healthy: web/0 is starting.", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.Contains("'pryvd component explain web/0' says why and shows its last output", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "some instances do not become healthy: web/0 is starting.",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "'pryvd component explain web/0' says why and shows its last output",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -223,20 +351,41 @@ public sealed class HealthyWaitTests : IDisposable
     {
         await using var daemon = await StartDaemon();
         var explained = new TaskCompletionSource();
-        daemon.On<ScaleComponentRequest>(_ => new ApplyComponentsReply { Components = { new ComponentDiff { Name = "web", Change = "changed" } }, Versions = { 2 } });
+        daemon.On<ScaleComponentRequest>(_ => new ApplyComponentsReply
+        {
+            Components =
+            {
+                new ComponentDiff { Name = "web", Change = "changed" },
+            },
+            Versions = { 2 },
+        });
         daemon.On<ExplainInstanceRequest>(_ =>
         {
             explained.TrySetResult();
             return new ExplainInstanceReply { Next = { "its data is on two nodes" } };
         });
-        daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
-        {
-            await write(new ComponentNews { Component = Web(new Instance { Id = "web/0", State = "pending", Missing = "has no node yet" }) });
-            await write(Synced);
-            await explained.Task.WaitAsync(stop);
-            await write(new ComponentNews { Component = Web(NewInstance("web/0", "healthy")) });
-            await Task.Delay(Timeout.Infinite, stop);
-        });
+        daemon.OnStream<WatchComponentsRequest>(
+            async (_, write, stop) =>
+            {
+                await write(
+                    new ComponentNews
+                    {
+                        Component = Web(
+                            new Instance
+                            {
+                                Id = "web/0",
+                                State = "pending",
+                                Missing = "has no node yet",
+                            }
+                        ),
+                    }
+                );
+                await write(Synced);
+                await explained.Task.WaitAsync(stop);
+                await write(new ComponentNews { Component = Web(NewInstance("web/0", "healthy")) });
+                await Task.Delay(Timeout.Infinite, stop);
+            }
+        );
         var run = await CliRun.RunAsync(daemon, "component", "scale", "web=1", "--timeout", "60s");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Contains("web/0 has no node yet: its data is on two nodes", run.Error.ToString(), StringComparison.Ordinal);
@@ -267,33 +416,60 @@ public sealed class HealthyWaitTests : IDisposable
     public async Task A_file_that_cannot_be_rendered_is_reported_although_the_instance_was_healthy_at_first()
     {
         await using var daemon = await StartDaemon();
-        daemon.On<ApplyComponentsRequest>(_ => new ApplyComponentsReply { Components = { new ComponentDiff { Name = "web", Change = "changed", Fields = { new FieldDiff { Path = "files.a.conf.template" } } } }, Versions = { 2 } });
+        daemon.On<ApplyComponentsRequest>(_ => new ApplyComponentsReply
+        {
+            Components =
+            {
+                new ComponentDiff
+                {
+                    Name = "web",
+                    Change = "changed",
+                    Fields = { new FieldDiff { Path = "files.a.conf.template" } },
+                },
+            },
+            Versions = { 2 },
+        });
         var refused = NewInstance("web/0", "healthy", "runs on n1, but file a.conf could not be made anew");
         refused.Note = "template_refused";
         WatchSends(daemon, Web(NewInstance("web/0", "healthy")), Web(refused));
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("web/0 runs on n1, but file a.conf could not be made anew", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "web/0 runs on n1, but file a.conf could not be made anew",
+            run.Error.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     private static ComponentNews Synced => new() { Synced = true };
 
     /// <summary>Makes the watch send the initial state of the component, then each change, and then stay idle.</summary>
-    internal static void WatchSends(FakeDaemon daemon, params Component[] steps) => daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
-    {
-        foreach (var (component, number) in steps.Select((component, number) => (component, number)))
-        {
-            await write(new ComponentNews { Component = component });
-            await (number == 0 ? write(Synced) : Task.CompletedTask);
-        }
+    internal static void WatchSends(FakeDaemon daemon, params Component[] steps) =>
+        daemon.OnStream<WatchComponentsRequest>(
+            async (_, write, stop) =>
+            {
+                foreach (var (component, number) in steps.Select((component, number) => (component, number)))
+                {
+                    await write(new ComponentNews { Component = component });
+                    await (number == 0 ? write(Synced) : Task.CompletedTask);
+                }
 
-        await Task.Delay(Timeout.Infinite, stop);
-    });
+                await Task.Delay(Timeout.Infinite, stop);
+            }
+        );
 
     internal static async Task<FakeDaemon> StartDaemon()
     {
         var daemon = await FakeDaemon.Started();
-        daemon.On<ApplyComponentsRequest>(_ => new ApplyComponentsReply { Index = 7, Components = { new ComponentDiff { Name = "web", Change = "changed" } }, Versions = { 2 } });
+        daemon.On<ApplyComponentsRequest>(_ => new ApplyComponentsReply
+        {
+            Index = 7,
+            Components =
+            {
+                new ComponentDiff { Name = "web", Change = "changed" },
+            },
+            Versions = { 2 },
+        });
         WatchSends(daemon, Web());
         return daemon;
     }
@@ -304,7 +480,14 @@ public sealed class HealthyWaitTests : IDisposable
         public override long GetTimestamp() => base.GetTimestamp() * 10;
     }
 
-    internal static Component Web(params Instance[] instances) => new() { Name = "web", Version = 2, SpecJson = """{"count":1}""", Instances = { instances } };
+    internal static Component Web(params Instance[] instances) =>
+        new()
+        {
+            Name = "web",
+            Version = 2,
+            SpecJson = """{"count":1}""",
+            Instances = { instances },
+        };
 
     private static Component Version(long version, Component component)
     {
@@ -320,5 +503,13 @@ public sealed class HealthyWaitTests : IDisposable
 
     /// <param name="missing">The unmet condition, or null to derive it from the state.</param>
     internal static Instance NewInstance(string id, string state, string? missing = null) =>
-        new() { Id = id, Node = "n1", State = state, Wanted = true, SpecVersion = 2, Missing = missing ?? (state == "healthy" ? "" : $"is {state}") };
+        new()
+        {
+            Id = id,
+            Node = "n1",
+            State = state,
+            Wanted = true,
+            SpecVersion = 2,
+            Missing = missing ?? (state == "healthy" ? "" : $"is {state}"),
+        };
 }

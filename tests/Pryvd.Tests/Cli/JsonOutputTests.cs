@@ -14,9 +14,27 @@ public sealed class JsonOutputTests
     public async Task Token_create_has_token_id_and_expires()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<CreateTokenRequest>(_ => new CreateTokenReply { Token = "t", Id = "i", ExpiresMs = TimestampMs, Role = "auto", JoinLine = "pryvd join" });
-        await Prints(daemon, "token create --ttl 90m", $$"""{"token":"t","id":"i","expires":"{{Rfc}}","role":"auto","join_line":"pryvd join"}""");
-        Assert.Equal((5400, "auto", "id-1"), (daemon.RequestsOf<CreateTokenRequest>()[0].TtlSeconds, daemon.RequestsOf<CreateTokenRequest>()[0].Role, daemon.RequestsOf<CreateTokenRequest>()[0].RequestId));
+        daemon.On<CreateTokenRequest>(_ => new CreateTokenReply
+        {
+            Token = "t",
+            Id = "i",
+            ExpiresMs = TimestampMs,
+            Role = "auto",
+            JoinLine = "pryvd join",
+        });
+        await Prints(
+            daemon,
+            "token create --ttl 90m",
+            $$"""{"token":"t","id":"i","expires":"{{Rfc}}","role":"auto","join_line":"pryvd join"}"""
+        );
+        Assert.Equal(
+            (5400, "auto", "id-1"),
+            (
+                daemon.RequestsOf<CreateTokenRequest>()[0].TtlSeconds,
+                daemon.RequestsOf<CreateTokenRequest>()[0].Role,
+                daemon.RequestsOf<CreateTokenRequest>()[0].RequestId
+            )
+        );
     }
 
     [Theory]
@@ -28,12 +46,30 @@ public sealed class JsonOutputTests
         await using var daemon = await FakeDaemon.Started();
         daemon.On<GetVarRequest>(request => new GetVarReply
         {
-            Var = new Var { Key = request.Key, Scope = request.Scope, Json = json, Version = 3, Index = 9, TimeMs = TimestampMs, Actor = "root@n1" },
-            Info = new ReadInfo { AppliedIndex = 12, Stale = true, AgeMs = 40 },
+            Var = new Var
+            {
+                Key = request.Key,
+                Scope = request.Scope,
+                Json = json,
+                Version = 3,
+                Index = 9,
+                TimeMs = TimestampMs,
+                Actor = "root@n1",
+            },
+            Info = new ReadInfo
+            {
+                AppliedIndex = 12,
+                Stale = true,
+                AgeMs = 40,
+            },
         });
-        await Prints(daemon, "var get a --scope node/n1 --stale", $$"""
+        await Prints(
+            daemon,
+            "var get a --scope node/n1 --stale",
+            $$"""
             {"key":"a","value":{{printed}},"scope":"node/n1","version":3,"secret":false,"index":9,"time":"{{Rfc}}","actor":"root@n1","info":{"applied_index":12,"stale":true,"age_ms":40 } }
-            """);
+            """
+        );
         Assert.True(daemon.RequestsOf<GetVarRequest>()[0].Mode.Stale);
     }
 
@@ -66,8 +102,20 @@ public sealed class JsonOutputTests
         var json = JsonNode.Parse(run.Out.ToString())!.AsObject();
         string[] promised = ["cluster", "node", "leader", "term", "quorum", "commit_index", "applied_index", "members"];
         Assert.All(promised, name => Assert.True(json.ContainsKey(name), name));
-        Assert.Equal(("prod", "n1", "n2", true, 120L), ((string?)json["cluster"], (string?)json["node"], (string?)json["leader"], (bool)json["quorum"]!, (long)json["commit_index"]!));
-        Assert.Equal(["name", "id", "address", "role", "state", "leader"], json["members"]![0]!.AsObject().Select(pair => pair.Key).Take(6));
+        Assert.Equal(
+            ("prod", "n1", "n2", true, 120L),
+            (
+                (string?)json["cluster"],
+                (string?)json["node"],
+                (string?)json["leader"],
+                (bool)json["quorum"]!,
+                (long)json["commit_index"]!
+            )
+        );
+        Assert.Equal(
+            ["name", "id", "address", "role", "state", "leader"],
+            json["members"]![0]!.AsObject().Select(pair => pair.Key).Take(6)
+        );
         Assert.Null(json["members"]![0]!["last_contact_ms"]);
         Assert.Null(json["problem"]);
     }
@@ -78,22 +126,51 @@ public sealed class JsonOutputTests
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ListVarsRequest>(request => new ListVarsReply
         {
-            Vars = { new Var { Key = $"k{request.PageToken}", Scope = "cluster", Json = "1" } },
-            NextPageToken = request.PageToken switch { "" => "2", "2" => "3", _ => "" },
+            Vars =
+            {
+                new Var
+                {
+                    Key = $"k{request.PageToken}",
+                    Scope = "cluster",
+                    Json = "1",
+                },
+            },
+            NextPageToken = request.PageToken switch
+            {
+                "" => "2",
+                "2" => "3",
+                _ => "",
+            },
             Info = new ReadInfo(),
         });
         var run = await CliRun.RunAsync(daemon, "var", "list", "-o", "json");
-        Assert.Equal(["k", "k2", "k3"], JsonNode.Parse(run.Out.ToString())!["vars"]!.AsArray().Select(var => (string?)var!["key"]));
+        Assert.Equal(
+            ["k", "k2", "k3"],
+            JsonNode.Parse(run.Out.ToString())!["vars"]!.AsArray().Select(var => (string?)var!["key"])
+        );
     }
 
     [Fact]
     public async Task Init_prints_the_join_line_last_so_that_it_can_be_copied()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<InitRequest>(_ => new InitReply { ClusterId = "c1", Node = "n1", Token = "t", JoinLine = "pryvd join n1 --token-file FILE", RecoveryKeyFile = "/k" });
+        daemon.On<InitRequest>(_ => new InitReply
+        {
+            ClusterId = "c1",
+            Node = "n1",
+            Token = "t",
+            JoinLine = "pryvd join n1 --token-file FILE",
+            RecoveryKeyFile = "/k",
+        });
         var run = await CliRun.RunAsync(daemon, "init", "--cluster", "prod", "--group", "eu", "--var", "rack=r1", "--var", "n=3");
-        Assert.Equal(("prod", "eu"), (daemon.RequestsOf<InitRequest>()[0].ClusterName, daemon.RequestsOf<InitRequest>()[0].Group));
-        Assert.Equal(("\"r1\"", "3"), (daemon.RequestsOf<InitRequest>()[0].Vars["rack"], daemon.RequestsOf<InitRequest>()[0].Vars["n"]));
+        Assert.Equal(
+            ("prod", "eu"),
+            (daemon.RequestsOf<InitRequest>()[0].ClusterName, daemon.RequestsOf<InitRequest>()[0].Group)
+        );
+        Assert.Equal(
+            ("\"r1\"", "3"),
+            (daemon.RequestsOf<InitRequest>()[0].Vars["rack"], daemon.RequestsOf<InitRequest>()[0].Vars["n"])
+        );
         Assert.EndsWith("\nt\n\npryvd join n1 --token-file FILE\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("Recovery key: /k", run.Out.ToString(), StringComparison.Ordinal);
     }
@@ -106,5 +183,6 @@ public sealed class JsonOutputTests
         Assert.Equal(json.Trim().Replace(" }", "}", StringComparison.Ordinal), Compact(printed));
     }
 
-    private static string Compact(System.Text.Json.JsonElement element) => Pryvd.Cli.Formatting.JsonText.Line(JsonNode.Parse(element.GetRawText())!);
+    private static string Compact(System.Text.Json.JsonElement element) =>
+        Pryvd.Cli.Formatting.JsonText.Line(JsonNode.Parse(element.GetRawText())!);
 }

@@ -17,7 +17,9 @@ public sealed class ManTests
             Assert.Contains($"\n.SS pryvd {Escaped(path)}", page, StringComparison.Ordinal);
         }
 
-        Assert.All(Tree.Verbs().SelectMany(verb => verb.Options).Where(o => !o.Hidden), option => Assert.Contains(Escaped(option.Name), page, StringComparison.Ordinal));
+        Assert.All(Tree.Verbs().SelectMany(verb => verb.Options).Where(o => !o.Hidden), option =>
+            Assert.Contains(Escaped(option.Name), page, StringComparison.Ordinal)
+        );
         Assert.DoesNotContain(".SS pryvd man", page, StringComparison.Ordinal);
     }
 
@@ -26,8 +28,11 @@ public sealed class ManTests
     {
         var page = (await CliRun.RunAsync(null, "man", "pryvd.yaml")).Out.ToString();
 
-        Assert.All(SettingKey.All, key => Assert.All(
-            [$"\\fB{key.Key}:\\fR", Escaped(key.Flag), key.Variable], text => Assert.Contains(text, page, StringComparison.Ordinal)));
+        Assert.All(SettingKey.All, key =>
+            Assert.All([$"\\fB{key.Key}:\\fR", Escaped(key.Flag), key.Variable], text =>
+                Assert.Contains(text, page, StringComparison.Ordinal)
+            )
+        );
     }
 
     [Fact]

@@ -12,7 +12,8 @@ internal sealed class PyYamlFactAttribute : FactAttribute
 {
     private const string Copy = "import sys, yaml; sys.stdout.write(yaml.safe_dump(yaml.safe_load(sys.stdin)))";
 
-    public PyYamlFactAttribute() => Skip = Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" ? null : MissingReason();
+    public PyYamlFactAttribute() =>
+        Skip = Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" ? null : MissingReason();
 
     /// <summary>Reads a document with PyYAML and writes it again.</summary>
     public static async Task<string> RoundTripAsync(string yaml)
@@ -43,7 +44,12 @@ internal sealed class PyYamlFactAttribute : FactAttribute
 
     private static Process Start(string script)
     {
-        var start = new ProcessStartInfo("/usr/bin/python3", ["-c", script]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo("/usr/bin/python3", ["-c", script])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         start.Environment["PYTHONUTF8"] = "1";
         return Process.Start(start)!;
     }

@@ -23,8 +23,15 @@ public sealed class ReleasedCommandsTests
     private static IEnumerable<string> CommandsAndOptions(Command command, string path, IReadOnlyList<Option> inherited)
     {
         IReadOnlyList<Option> options = [.. inherited, .. command.Options];
-        return options.SelectMany(option => option.Aliases.Append(option.Name)).Select(name => path + name)
-            .Concat(command.Subcommands.SelectMany(child => CommandsAndOptions(child, $"{path}{child.Name} ", [.. options.Where(option => option.Recursive)]).Append(path + child.Name)));
+        return options
+            .SelectMany(option => option.Aliases.Append(option.Name))
+            .Select(name => path + name)
+            .Concat(
+                command.Subcommands.SelectMany(child =>
+                    CommandsAndOptions(child, $"{path}{child.Name} ", [.. options.Where(option => option.Recursive)])
+                        .Append(path + child.Name)
+                )
+            );
     }
 
     private static string Folder([CallerFilePath] string source = "") => Path.Combine(Path.GetDirectoryName(source)!, "released");

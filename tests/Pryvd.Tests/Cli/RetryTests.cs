@@ -14,9 +14,11 @@ public sealed class RetryTests
     public async Task A_write_is_retried_with_the_same_id(StatusCode code, int? pushback)
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<SetVarsRequest>(_ => daemon.RequestsOf<SetVarsRequest>().Count < 3
-            ? throw FakeDaemon.Rejection(code, "No leader just now.", pushback)
-            : new WriteReply { Index = 7, Versions = { 1 } });
+        daemon.On<SetVarsRequest>(_ =>
+            daemon.RequestsOf<SetVarsRequest>().Count < 3
+                ? throw FakeDaemon.Rejection(code, "No leader just now.", pushback)
+                : new WriteReply { Index = 7, Versions = { 1 } }
+        );
         var run = await CliRun.RunAsync(daemon, "var", "set", "a=1");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Equal(["id-1", "id-1", "id-1"], daemon.RequestsOf<SetVarsRequest>().Select(request => request.RequestId));
@@ -55,7 +57,9 @@ public sealed class RetryTests
         daemon.On<SetVarsRequest>(_ =>
         {
             arrived.TrySetResult();
-            return daemon.RequestsOf<SetVarsRequest>().Count == 1 ? throw FakeDaemon.Rejection(StatusCode.Unavailable, "Stopping.", 200) : new WriteReply { Index = 1 };
+            return daemon.RequestsOf<SetVarsRequest>().Count == 1
+                ? throw FakeDaemon.Rejection(StatusCode.Unavailable, "Stopping.", 200)
+                : new WriteReply { Index = 1 };
         });
         var run = new CliRun(daemon);
         var running = run.ExecuteAsync(["var", "set", "a=1", "--timeout", "20s"]);

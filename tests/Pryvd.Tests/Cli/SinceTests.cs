@@ -30,13 +30,15 @@ public sealed class SinceTests
     {
         await using var daemon = await Daemon();
         await CliRun.RunAsync(daemon, [.. line.Split(' '), "--timeout", "1s"]);
-        var positions = daemon.Requests.Select(request => request switch
-        {
-            WatchEventsRequest events => events.Since,
-            WatchNodesRequest nodes => nodes.Since,
-            WatchVarsRequest vars => vars.Since,
-            _ => null,
-        });
+        var positions = daemon.Requests.Select(request =>
+            request switch
+            {
+                WatchEventsRequest events => events.Since,
+                WatchNodesRequest nodes => nodes.Since,
+                WatchVarsRequest vars => vars.Since,
+                _ => null,
+            }
+        );
         Assert.Equal(position, positions.OfType<string>().First());
     }
 
@@ -44,10 +46,23 @@ public sealed class SinceTests
     public async Task Logs_since_an_event_begin_at_its_time()
     {
         await using var daemon = await Daemon();
-        daemon.OnStream<ReadLogsRequest>((_, write, _) => write(new LogLines
-        {
-            Lines = { new[] { 30, 2 }.Select(age => new LogLine { TimeMs = Now.AddMinutes(-age).ToUnixTimeMilliseconds(), Stream = "stdout", Text = ByteString.CopyFromUtf8($"{age} minutes ago") }) },
-        }));
+        daemon.OnStream<ReadLogsRequest>(
+            (_, write, _) =>
+                write(
+                    new LogLines
+                    {
+                        Lines =
+                        {
+                            new[] { 30, 2 }.Select(age => new LogLine
+                            {
+                                TimeMs = Now.AddMinutes(-age).ToUnixTimeMilliseconds(),
+                                Stream = "stdout",
+                                Text = ByteString.CopyFromUtf8($"{age} minutes ago"),
+                            }),
+                        },
+                    }
+                )
+        );
         Assert.Equal("2 minutes ago\n", (await CliRun.RunAsync(daemon, "logs", "core/0", "--since", "1:9:1")).Out.ToString());
         Assert.Equal("1:9:0", daemon.RequestsOf<ListEventsRequest>()[0].Since);
     }
@@ -70,18 +85,41 @@ public sealed class SinceTests
     [InlineData("soon", null)]
     public void Times_are_parsed_as_by_journalctl(string text, string? expected)
     {
-        var isValid = TimestampText.TryParse(text, DateTimeOffset.Parse("2026-12-22T12:00:00Z", CultureInfo.InvariantCulture), TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin"), out var found);
+        var isValid = TimestampText.TryParse(
+            text,
+            DateTimeOffset.Parse("2026-12-22T12:00:00Z", CultureInfo.InvariantCulture),
+            TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin"),
+            out var found
+        );
 
-        Assert.Equal(expected, isValid ? found.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) : null);
+        Assert.Equal(
+            expected,
+            isValid ? found.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) : null
+        );
     }
 
     private static async Task<FakeDaemon> Daemon()
     {
         var daemon = await FakeDaemon.Started();
         Event[] events = [Happened("1:8:1", 60), Happened("1:9:1", 5)];
-        return daemon.On<ListEventsRequest>(request => new ListEventsReply { Events = { events.Where(one => request.Since.Length == 0 || string.CompareOrdinal(one.Position, request.Since) > 0).Take(request.Limit) } });
+        return daemon.On<ListEventsRequest>(request => new ListEventsReply
+        {
+            Events =
+            {
+                events
+                    .Where(one => request.Since.Length == 0 || string.CompareOrdinal(one.Position, request.Since) > 0)
+                    .Take(request.Limit),
+            },
+        });
     }
 
     private static Event Happened(string position, int minutesAgo) =>
-        new() { Position = position, Kind = "changed", Subject = "component/core", Actor = "0@n1", TimeMs = Now.AddMinutes(-minutesAgo).ToUnixTimeMilliseconds() };
+        new()
+        {
+            Position = position,
+            Kind = "changed",
+            Subject = "component/core",
+            Actor = "0@n1",
+            TimeMs = Now.AddMinutes(-minutesAgo).ToUnixTimeMilliseconds(),
+        };
 }

@@ -71,9 +71,23 @@ public sealed class SnapshotVerbTests : IDisposable
     {
         await File.WriteAllTextAsync(_folder.In("key"), "the-key\n");
         var run = new CliRun(null);
-        var exit = await run.ExecuteAsync(["snapshot", "restore", File_, "--data-dir", _folder.In("data"), "--recovery-key", _folder.In("key"), "--name", "n1", "--yes"]);
+        var exit = await run.ExecuteAsync([
+            "snapshot",
+            "restore",
+            File_,
+            "--data-dir",
+            _folder.In("data"),
+            "--recovery-key",
+            _folder.In("key"),
+            "--name",
+            "n1",
+            "--yes",
+        ]);
         Assert.Equal((ExitCode.Done, ""), (exit, run.Error.ToString()));
-        Assert.Equal(new RestoreRequest(File_, _folder.In("data"), null, "the-key", "n1", null), Assert.Single(run.Snapshots.Restored));
+        Assert.Equal(
+            new RestoreRequest(File_, _folder.In("data"), null, "the-key", "n1", null),
+            Assert.Single(run.Snapshots.Restored)
+        );
         Assert.Contains("n2, n3", run.Out.ToString(), StringComparison.Ordinal);
     }
 
@@ -84,13 +98,22 @@ public sealed class SnapshotVerbTests : IDisposable
     private static async Task<FakeDaemon> Sending(params (long Offset, long Total, string Text)[] chunks)
     {
         var daemon = await FakeDaemon.Started();
-        daemon.OnStream<SaveSnapshotRequest>(async (_, write, _) =>
-        {
-            foreach (var (offset, total, text) in chunks)
+        daemon.OnStream<SaveSnapshotRequest>(
+            async (_, write, _) =>
             {
-                await write(new SnapshotChunk { Offset = offset, Total = total, Data = ByteString.CopyFromUtf8(text) });
+                foreach (var (offset, total, text) in chunks)
+                {
+                    await write(
+                        new SnapshotChunk
+                        {
+                            Offset = offset,
+                            Total = total,
+                            Data = ByteString.CopyFromUtf8(text),
+                        }
+                    );
+                }
             }
-        });
+        );
         return daemon;
     }
 }

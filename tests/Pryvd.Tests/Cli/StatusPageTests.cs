@@ -31,7 +31,9 @@ public sealed class StatusPageTests
             NOTICES
               ! two voters never happen silently
 
-            """.ReplaceLineEndings("\n"), page);
+            """.ReplaceLineEndings("\n"),
+            page
+        );
     }
 
     [Fact]
@@ -41,7 +43,11 @@ public sealed class StatusPageTests
         status.Outages.Add("n3 is dead; core/1 cannot run before it is back.");
         status.Notices.Insert(0, status.Outages[0]);
         var page = await Page(status);
-        Assert.StartsWith("NOT SERVING\n  n3 is dead; core/1 cannot run before it is back.\n\ncluster ", page, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "NOT SERVING\n  n3 is dead; core/1 cannot run before it is back.\n\ncluster ",
+            page,
+            StringComparison.Ordinal
+        );
         Assert.EndsWith("NOTICES\n  ! two voters never happen silently\n", page, StringComparison.Ordinal);
     }
 
@@ -85,9 +91,17 @@ public sealed class StatusPageTests
     public async Task A_removed_node_shows_that_first_and_does_not_suggest_recovery()
     {
         var status = Healthy();
-        (status.Quorum, status.Leader, status.Denial) = (false, "", "Node n1 was removed from the cluster. To come back, leave with 'pryvd leave --force' there.");
+        (status.Quorum, status.Leader, status.Denial) = (
+            false,
+            "",
+            "Node n1 was removed from the cluster. To come back, leave with 'pryvd leave --force' there."
+        );
         var page = await Page(status);
-        Assert.StartsWith("REFUSED  the cluster no longer accepts this node. Node n1 was removed", page, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "REFUSED  the cluster no longer accepts this node. Node n1 was removed",
+            page,
+            StringComparison.Ordinal
+        );
         Assert.Contains("pryvd leave --force", page, StringComparison.Ordinal);
         Assert.DoesNotContain("raft recover", page, StringComparison.Ordinal);
     }
@@ -120,29 +134,86 @@ public sealed class StatusPageTests
     {
         await using var daemon = await FakeDaemon.Started();
         var wide = new string('x', 200);
-        daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { new Var { Key = "k", Scope = "cluster", Json = $"\"{wide}\"" } } });
+        daemon.On<ListVarsRequest>(_ => new ListVarsReply
+        {
+            Vars =
+            {
+                new Var
+                {
+                    Key = "k",
+                    Scope = "cluster",
+                    Json = $"\"{wide}\"",
+                },
+            },
+        });
         var run = await CliRun.RunAsync(daemon, "var", "list");
         Assert.Contains(wide, run.Out.ToString(), StringComparison.Ordinal);
         Assert.Equal(2, run.Out.ToString().TrimEnd().Split('\n').Length);
     }
 
-    internal static StatusReply Healthy() => new()
-    {
-        State = "running", Cluster = "prod", ClusterId = "c1", Node = "n1", NodeId = "1", Role = "voter", Leader = "n2", Term = 4, Quorum = true,
-        CommitIndex = 120, AppliedIndex = 118, Epoch = 1, ClusterVersion = 1, Version = "0.1.0",
-        Notices = { "two voters never happen silently" },
-        Members =
+    internal static StatusReply Healthy() =>
+        new()
         {
-            new Member { Name = "n1", Id = "1", Role = "voter", State = "ready", Address = "10.0.0.1:7411", Datacenter = "a", MatchIndex = -1, LastContactMs = -1 },
-            new Member { Name = "n2", Id = "2", Role = "voter", State = "ready", Address = "10.0.0.2:7411", Datacenter = "a", MatchIndex = 120, Leader = true },
-            new Member { Name = "n3", Id = "3", Role = "learner", State = "ready", Address = "10.0.0.3:7411", MatchIndex = 100, LastContactMs = 40 },
-        },
-        Timing = new Timing
-        {
-            HeartbeatMs = 50, ElectionMinMs = 300, ElectionMaxMs = 600,
-            MeasuredRoundTripP99Ms = 2, MeasuredFlushP99Ms = 30, RecommendedElectionMinMs = 320,
-        },
-    };
+            State = "running",
+            Cluster = "prod",
+            ClusterId = "c1",
+            Node = "n1",
+            NodeId = "1",
+            Role = "voter",
+            Leader = "n2",
+            Term = 4,
+            Quorum = true,
+            CommitIndex = 120,
+            AppliedIndex = 118,
+            Epoch = 1,
+            ClusterVersion = 1,
+            Version = "0.1.0",
+            Notices = { "two voters never happen silently" },
+            Members =
+            {
+                new Member
+                {
+                    Name = "n1",
+                    Id = "1",
+                    Role = "voter",
+                    State = "ready",
+                    Address = "10.0.0.1:7411",
+                    Datacenter = "a",
+                    MatchIndex = -1,
+                    LastContactMs = -1,
+                },
+                new Member
+                {
+                    Name = "n2",
+                    Id = "2",
+                    Role = "voter",
+                    State = "ready",
+                    Address = "10.0.0.2:7411",
+                    Datacenter = "a",
+                    MatchIndex = 120,
+                    Leader = true,
+                },
+                new Member
+                {
+                    Name = "n3",
+                    Id = "3",
+                    Role = "learner",
+                    State = "ready",
+                    Address = "10.0.0.3:7411",
+                    MatchIndex = 100,
+                    LastContactMs = 40,
+                },
+            },
+            Timing = new Timing
+            {
+                HeartbeatMs = 50,
+                ElectionMinMs = 300,
+                ElectionMaxMs = 600,
+                MeasuredRoundTripP99Ms = 2,
+                MeasuredFlushP99Ms = 30,
+                RecommendedElectionMinMs = 320,
+            },
+        };
 
     private static async Task<string> Page(StatusReply status)
     {

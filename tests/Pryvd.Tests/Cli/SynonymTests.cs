@@ -68,8 +68,14 @@ public sealed class SynonymTests
     {
         var paths = Tree.Paths().ToHashSet(StringComparer.Ordinal);
         var nouns = Tree.Root().Subcommands.Select(command => command.Name).ToHashSet(StringComparer.Ordinal);
-        Assert.All(Synonyms.Meanings, meant => Assert.True(paths.Contains(meant) || nouns.Contains(meant) || Synonyms.Instead(meant) is not null, meant));
-        Assert.DoesNotContain("uncordon", string.Concat(Tree.Root().Subcommands.Select(command => $"{command.Name} {command.Description} ")), StringComparison.Ordinal);
+        Assert.All(Synonyms.Meanings, meant =>
+            Assert.True(paths.Contains(meant) || nouns.Contains(meant) || Synonyms.Instead(meant) is not null, meant)
+        );
+        Assert.DoesNotContain(
+            "uncordon",
+            string.Concat(Tree.Root().Subcommands.Select(command => $"{command.Name} {command.Description} ")),
+            StringComparison.Ordinal
+        );
     }
 
     private static string[] Arguments(string line) => line.Split(' ', StringSplitOptions.RemoveEmptyEntries);

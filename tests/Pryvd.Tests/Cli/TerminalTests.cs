@@ -29,7 +29,10 @@ public sealed class TerminalTests
     {
         await using var daemon = await WithValueAsync();
 
-        Assert.Equal("one\u001b]0;title\u0007\u001b[2J\r\u009b31m\ntwo\tthree\n", (await CliRun.RunAsync(daemon, "var", "get", "a")).Out.ToString());
+        Assert.Equal(
+            "one\u001b]0;title\u0007\u001b[2J\r\u009b31m\ntwo\tthree\n",
+            (await CliRun.RunAsync(daemon, "var", "get", "a")).Out.ToString()
+        );
 
         var interactive = new CliRun(daemon) { OutIsTerminal = true };
         await interactive.ExecuteAsync(["var", "get", "a"]);
@@ -38,9 +41,16 @@ public sealed class TerminalTests
 
     private static async Task<FakeDaemon> WithValueAsync()
     {
-        var item = new Var { Key = "a", Scope = "cluster", Json = Hostile, Version = 1 };
+        var item = new Var
+        {
+            Key = "a",
+            Scope = "cluster",
+            Json = Hostile,
+            Version = 1,
+        };
         var daemon = await FakeDaemon.Started();
-        return daemon.On<GetVarRequest>(_ => new GetVarReply { Var = item })
+        return daemon
+            .On<GetVarRequest>(_ => new GetVarReply { Var = item })
             .On<ListVarsRequest>(_ => new ListVarsReply { Vars = { item } })
             .On<GetVarHistoryRequest>(_ => new GetVarHistoryReply { Versions = { new VarVersion { Var = item } } });
     }

@@ -7,7 +7,8 @@ namespace Pryvd.Tests.Cli;
 /// <summary>Tests table layout on terminals of any width.</summary>
 public sealed class TextTableTests
 {
-    private const string Reason = "placed on node-in-frankfurt-17: it has the fewest instances of the component, and the datacenter has the fewest of them";
+    private const string Reason =
+        "placed on node-in-frankfurt-17: it has the fewest instances of the component, and the datacenter has the fewest of them";
 
     [Fact]
     public async Task Component_show_breaks_no_word_on_80_columns()
@@ -20,12 +21,26 @@ public sealed class TextTableTests
                 Name = "registry",
                 Instances =
                 {
-                    new Instance { Id = "registry/0", Node = "node-in-frankfurt-17", State = "healthy", SinceMs = 1_700_000_000_000, SpecVersion = 3, Ports = { ["http"] = 31_000, ["admin"] = 31_001 }, Reason = Reason },
+                    new Instance
+                    {
+                        Id = "registry/0",
+                        Node = "node-in-frankfurt-17",
+                        State = "healthy",
+                        SinceMs = 1_700_000_000_000,
+                        SpecVersion = 3,
+                        Ports = { ["http"] = 31_000, ["admin"] = 31_001 },
+                        Reason = Reason,
+                    },
                     new Instance { Id = "registry/1", State = "pending" },
                 },
             },
         });
-        var run = new CliRun(daemon) { OutIsTerminal = true, Width = 80, Environment = { ["NO_COLOR"] = "1" } };
+        var run = new CliRun(daemon)
+        {
+            OutIsTerminal = true,
+            Width = 80,
+            Environment = { ["NO_COLOR"] = "1" },
+        };
         await run.ExecuteAsync(["component", "show", "registry"]);
 
         Assert.Equal(
@@ -40,7 +55,8 @@ public sealed class TextTableTests
                 waits for
 
             """,
-            run.Out.ToString());
+            run.Out.ToString()
+        );
     }
 
     [Fact]
@@ -51,15 +67,30 @@ public sealed class TextTableTests
             var random = new Random(seed);
             var headings = Enumerable.Range(0, random.Next(1, 9)).Select(i => $"H{i}").ToArray();
             var table = new TextTable(headings);
-            var rows = Enumerable.Range(0, random.Next(1, 5)).Select(_ => headings.Select((_, column) => column == 0 ? "name" : Cell(random)).ToArray()).ToList();
+            var rows = Enumerable
+                .Range(0, random.Next(1, 5))
+                .Select(_ => headings.Select((_, column) => column == 0 ? "name" : Cell(random)).ToArray())
+                .ToList();
             rows.ForEach(row => table.Row(row));
             var width = random.Next(40, 160);
             var output = new StringWriter();
-            table.Print(new Terminal { Out = output, Error = output, In = Stream.Null, OutIsTerminal = true, Width = width, Environment = _ => "1" });
+            table.Print(
+                new Terminal
+                {
+                    Out = output,
+                    Error = output,
+                    In = Stream.Null,
+                    OutIsTerminal = true,
+                    Width = width,
+                    Environment = _ => "1",
+                }
+            );
 
             var lines = output.ToString().TrimEnd('\n').Split('\n');
             Assert.All(lines, line => Assert.InRange(line.Length, 0, width));
-            var words = lines.SelectMany(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)).ToHashSet(StringComparer.Ordinal);
+            var words = lines
+                .SelectMany(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+                .ToHashSet(StringComparer.Ordinal);
             Assert.All(rows.SelectMany(row => row).SelectMany(cell => cell.Split(' ')), word => Assert.Contains(word, words));
         }
     }
@@ -68,7 +99,17 @@ public sealed class TextTableTests
     public void In_a_pipe_every_row_is_one_line()
     {
         var output = new StringWriter();
-        new TextTable("A", "B").Row("x", Reason + Reason).Print(new Terminal { Out = output, Error = output, In = Stream.Null, Width = 40 });
+        new TextTable("A", "B")
+            .Row("x", Reason + Reason)
+            .Print(
+                new Terminal
+                {
+                    Out = output,
+                    Error = output,
+                    In = Stream.Null,
+                    Width = 40,
+                }
+            );
 
         Assert.Equal($"A   B\nx   {Reason}{Reason}\n", output.ToString());
     }
@@ -84,7 +125,14 @@ public sealed class TextTableTests
             table.Row($"{row}", "short", "root");
         }
 
-        table.Print(new Terminal { Out = output, Error = output, In = Stream.Null });
+        table.Print(
+            new Terminal
+            {
+                Out = output,
+                Error = output,
+                In = Stream.Null,
+            }
+        );
         Assert.InRange(output.ToString().Length, 1 << 20, 12 << 20);
     }
 
@@ -93,14 +141,34 @@ public sealed class TextTableTests
     {
         await using var daemon = await FakeDaemon.Started();
         var value = new string('v', 5_000);
-        daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { new Var { Scope = "cluster", Key = "a", Json = $"\"{value}\"" } } });
+        daemon.On<ListVarsRequest>(_ => new ListVarsReply
+        {
+            Vars =
+            {
+                new Var
+                {
+                    Scope = "cluster",
+                    Key = "a",
+                    Json = $"\"{value}\"",
+                },
+            },
+        });
         var screen = new CliRun(daemon) { OutIsTerminal = true };
         await screen.ExecuteAsync(["var", "list"]);
         Assert.Contains("… (5,000 characters)", screen.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains(value, (await CliRun.RunAsync(daemon, "var", "list")).Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains(value, (await CliRun.RunAsync(daemon, "var", "list", "-o", "json")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            value,
+            (await CliRun.RunAsync(daemon, "var", "list", "-o", "json")).Out.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     private static string Cell(Random random) =>
-        string.Join(' ', Enumerable.Range(0, random.Next(4) == 0 ? random.Next(5, 30) : 1).Select(_ => new string((char)random.Next('a', 'z'), random.Next(1, 12))));
+        string.Join(
+            ' ',
+            Enumerable
+                .Range(0, random.Next(4) == 0 ? random.Next(5, 30) : 1)
+                .Select(_ => new string((char)random.Next('a', 'z'), random.Next(1, 12)))
+        );
 }

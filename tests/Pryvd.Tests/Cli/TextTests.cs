@@ -1,5 +1,5 @@
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Tests.Cli;
 
@@ -44,7 +44,8 @@ public sealed class TextTests
     [InlineData("\u001b[2J\r", "\\u001b[2J\\r")]
     [InlineData("\u001b[1;31merror\u001b[0m: no", "error: no")]
     [InlineData("a\u202eb", "a\\u202eb")]
-    public void Only_characters_that_harm_a_terminal_are_escaped_in_program_output(string text, string shown) => Assert.Equal(shown, Visible.Line(text));
+    public void Only_characters_that_harm_a_terminal_are_escaped_in_program_output(string text, string shown) =>
+        Assert.Equal(shown, Visible.Line(text));
 
     [Theory]
     [InlineData(0, null)]

@@ -6,7 +6,13 @@ namespace Pryvd.Tests.Cli;
 /// <summary>V5: 'top' shows the cluster on one screen, with alerts first.</summary>
 public sealed class TopTests
 {
-    private static readonly StatusReply WithoutQuorum = new() { State = "running", Cluster = "prod", Node = "n1", Info = new ReadInfo { Stale = true, AgeMs = 12_000 } };
+    private static readonly StatusReply WithoutQuorum = new()
+    {
+        State = "running",
+        Cluster = "prod",
+        Node = "n1",
+        Info = new ReadInfo { Stale = true, AgeMs = 12_000 },
+    };
 
     [Fact]
     public async Task A_pipe_gets_the_page_once()
@@ -33,7 +39,9 @@ public sealed class TopTests
             NAME   STATE        HEALTHY   VERSION   CORES   MEMORY
             core   crash_loop   1/2       3         0.25    123 MB
 
-            """.ReplaceLineEndings("\n"), run.Out.ToString());
+            """.ReplaceLineEndings("\n"),
+            run.Out.ToString()
+        );
     }
 
     [Fact]
@@ -59,7 +67,17 @@ public sealed class TopTests
     public async Task R5_an_update_that_needs_an_operator_is_an_alert()
     {
         await using var daemon = await Started(StatusPageTests.Healthy());
-        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { HealthyWaitTests.WithUpdate("halted", "web/0 is failed", HealthyWaitTests.Web(HealthyWaitTests.NewInstance("web/0", "healthy"))) } });
+        daemon.On<ListComponentsRequest>(_ => new ListComponentsReply
+        {
+            Components =
+            {
+                HealthyWaitTests.WithUpdate(
+                    "halted",
+                    "web/0 is failed",
+                    HealthyWaitTests.Web(HealthyWaitTests.NewInstance("web/0", "healthy"))
+                ),
+            },
+        });
 
         var run = await CliRun.RunAsync(daemon, "top");
 
@@ -81,7 +99,20 @@ public sealed class TopTests
     public async Task Lines_that_do_not_fit_on_the_terminal_are_counted()
     {
         await using var daemon = await Started(StatusPageTests.Healthy());
-        daemon.On<ListNodesRequest>(_ => new ListNodesReply { Nodes = { Enumerable.Range(1, 100).Select(n => new Node { Name = $"n{n}", State = "ready", Datacenter = "a" }) } });
+        daemon.On<ListNodesRequest>(_ => new ListNodesReply
+        {
+            Nodes =
+            {
+                Enumerable
+                    .Range(1, 100)
+                    .Select(n => new Node
+                    {
+                        Name = $"n{n}",
+                        State = "ready",
+                        Datacenter = "a",
+                    }),
+            },
+        });
         var run = new CliRun(daemon) { OutIsTerminal = true };
 
         await run.ExecuteAsync(["top", "--timeout", "1s"]).WaitAsync(TimeSpan.FromSeconds(30));
@@ -95,15 +126,47 @@ public sealed class TopTests
         var daemon = await FakeDaemon.Started();
         return daemon
             .On<StatusRequest>(_ => status)
-            .On<ListNodesRequest>(_ => new ListNodesReply { Nodes = { new Node { Name = "n1", State = "ready", Datacenter = "a" }, new Node { Name = "n2", State = "dead", Datacenter = "a" } } })
+            .On<ListNodesRequest>(_ => new ListNodesReply
+            {
+                Nodes =
+                {
+                    new Node
+                    {
+                        Name = "n1",
+                        State = "ready",
+                        Datacenter = "a",
+                    },
+                    new Node
+                    {
+                        Name = "n2",
+                        State = "dead",
+                        Datacenter = "a",
+                    },
+                },
+            })
             .On<ListJobsRequest>(_ => new ListJobsReply())
             .On<GetFiguresRequest>(_ => new GetFiguresReply
             {
                 Missing = { "n2" },
                 Figures =
                 {
-                    new SubjectFigures { Subject = "node/n1", Cpu = { 0.5f }, Memory = { 3e9f }, Disk = { 41e9f }, Network = { 1.2e6f }, CpuMost = 2, MemoryMost = 8e9f, DiskMost = 100e9f },
-                    new SubjectFigures { Subject = "instance/core/0", Cpu = { 0.25f }, Memory = { 123e6f } },
+                    new SubjectFigures
+                    {
+                        Subject = "node/n1",
+                        Cpu = { 0.5f },
+                        Memory = { 3e9f },
+                        Disk = { 41e9f },
+                        Network = { 1.2e6f },
+                        CpuMost = 2,
+                        MemoryMost = 8e9f,
+                        DiskMost = 100e9f,
+                    },
+                    new SubjectFigures
+                    {
+                        Subject = "instance/core/0",
+                        Cpu = { 0.25f },
+                        Memory = { 123e6f },
+                    },
                 },
             })
             .On<ListComponentsRequest>(_ => new ListComponentsReply
@@ -112,8 +175,24 @@ public sealed class TopTests
                 {
                     new Component
                     {
-                        Name = "core", Version = 3,
-                        Instances = { new Instance { Id = "core/0", Node = "n1", State = "healthy" }, new Instance { Id = "core/1", Node = "n2", State = "crash_loop", Detail = "exit code 1" } },
+                        Name = "core",
+                        Version = 3,
+                        Instances =
+                        {
+                            new Instance
+                            {
+                                Id = "core/0",
+                                Node = "n1",
+                                State = "healthy",
+                            },
+                            new Instance
+                            {
+                                Id = "core/1",
+                                Node = "n2",
+                                State = "crash_loop",
+                                Detail = "exit code 1",
+                            },
+                        },
                     },
                 },
             });

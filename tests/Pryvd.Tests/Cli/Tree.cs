@@ -9,7 +9,12 @@ internal static class Tree
 {
     public static RootCommand Root()
     {
-        var terminal = new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, In = Stream.Null };
+        var terminal = new Terminal
+        {
+            Out = TextWriter.Null,
+            Error = TextWriter.Null,
+            In = Stream.Null,
+        };
         return CommandTree.Create(terminal, new DaemonEntryPoints((_, _, _) => Task.FromResult(0), _ => 0, new FakeSnapshots()));
     }
 
@@ -21,7 +26,7 @@ internal static class Tree
     public static IEnumerable<string> ShownPaths() => Below(Root()).Where(pair => !pair.Verb.Hidden).Select(pair => pair.Path);
 
     private static IEnumerable<(string Path, Verb Verb)> Below(Command command, string path = "") =>
-        command.Subcommands.OfType<Verb>().SelectMany(verb => verb.Subcommands.Count > 0
-            ? Below(verb, $"{path}{verb.Name} ")
-            : [($"{path}{verb.Name}", verb)]);
+        command
+            .Subcommands.OfType<Verb>()
+            .SelectMany(verb => verb.Subcommands.Count > 0 ? Below(verb, $"{path}{verb.Name} ") : [($"{path}{verb.Name}", verb)]);
 }

@@ -7,7 +7,10 @@ public sealed class UsageTests
 {
     [Theory]
     [InlineData("statu", "Did you mean 'status'?")]
-    [InlineData("cp core/0:/x .", "'pryvd' has no command 'cp'.\nhint: 'pryvd exec core/0 cat FILE > FILE' copies a file out of an instance")]
+    [InlineData(
+        "cp core/0:/x .",
+        "'pryvd' has no command 'cp'.\nhint: 'pryvd exec core/0 cat FILE > FILE' copies a file out of an instance"
+    )]
     [InlineData("exec", "'pryvd exec' needs INSTANCE")]
     [InlineData("help nope", "'pryvd' has no command 'nope'.")]
     [InlineData("component nope --help", "'pryvd component' has no command 'nope'.")]
@@ -52,7 +55,10 @@ public sealed class UsageTests
     [InlineData("var set", "'pryvd var set' needs ")]
     [InlineData("var set key", "'key' is not KEY=VALUE.")]
     [InlineData("var set --scope node/N1 a=1", "Node names are lowercase; use --scope node/n1")]
-    [InlineData("var set component:postgres password=x", "'component:postgres' is not KEY=VALUE. The scope is an option: --scope component/postgres")]
+    [InlineData(
+        "var set component:postgres password=x",
+        "'component:postgres' is not KEY=VALUE. The scope is an option: --scope component/postgres"
+    )]
     [InlineData("var set a=1 a=2", "'a' is given twice")]
     [InlineData("var set a=1 --scope moon", "'moon' is not a valid scope")]
     [InlineData("var set a=1 --scope group/", "'group/' is not a valid scope")]
@@ -160,21 +166,75 @@ public sealed class UsageTests
     {
         string[] readOnly =
         [
-            "backup list", "check-config", "completion", "component diff", "component explain", "component export", "component history", "component list", "component plan", "component render",
-            "component show", "context list", "data list", "dev", "event list", "event watch", "guard", "job list", "job show", "job watch", "logs", "node list", "node plan", "node show", "node watch", "notify list",
-            "raft digest", "raft peers", "route list", "route watch", "run", "snapshot inspect", "status", "token list", "top", "traffic", "ui", "user export", "user list", "user plan", "user show",
-            "var export", "var get", "var history", "var list", "var resolve", "var watch", "version",
+            "backup list",
+            "check-config",
+            "completion",
+            "component diff",
+            "component explain",
+            "component export",
+            "component history",
+            "component list",
+            "component plan",
+            "component render",
+            "component show",
+            "context list",
+            "data list",
+            "dev",
+            "event list",
+            "event watch",
+            "guard",
+            "job list",
+            "job show",
+            "job watch",
+            "logs",
+            "node list",
+            "node plan",
+            "node show",
+            "node watch",
+            "notify list",
+            "raft digest",
+            "raft peers",
+            "route list",
+            "route watch",
+            "run",
+            "snapshot inspect",
+            "status",
+            "token list",
+            "top",
+            "traffic",
+            "ui",
+            "user export",
+            "user list",
+            "user plan",
+            "user show",
+            "var export",
+            "var get",
+            "var history",
+            "var list",
+            "var resolve",
+            "var watch",
+            "version",
         ];
         var root = Tree.Root();
 
-        Assert.Equal(readOnly, Tree.ShownPaths().Where(path => root.Parse($"{path} --yes").CommandResult.Command.Options.All(option => option.Name != "--yes")).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            readOnly,
+            Tree.ShownPaths()
+                .Where(path => root.Parse($"{path} --yes").CommandResult.Command.Options.All(option => option.Name != "--yes"))
+                .Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]
     public async Task The_overview_names_every_command_once()
     {
         var run = await CliRun.RunAsync(null);
-        var named = run.Out.ToString().Split('\n').Where(line => line.StartsWith("  ", StringComparison.Ordinal)).Select(line => line.Trim().Split(' ')[0]).ToList();
+        var named = run
+            .Out.ToString()
+            .Split('\n')
+            .Where(line => line.StartsWith("  ", StringComparison.Ordinal))
+            .Select(line => line.Trim().Split(' ')[0])
+            .ToList();
         Assert.All(Tree.Root().Subcommands.Where(command => !command.Hidden), command => Assert.Single(named, command.Name));
     }
 

@@ -12,12 +12,18 @@ public sealed class UserVerbTests
     {
         await using var daemon = await StartDaemon();
         var file = Path.GetTempFileName();
-        await File.WriteAllLinesAsync(file, ["# name, instance", "", "\"known\";core/3\r", .. Enumerable.Range(0, 2_500).Select(number => $"user{number}")]);
+        await File.WriteAllLinesAsync(
+            file,
+            ["# name, instance", "", "\"known\";core/3\r", .. Enumerable.Range(0, 2_500).Select(number => $"user{number}")]
+        );
         var run = await CliRun.RunAsync(daemon, "user", "add", "--component", "core", "--file", file);
         File.Delete(file);
         Assert.Equal("2500 users are added; 1 already existed and stay where they are.\n", run.Out.ToString());
         Assert.Equal([501, 1_000, 1_000], daemon.RequestsOf<AddUsersRequest>().Select(request => request.Users.Count).Order());
-        Assert.Equal((ExitCode.Conflict, true), (run.ExitCode, run.Error.ToString()!.Contains("known is in core/0, not in core/3", StringComparison.Ordinal)));
+        Assert.Equal(
+            (ExitCode.Conflict, true),
+            (run.ExitCode, run.Error.ToString()!.Contains("known is in core/0, not in core/3", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -57,12 +63,19 @@ public sealed class UserVerbTests
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<RemoveUsersRequest>(_ => new WriteReply());
-        Assert.Contains("deletes the data at its next start", (await CliRun.RunAsync(daemon, "user", "remove", "ana")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "deletes the data at its next start",
+            (await CliRun.RunAsync(daemon, "user", "remove", "ana")).Out.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     private static async Task<FakeDaemon> StartDaemon()
     {
         var daemon = await FakeDaemon.Started();
-        return daemon.On<AddUsersRequest>(request => new AddUsersReply { Users = { request.Users.Select(user => new AddedUser { Instance = "core/0", Known = user.Name == "known" }) } });
+        return daemon.On<AddUsersRequest>(request => new AddUsersReply
+        {
+            Users = { request.Users.Select(user => new AddedUser { Instance = "core/0", Known = user.Name == "known" }) },
+        });
     }
 }

@@ -10,7 +10,8 @@ public sealed class VarFileTests
     [Fact]
     public void A_file_becomes_assignments_with_json_values()
     {
-        var read = VarFile.Read("""
+        var read = VarFile.Read(
+            """
             cluster:
               host: mail.example.com
               port: 25
@@ -24,11 +25,23 @@ public sealed class VarFileTests
             group/eu:
             node/n1:
               rack: r1
-            """);
+            """
+        );
         Assert.Equal(
-            ["cluster host \"mail.example.com\"", "cluster port 25", "cluster ratio 1.50", "cluster on true", "cluster off \"true\"", "cluster octal \"010\"",
-             "cluster none null", "cluster limits {\"users\":500,\"list\":[\"a\",1,null]}", "cluster key \"s3cret\" secret", "node/n1 rack \"r1\""],
-            read.Select(var => $"{var.Scope} {var.Key} {var.Json}{(var.Secret ? " secret" : "")}"));
+            [
+                "cluster host \"mail.example.com\"",
+                "cluster port 25",
+                "cluster ratio 1.50",
+                "cluster on true",
+                "cluster off \"true\"",
+                "cluster octal \"010\"",
+                "cluster none null",
+                "cluster limits {\"users\":500,\"list\":[\"a\",1,null]}",
+                "cluster key \"s3cret\" secret",
+                "node/n1 rack \"r1\"",
+            ],
+            read.Select(var => $"{var.Scope} {var.Key} {var.Json}{(var.Secret ? " secret" : "")}")
+        );
     }
 
     [Theory]
@@ -73,7 +86,10 @@ public sealed class VarFileTests
     [InlineData("True", "true")]
     [InlineData("~", "null")]
     public void A_value_without_quotes_is_kept_as_it_is_written(string written, string json) =>
-        Assert.Equal(json, Assert.Single(VarFile.Read($"cluster:\n  a: {written}\n")).Json.Replace("\\u002B", "+", StringComparison.Ordinal));
+        Assert.Equal(
+            json,
+            Assert.Single(VarFile.Read($"cluster:\n  a: {written}\n")).Json.Replace("\\u002B", "+", StringComparison.Ordinal)
+        );
 
     [Theory]
     [InlineData("")]
@@ -87,7 +103,11 @@ public sealed class VarFileTests
     {
         Assert.Throws<CliException>(() => VarFile.Read("cluster:\n  a: " + new string('[', 100) + new string(']', 100)));
         var many = string.Concat(Enumerable.Range(0, VarFile.MaxVars + 1).Select(i => $"  k{i}: 1\n"));
-        Assert.Contains("more than", Assert.Throws<CliException>(() => VarFile.Read("cluster:\n" + many)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "more than",
+            Assert.Throws<CliException>(() => VarFile.Read("cluster:\n" + many)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -98,7 +118,10 @@ public sealed class VarFileTests
             var vars = Vars(new Random(seed), secrets: true);
             var yaml = VarFile.Write(vars);
             var read = VarFile.Read(yaml);
-            Assert.Equal(vars.Select(var => (var.Scope, var.Key, var.Json, var.Secret)), read.Select(var => (var.Scope, var.Key, var.Json, var.Secret)));
+            Assert.Equal(
+                vars.Select(var => (var.Scope, var.Key, var.Json, var.Secret)),
+                read.Select(var => (var.Scope, var.Key, var.Json, var.Secret))
+            );
             Assert.Equal(yaml, VarFile.Write(vars.AsEnumerable().Reverse()));
         }
     }
@@ -108,21 +131,63 @@ public sealed class VarFileTests
     {
         Var[] vars =
         [
-            new Var { Scope = "cluster", Key = "a", Json = "1" }, new Var { Scope = "cluster", Key = "key", Json = "\"***\"", Secret = true },
-            new Var { Scope = "cluster", Key = "z", Json = "2" }, new Var { Scope = "node/n1", Key = "only", Json = "\"***\"", Secret = true },
-            new Var { Scope = "node/n2", Key = "b", Json = "3" },
+            new Var
+            {
+                Scope = "cluster",
+                Key = "a",
+                Json = "1",
+            },
+            new Var
+            {
+                Scope = "cluster",
+                Key = "key",
+                Json = "\"***\"",
+                Secret = true,
+            },
+            new Var
+            {
+                Scope = "cluster",
+                Key = "z",
+                Json = "2",
+            },
+            new Var
+            {
+                Scope = "node/n1",
+                Key = "only",
+                Json = "\"***\"",
+                Secret = true,
+            },
+            new Var
+            {
+                Scope = "node/n2",
+                Key = "b",
+                Json = "3",
+            },
         ];
         var yaml = VarFile.Write(vars);
 
         Assert.Contains("# key: !secret \"***\"", yaml, StringComparison.Ordinal);
         Assert.Contains("# only: !secret \"***\"", yaml, StringComparison.Ordinal);
-        Assert.Equal(["cluster a 1", "cluster z 2", "node/n2 b 3"], VarFile.Read(yaml).Select(var => $"{var.Scope} {var.Key} {var.Json}"));
+        Assert.Equal(
+            ["cluster a 1", "cluster z 2", "node/n2 b 3"],
+            VarFile.Read(yaml).Select(var => $"{var.Scope} {var.Key} {var.Json}")
+        );
     }
 
     [Fact]
     public void A_number_with_an_exponent_is_exported_in_a_form_that_every_parser_accepts()
     {
-        var yaml = VarFile.Write([.. new[] { "1e3", "1E-5", "-2.5e+7" }.Select((json, i) => new Var { Scope = "cluster", Key = $"k{i}", Json = json })]);
+        var yaml = VarFile.Write([
+            .. new[] { "1e3", "1E-5", "-2.5e+7" }.Select(
+                (json, i) =>
+                    new Var
+                    {
+                        Scope = "cluster",
+                        Key = $"k{i}",
+                        Json = json,
+                    }
+            ),
+        ]);
 
         Assert.Equal("cluster:\n  k0: 1.0e+3\n  k1: 1.0e-5\n  k2: -2.5e+7\n", yaml);
     }
@@ -131,41 +196,124 @@ public sealed class VarFileTests
     [PyYamlFact]
     public async Task An_export_survives_a_round_trip_through_a_YAML_1_1_parser()
     {
-        var vars = Enumerable.Range(0, 100).SelectMany(seed => Vars(new Random(seed), secrets: false).Select(var => new Var(var) { Key = $"s{seed:d3}{var.Key}" }))
-            .OrderBy(var => var.Scope, StringComparer.Ordinal).ThenBy(var => var.Key, StringComparer.Ordinal).ToList();
+        var vars = Enumerable
+            .Range(0, 100)
+            .SelectMany(seed =>
+                Vars(new Random(seed), secrets: false).Select(var => new Var(var) { Key = $"s{seed:d3}{var.Key}" })
+            )
+            .OrderBy(var => var.Scope, StringComparer.Ordinal)
+            .ThenBy(var => var.Key, StringComparer.Ordinal)
+            .ToList();
         var read = VarFile.Read(await PyYamlFactAttribute.RoundTripAsync(VarFile.Write(vars)));
 
         Assert.Equal(vars.Select(var => (var.Scope, var.Key)), read.Select(var => (var.Scope, var.Key)));
-        Assert.All(vars.Zip(read), pair => Assert.True(
-            JsonNode.DeepEquals(JsonNode.Parse(pair.First.Json), JsonNode.Parse(pair.Second.Json)), $"{pair.First.Json} became {pair.Second.Json}"));
+        Assert.All(vars.Zip(read), pair =>
+            Assert.True(
+                JsonNode.DeepEquals(JsonNode.Parse(pair.First.Json), JsonNode.Parse(pair.Second.Json)),
+                $"{pair.First.Json} became {pair.Second.Json}"
+            )
+        );
     }
 
-    private static List<Var> Vars(Random random, bool secrets) => [.. Enumerable.Range(0, random.Next(1, 6))
-        .Select(i => new Var
-        {
-            Scope = random.Next(2) == 0 ? "cluster" : "node/n1",
-            Key = $"k{i}",
-            Json = Value(random, 0)?.ToJsonString() ?? "null",
-            Secret = random.Next(4) == 0 && secrets,
-        })
-        .OrderBy(var => var.Scope, StringComparer.Ordinal).ThenBy(var => var.Key, StringComparer.Ordinal)];
+    private static List<Var> Vars(Random random, bool secrets) =>
+        [
+            .. Enumerable
+                .Range(0, random.Next(1, 6))
+                .Select(i => new Var
+                {
+                    Scope = random.Next(2) == 0 ? "cluster" : "node/n1",
+                    Key = $"k{i}",
+                    Json = Value(random, 0)?.ToJsonString() ?? "null",
+                    Secret = random.Next(4) == 0 && secrets,
+                })
+                .OrderBy(var => var.Scope, StringComparer.Ordinal)
+                .ThenBy(var => var.Key, StringComparer.Ordinal),
+        ];
 
-    private static JsonNode? Value(Random random, int depth) => random.Next(depth > 2 ? 6 : 8) switch
-    {
-        0 => null,
-        1 => JsonValue.Create(random.Next(2) == 0),
-        2 => JsonValue.Create(random.Next(-1000, 1000)),
-        3 => JsonNode.Parse(_numbers[random.Next(_numbers.Length)]),
-        4 or 5 => JsonValue.Create(Text(random)),
-        6 => new JsonArray([.. Enumerable.Range(0, random.Next(3)).Select(_ => Value(random, depth + 1))]),
-        _ => new JsonObject(Enumerable.Range(0, random.Next(3)).Select(i => KeyValuePair.Create($"{Text(random)}{i}", Value(random, depth + 1)))),
-    };
+    private static JsonNode? Value(Random random, int depth) =>
+        random.Next(depth > 2 ? 6 : 8) switch
+        {
+            0 => null,
+            1 => JsonValue.Create(random.Next(2) == 0),
+            2 => JsonValue.Create(random.Next(-1000, 1000)),
+            3 => JsonNode.Parse(_numbers[random.Next(_numbers.Length)]),
+            4 or 5 => JsonValue.Create(Text(random)),
+            6 => new JsonArray([.. Enumerable.Range(0, random.Next(3)).Select(_ => Value(random, depth + 1))]),
+            _ => new JsonObject(
+                Enumerable
+                    .Range(0, random.Next(3))
+                    .Select(i => KeyValuePair.Create($"{Text(random)}{i}", Value(random, depth + 1)))
+            ),
+        };
 
     private static readonly string[] _numbers = ["0.1", "1.50", "-12", "12345678901234567890", "1.0e+2", "2.5e-7"];
 
     private static readonly string[] _trickyStrings =
-        ["yes", "On", "n", "y", "01234", "0778", "0o17", "1e3", "12e45", "1:30", "+1", "=", "<<", "=x", ".5", "-", "_1", "1,000", "0b1", "NaN", "true", "null", "~", "", " ", "1", "0x1f", "1_000", ".inf", "- a", "a: b", "# c", "'", "\"", "\\", "line\nbreak\n", "\ttab", "é", "日本", "😀",
-         "\u0000\u001b", "\u2028\u0085", "\ufeff", "!secret x", "*a", "&a", "%x", "@x", "`", "|", ">", "{a}", "[a]", "no", "2026-11-21", "a\r\nb", "---", "...", "?", "a #b"];
+    [
+        "yes",
+        "On",
+        "n",
+        "y",
+        "01234",
+        "0778",
+        "0o17",
+        "1e3",
+        "12e45",
+        "1:30",
+        "+1",
+        "=",
+        "<<",
+        "=x",
+        ".5",
+        "-",
+        "_1",
+        "1,000",
+        "0b1",
+        "NaN",
+        "true",
+        "null",
+        "~",
+        "",
+        " ",
+        "1",
+        "0x1f",
+        "1_000",
+        ".inf",
+        "- a",
+        "a: b",
+        "# c",
+        "'",
+        "\"",
+        "\\",
+        "line\nbreak\n",
+        "\ttab",
+        "é",
+        "日本",
+        "😀",
+        "\u0000\u001b",
+        "\u2028\u0085",
+        "\ufeff",
+        "!secret x",
+        "*a",
+        "&a",
+        "%x",
+        "@x",
+        "`",
+        "|",
+        ">",
+        "{a}",
+        "[a]",
+        "no",
+        "2026-11-21",
+        "a\r\nb",
+        "---",
+        "...",
+        "?",
+        "a #b",
+    ];
 
-    private static string Text(Random random) => random.Next(3) == 0 ? _trickyStrings[random.Next(_trickyStrings.Length)] + _trickyStrings[random.Next(_trickyStrings.Length)] : _trickyStrings[random.Next(_trickyStrings.Length)];
+    private static string Text(Random random) =>
+        random.Next(3) == 0
+            ? _trickyStrings[random.Next(_trickyStrings.Length)] + _trickyStrings[random.Next(_trickyStrings.Length)]
+            : _trickyStrings[random.Next(_trickyStrings.Length)];
 }

@@ -20,19 +20,40 @@ public sealed class VerbTests
     [InlineData("token list", """{ "mode": { } }""")]
     [InlineData("token revoke t1", """{ "requestId": "id-1", "id": "t1" }""")]
     [InlineData("node list --stale", """{ "mode": { "stale": true } }""")]
-    [InlineData("node commission n4 --group eu --tag disk=ssd --var rack=2", """{ "requestId": "id-1", "name": "n4", "group": "eu", "tags": { "disk": "ssd" }, "vars": { "rack": "2" } }""")]
+    [InlineData(
+        "node commission n4 --group eu --tag disk=ssd --var rack=2",
+        """{ "requestId": "id-1", "name": "n4", "group": "eu", "tags": { "disk": "ssd" }, "vars": { "rack": "2" } }"""
+    )]
     [InlineData("node decommission n3 --cause broken --yes", """{ "requestId": "id-1", "node": "n3", "cause": "broken" }""")]
-    [InlineData("node tag n1 a=b c= --remove d --remove e", """{ "requestId": "id-1", "node": "n1", "set": { "a": "b", "c": "" }, "remove": [ "d", "e" ] }""")]
-    [InlineData("var set a=x n=25 t=true o={\"b\":1} e= s=a=b", """{ "requestId": "id-1", "scope": "cluster", "vars": [ { "key": "a", "json": "\"x\"" }, { "key": "n", "json": "25" }, { "key": "t", "json": "true" }, { "key": "o", "json": "{\"b\":1}" }, { "key": "e", "json": "\"\"" }, { "key": "s", "json": "\"a=b\"" } ] }""")]
-    [InlineData("var set --string n=25 --secret --scope group/eu --if-version 0", """{ "requestId": "id-1", "scope": "group/eu", "vars": [ { "key": "n", "json": "\"25\"", "secret": true, "ifVersion": "0" } ] }""")]
+    [InlineData(
+        "node tag n1 a=b c= --remove d --remove e",
+        """{ "requestId": "id-1", "node": "n1", "set": { "a": "b", "c": "" }, "remove": [ "d", "e" ] }"""
+    )]
+    [InlineData(
+        "var set a=x n=25 t=true o={\"b\":1} e= s=a=b",
+        """{ "requestId": "id-1", "scope": "cluster", "vars": [ { "key": "a", "json": "\"x\"" }, { "key": "n", "json": "25" }, { "key": "t", "json": "true" }, { "key": "o", "json": "{\"b\":1}" }, { "key": "e", "json": "\"\"" }, { "key": "s", "json": "\"a=b\"" } ] }"""
+    )]
+    [InlineData(
+        "var set --string n=25 --secret --scope group/eu --if-version 0",
+        """{ "requestId": "id-1", "scope": "group/eu", "vars": [ { "key": "n", "json": "\"25\"", "secret": true, "ifVersion": "0" } ] }"""
+    )]
     [InlineData("var set n=-5", """{ "requestId": "id-1", "scope": "cluster", "vars": [ { "key": "n", "json": "-5" } ] }""")]
-    [InlineData("var list --scope node/n1 --prefix p --reveal", """{ "scope": "node/n1", "prefix": "p", "reveal": true, "mode": { } }""")]
+    [InlineData(
+        "var list --scope node/n1 --prefix p --reveal",
+        """{ "scope": "node/n1", "prefix": "p", "reveal": true, "mode": { } }"""
+    )]
     [InlineData("var history a --scope component/core", """{ "scope": "component/core", "key": "a", "mode": { } }""")]
     [InlineData("var delete a --if-version 4", """{ "requestId": "id-1", "scope": "cluster", "key": "a", "ifVersion": "4" }""")]
-    [InlineData("var rollback a --to 2 --scope node/n1 --if-version 0", """{ "requestId": "id-1", "scope": "node/n1", "key": "a", "version": "2", "ifVersion": "0" }""")]
+    [InlineData(
+        "var rollback a --to 2 --scope node/n1 --if-version 0",
+        """{ "requestId": "id-1", "scope": "node/n1", "key": "a", "version": "2", "ifVersion": "0" }"""
+    )]
     [InlineData("var resolve --node n1 --component core", """{ "node": "n1", "component": "core", "mode": { } }""")]
     [InlineData("var export --scope cluster", """{ "scope": "cluster", "mode": { } }""")]
-    [InlineData("event list --since 1:2:0 --subject node/n1 --limit 5", """{ "since": "1:2:0", "subject": "node/n1", "limit": 5, "mode": { } }""")]
+    [InlineData(
+        "event list --since 1:2:0 --subject node/n1 --limit 5",
+        """{ "since": "1:2:0", "subject": "node/n1", "limit": 5, "mode": { } }"""
+    )]
     [InlineData("job list", """{ "mode": { } }""")]
     [InlineData("job cancel 12 --now", """{ "requestId": "id-1", "id": "12", "now": true }""")]
     [InlineData("job approve 12", """{ "requestId": "id-1", "id": "12" }""")]
@@ -56,7 +77,10 @@ public sealed class VerbTests
     public async Task Generated_secrets_are_random_and_overwrite_nothing()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<ListVarsRequest>(request => new ListVarsReply { Vars = { new Var { Key = request.Prefix == "old" ? "old" : $"{request.Prefix}er" } } });
+        daemon.On<ListVarsRequest>(request => new ListVarsReply
+        {
+            Vars = { new Var { Key = request.Prefix == "old" ? "old" : $"{request.Prefix}er" } },
+        });
         Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(daemon, "var", "generate", "old", "new", "second")).ExitCode);
         var vars = Assert.Single(daemon.RequestsOf<SetVarsRequest>()).Vars;
         Assert.Equal(["new", "second"], vars.Select(var => var.Key));
@@ -70,7 +94,10 @@ public sealed class VerbTests
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<ListVarsRequest>(_ => new ListVarsReply());
-        Assert.Equal(ExitCode.Done, (await CliRun.RunAsync(daemon, "var", "generate", "platform.pem", "other.pem", "--certificate", "platform")).ExitCode);
+        Assert.Equal(
+            ExitCode.Done,
+            (await CliRun.RunAsync(daemon, "var", "generate", "platform.pem", "other.pem", "--certificate", "platform")).ExitCode
+        );
         var vars = Assert.Single(daemon.RequestsOf<SetVarsRequest>()).Vars;
         Assert.All(vars, var => Assert.True(var is { Secret: true, IfVersion: 0 }));
         using var shared = ReadPem(vars[0]);
@@ -80,13 +107,27 @@ public sealed class VerbTests
         Assert.False(shared.MatchesHostname("other"));
         Assert.Equal([true, false], new[] { shared, other }.Select(shown => Trusts(shared, shown)));
 
-        Assert.Equal(ExitCode.WrongUsage, (await CliRun.RunAsync(daemon, "var", "generate", "platform.pem", "--certificate", "no name")).ExitCode);
+        Assert.Equal(
+            ExitCode.WrongUsage,
+            (await CliRun.RunAsync(daemon, "var", "generate", "platform.pem", "--certificate", "no name")).ExitCode
+        );
 
-        static X509Certificate2 ReadPem(VarAssignment var) => JsonSerializer.Deserialize<string>(var.Json) is { } pem ? X509Certificate2.CreateFromPem(pem, pem) : throw new InvalidDataException(var.Key);
+        static X509Certificate2 ReadPem(VarAssignment var) =>
+            JsonSerializer.Deserialize<string>(var.Json) is { } pem
+                ? X509Certificate2.CreateFromPem(pem, pem)
+                : throw new InvalidDataException(var.Key);
 
         static bool Trusts(X509Certificate2 known, X509Certificate2 shown)
         {
-            using var chain = new X509Chain { ChainPolicy = { TrustMode = X509ChainTrustMode.CustomRootTrust, CustomTrustStore = { known }, RevocationMode = X509RevocationMode.NoCheck } };
+            using var chain = new X509Chain
+            {
+                ChainPolicy =
+                {
+                    TrustMode = X509ChainTrustMode.CustomRootTrust,
+                    CustomTrustStore = { known },
+                    RevocationMode = X509RevocationMode.NoCheck,
+                },
+            };
             return chain.Build(shown);
         }
     }
@@ -128,7 +169,10 @@ public sealed class VerbTests
         var run = await CliRun.RunAsync(daemon, "var", "set", $"motd=@{folder.In("motd")}");
 
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
-        Assert.Equal("Grüße", System.Text.Json.JsonSerializer.Deserialize<string>(Assert.Single(daemon.RequestsOf<SetVarsRequest>()).Vars[0].Json));
+        Assert.Equal(
+            "Grüße",
+            System.Text.Json.JsonSerializer.Deserialize<string>(Assert.Single(daemon.RequestsOf<SetVarsRequest>()).Vars[0].Json)
+        );
     }
 
     [Theory]
@@ -140,19 +184,47 @@ public sealed class VerbTests
         using var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(folder.In("token"), " tok\n");
         await using var daemon = await FakeDaemon.Started();
-        daemon.OnStream<JoinRequest>(async (_, write, _) =>
-        {
-            await write(new Progress { Step = "admit", Message = "the cluster knows this node", Percent = -1 });
-            await write(new Progress { Step = "copy", Percent = 50 });
-            await write(new Progress { Step = "copy", Percent = 90 });
-            await write(new Progress { Step = "voter", Message = "done", Percent = 100, Done = true });
-        });
+        daemon.OnStream<JoinRequest>(
+            async (_, write, _) =>
+            {
+                await write(
+                    new Progress
+                    {
+                        Step = "admit",
+                        Message = "the cluster knows this node",
+                        Percent = -1,
+                    }
+                );
+                await write(new Progress { Step = "copy", Percent = 50 });
+                await write(new Progress { Step = "copy", Percent = 90 });
+                await write(
+                    new Progress
+                    {
+                        Step = "voter",
+                        Message = "done",
+                        Percent = 100,
+                        Done = true,
+                    }
+                );
+            }
+        );
         var run = new CliRun(daemon).WithInput("tok\n");
         run.Environment["PRYVD_TOKEN"] = source == "variable" ? "tok" : "";
-        string[] from = source switch { "file" => ["--token-file", folder.In("token")], "stdin" => ["--token-file", "-"], _ => [] };
-        Assert.Equal(ExitCode.Done, await run.ExecuteAsync(["join", "n1", "n2:7411", .. from, "--group", "eu", "--var", "rack=1"]));
+        string[] from = source switch
+        {
+            "file" => ["--token-file", folder.In("token")],
+            "stdin" => ["--token-file", "-"],
+            _ => [],
+        };
+        Assert.Equal(
+            ExitCode.Done,
+            await run.ExecuteAsync(["join", "n1", "n2:7411", .. from, "--group", "eu", "--var", "rack=1"])
+        );
         var request = Assert.Single(daemon.RequestsOf<JoinRequest>());
-        Assert.Equal(("n1,n2:7411", "tok", "eu", "1"), (string.Join(',', request.Peers), request.Token, request.Group, request.Vars["rack"]));
+        Assert.Equal(
+            ("n1,n2:7411", "tok", "eu", "1"),
+            (string.Join(',', request.Peers), request.Token, request.Group, request.Vars["rack"])
+        );
         Assert.Equal("admit: the cluster knows this node\ncopy\nvoter: done\n", run.Out.ToString());
     }
 
@@ -202,7 +274,10 @@ public sealed class VerbTests
         Assert.Equal(1, await run.ExecuteAsync(line.Split(' ')));
         Assert.Contains("core/0 (last saved: never) loses its data", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("'pryvd backup create core/0' saves it", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.Equal(line == "leave --purge", run.Error.ToString().Contains("deleted; the data of instances is not", StringComparison.Ordinal));
+        Assert.Equal(
+            line == "leave --purge",
+            run.Error.ToString().Contains("deleted; the data of instances is not", StringComparison.Ordinal)
+        );
         Assert.Empty(daemon.RequestsOf<LeaveRequest>());
         Assert.Empty(daemon.RequestsOf<DecommissionNodeRequest>());
     }
@@ -213,7 +288,11 @@ public sealed class VerbTests
         await using var daemon = await WithHomes();
         daemon.On<DecommissionNodeRequest>(_ => new WriteReply());
         var run = await CliRun.RunAsync(daemon, "node", "decommission", "n1", "--yes");
-        Assert.StartsWith("n1 is decommissioned. core/0 has no data now, and there is no backup: 'pryvd component explain core/0'", run.Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "n1 is decommissioned. core/0 has no data now, and there is no backup: 'pryvd component explain core/0'",
+            run.Out.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     private static async Task<FakeDaemon> WithHomes()
@@ -225,9 +304,52 @@ public sealed class VerbTests
         {
             Components =
             {
-                new Component { Name = "core", Instances = { new Instance { Id = "core/0", Node = "n1", Home = "wait" }, new Instance { Id = "core/1", Node = "n2", Home = "wait" } } },
-                new Component { Name = "proxy", Instances = { new Instance { Id = "proxy/0", Node = "n1", Home = "anywhere" } } },
-                new Component { Name = "agent", SpecJson = SpecJson.Write(ComponentCommandBuilder.Spec("agent") with { OnEachNode = true }), Instances = { new Instance { Id = "agent/0", Node = "n1", Home = "wait" } } },
+                new Component
+                {
+                    Name = "core",
+                    Instances =
+                    {
+                        new Instance
+                        {
+                            Id = "core/0",
+                            Node = "n1",
+                            Home = "wait",
+                        },
+                        new Instance
+                        {
+                            Id = "core/1",
+                            Node = "n2",
+                            Home = "wait",
+                        },
+                    },
+                },
+                new Component
+                {
+                    Name = "proxy",
+                    Instances =
+                    {
+                        new Instance
+                        {
+                            Id = "proxy/0",
+                            Node = "n1",
+                            Home = "anywhere",
+                        },
+                    },
+                },
+                new Component
+                {
+                    Name = "agent",
+                    SpecJson = SpecJson.Write(ComponentCommandBuilder.Spec("agent") with { OnEachNode = true }),
+                    Instances =
+                    {
+                        new Instance
+                        {
+                            Id = "agent/0",
+                            Node = "n1",
+                            Home = "wait",
+                        },
+                    },
+                },
             },
         });
     }
@@ -236,7 +358,16 @@ public sealed class VerbTests
     public async Task A_stale_answer_says_how_old_it_is()
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<GetVarRequest>(_ => new GetVarReply { Var = new Var { Json = "1" }, Info = new ReadInfo { Stale = true, AgeMs = 3500, AppliedIndex = 8 } });
+        daemon.On<GetVarRequest>(_ => new GetVarReply
+        {
+            Var = new Var { Json = "1" },
+            Info = new ReadInfo
+            {
+                Stale = true,
+                AgeMs = 3500,
+                AppliedIndex = 8,
+            },
+        });
         var run = await CliRun.RunAsync(daemon, "var", "get", "a", "--stale");
         Assert.Equal("note: this is the node's own copy, 3.5 s old (index 8).\n", run.Error.ToString());
         Assert.Equal("1\n", run.Out.ToString());
@@ -263,16 +394,35 @@ public sealed class VerbTests
     public async Task Import_takes_whatever_export_wrote_in_as_many_steps_as_it_needs(bool stops)
     {
         await using var daemon = await FakeDaemon.Started();
-        daemon.On<SetVarsRequest>(_ => stops && daemon.RequestsOf<SetVarsRequest>().Count == 2 ? throw FakeDaemon.Rejection(StatusCode.FailedPrecondition, "enough") : new WriteReply());
-        var vars = Enumerable.Range(0, 12_000).Select(i => new Var { Scope = "cluster", Key = $"k{i:D5}", Json = i < 7 ? $"\"{new string('x', 1_000_000)}\"" : "1" }).ToList();
+        daemon.On<SetVarsRequest>(_ =>
+            stops && daemon.RequestsOf<SetVarsRequest>().Count == 2
+                ? throw FakeDaemon.Rejection(StatusCode.FailedPrecondition, "enough")
+                : new WriteReply()
+        );
+        var vars = Enumerable
+            .Range(0, 12_000)
+            .Select(i => new Var
+            {
+                Scope = "cluster",
+                Key = $"k{i:D5}",
+                Json = i < 7 ? $"\"{new string('x', 1_000_000)}\"" : "1",
+            })
+            .ToList();
         var run = new CliRun(daemon).WithInput(VarFile.Write(vars));
         await run.ExecuteAsync(["var", "import", "-"]);
 
         var requests = daemon.RequestsOf<SetVarsRequest>();
         Assert.All(requests, request => Assert.InRange(request.CalculateSize(), 1, Limits.CommandBytes));
-        Assert.Equal(vars.Take(requests.Sum(request => request.Vars.Count)).Select(item => item.Key), requests.SelectMany(request => request.Vars).Select(item => item.Key));
+        Assert.Equal(
+            vars.Take(requests.Sum(request => request.Vars.Count)).Select(item => item.Key),
+            requests.SelectMany(request => request.Vars).Select(item => item.Key)
+        );
         Assert.Equal(stops ? ExitCode.Conflict : ExitCode.Done, run.ExitCode);
-        Assert.Contains(stops ? "only the first 3 of 12000 variables are known to be set" : "12000 variables are set, in 14 steps.", run.Error.ToString() + run.Out, StringComparison.Ordinal);
+        Assert.Contains(
+            stops ? "only the first 3 of 12000 variables are known to be set" : "12000 variables are set, in 14 steps.",
+            run.Error.ToString() + run.Out,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -281,10 +431,27 @@ public sealed class VerbTests
         using var folder = new TemporaryFolder();
         var run = new CliRun(null) { Environment = { ["PRYVD_DATACENTER"] = "eu1", ["PRYVD_CONFIG"] = folder.In("none.yaml") } };
         await File.WriteAllTextAsync(folder.In("none.yaml"), "group: web\n");
-        var exit = await run.ExecuteAsync(["run", "--data-dir", folder.Path, "--socket", folder.In("s"), "--name", "n7", "--listen", "127.0.0.1:7411", "--tag", "a=b", "--tag", "c=d"]);
+        var exit = await run.ExecuteAsync([
+            "run",
+            "--data-dir",
+            folder.Path,
+            "--socket",
+            folder.In("s"),
+            "--name",
+            "n7",
+            "--listen",
+            "127.0.0.1:7411",
+            "--tag",
+            "a=b",
+            "--tag",
+            "c=d",
+        ]);
         Assert.Equal((ExitCode.Done, ""), (exit, run.Error.ToString()));
         var options = run.Probe.Options!;
-        Assert.Equal(("n7", "eu1", "web", folder.In("s"), 2), (options.Name, options.Datacenter, options.Group, options.Socket, options.Tags.Count));
+        Assert.Equal(
+            ("n7", "eu1", "web", folder.In("s"), 2),
+            (options.Name, options.Datacenter, options.Group, options.Socket, options.Tags.Count)
+        );
     }
 
     [Fact]

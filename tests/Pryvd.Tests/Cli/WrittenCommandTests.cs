@@ -21,12 +21,30 @@ public sealed class WrittenCommandTests
 
     [Fact]
     public void Every_example_of_a_help_page_is_valid() =>
-        Assert.Equal("", string.Join('\n', Tree.Verbs().SelectMany(verb => verb.Examples).SelectMany(example => WrittenCommands.In(example)).Select(arguments => FindError("help", arguments)).OfType<string>()));
+        Assert.Equal(
+            "",
+            string.Join(
+                '\n',
+                Tree.Verbs()
+                    .SelectMany(verb => verb.Examples)
+                    .SelectMany(example => WrittenCommands.In(example))
+                    .Select(arguments => FindError("help", arguments))
+                    .OfType<string>()
+            )
+        );
 
     [Fact]
-    public void Example_files_named_in_commands_exist() => Assert.All(
-        WrittenCommands.All().SelectMany(command => command.Words.Where(word => word.StartsWith("examples/", StringComparison.Ordinal)).Select(file => (command.Place, File: file))),
-        named => Assert.True(File.Exists(Path.Combine(Repository.Root, named.File)), $"{named.Place} names {named.File}"));
+    public void Example_files_named_in_commands_exist() =>
+        Assert.All(
+            WrittenCommands
+                .All()
+                .SelectMany(command =>
+                    command
+                        .Words.Where(word => word.StartsWith("examples/", StringComparison.Ordinal))
+                        .Select(file => (command.Place, File: file))
+                ),
+            named => Assert.True(File.Exists(Path.Combine(Repository.Root, named.File)), $"{named.Place} names {named.File}")
+        );
 
     [Theory]
     [InlineData("Run 'pryvd status' there", "status")]
@@ -45,6 +63,8 @@ public sealed class WrittenCommandTests
         }
 
         var line = Synonyms.Translate(arguments);
-        return UsageError.In(Tree.Root().Parse(line, _parser), line) is { } error ? $"{location}: pryvd {string.Join(' ', arguments)}: {error.Message}" : null;
+        return UsageError.In(Tree.Root().Parse(line, _parser), line) is { } error
+            ? $"{location}: pryvd {string.Join(' ', arguments)}: {error.Message}"
+            : null;
     }
 }

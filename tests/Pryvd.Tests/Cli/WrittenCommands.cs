@@ -44,16 +44,29 @@ internal static partial class WrittenCommands
             var arguments = Split(isQuoted ? rest[..rest.IndexOf(quote, StringComparison.Ordinal)] : rest).ToArray();
 
             // The word pryvd also appears in ordinary prose, which is not a command.
-            if (arguments.Length > 0 && (isQuoted || (isCode && (_topLevelCommands.Contains(arguments[0]) || LinePrefix().IsMatch(line[..found.Index])))))
+            if (
+                arguments.Length > 0
+                && (
+                    isQuoted
+                    || (isCode && (_topLevelCommands.Contains(arguments[0]) || LinePrefix().IsMatch(line[..found.Index])))
+                )
+            )
             {
                 yield return arguments;
             }
         }
     }
 
-    private static IEnumerable<string> Files() => Directory.EnumerateFiles(Path.Combine(Repository.Root, "examples"), "*", SearchOption.AllDirectories)
-        .Concat(Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md")).Append(Path.Combine(Repository.Root, "README.md"))
-        .Where(file => _extensions.Contains(Path.GetExtension(file)) && !file.Contains("/bin/", StringComparison.Ordinal) && !file.Contains("/obj/", StringComparison.Ordinal));
+    private static IEnumerable<string> Files() =>
+        Directory
+            .EnumerateFiles(Path.Combine(Repository.Root, "examples"), "*", SearchOption.AllDirectories)
+            .Concat(Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md"))
+            .Append(Path.Combine(Repository.Root, "README.md"))
+            .Where(file =>
+                _extensions.Contains(Path.GetExtension(file))
+                && !file.Contains("/bin/", StringComparison.Ordinal)
+                && !file.Contains("/obj/", StringComparison.Ordinal)
+            );
 
     /// <summary>
     /// Splits the text up to the end of the command: a comment, a pipe or a redirection. Brackets around optional arguments are

@@ -13,12 +13,16 @@ public sealed class CanonicalJsonTests
     [Fact]
     public void Any_text_is_read_back_by_another_reader() =>
         Prop.ForAll(ArbMap.Default.ArbFor<string>(), text =>
-        {
-            var bytes = new CanonicalJson().Text("a", text ?? "").Number("n", long.MinValue).Flag("f", true).End();
-            using var document = JsonDocument.Parse(bytes);
-            Assert.Equal(Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text ?? "")), document.RootElement.GetProperty("a").GetString());
-            Assert.Equal(long.MinValue, document.RootElement.GetProperty("n").GetInt64());
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(500));
+            {
+                var bytes = new CanonicalJson().Text("a", text ?? "").Number("n", long.MinValue).Flag("f", true).End();
+                using var document = JsonDocument.Parse(bytes);
+                Assert.Equal(
+                    Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text ?? "")),
+                    document.RootElement.GetProperty("a").GetString()
+                );
+                Assert.Equal(long.MinValue, document.RootElement.GetProperty("n").GetInt64());
+            })
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(500));
 
     [Fact]
     public void The_bytes_of_a_row_are_pinned()
@@ -31,6 +35,7 @@ public sealed class CanonicalJsonTests
             .Tags("tags", TagSet.From([KeyValuePair.Create("b", "2"), KeyValuePair.Create("a", "1")]));
         Assert.Equal(
             "{\"text\":\"ü\\\"\\\\\\u000a</é\u007f\",\"json\":{ \"as\": 1.0 },\"numbers\":[1,-2],\"tags\":{\"a\":\"1\",\"b\":\"2\"}}",
-            row.EndText());
+            row.EndText()
+        );
     }
 }

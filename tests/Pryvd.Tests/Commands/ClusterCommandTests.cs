@@ -23,12 +23,17 @@ public sealed class ClusterCommandTests
 
     [Fact]
     public void The_clusters_version_only_goes_up() =>
-        Assert.Equal(ReplyCodes.Conflict, records.Apply(Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = 1 })).Code);
+        Assert.Equal(
+            ReplyCodes.Conflict,
+            records.Apply(Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = 1 })).Code
+        );
 
     [Fact]
     public void A_cluster_version_above_what_is_known_is_a_newer_command()
     {
-        var raise = Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Known + 1 });
+        var raise = Make.Envelope(envelope =>
+            envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Known + 1 }
+        );
         Assert.Equal(CommandVersions.Known + 1, new EntryCommand(records.Applied.Next(), raise).CheckVersion()!.Needs);
     }
 
@@ -36,7 +41,9 @@ public sealed class ClusterCommandTests
     public void A_new_epoch_makes_the_lost_nodes_unreachable_and_later_events_higher()
     {
         var before = records.LastEvent.Position;
-        var beginEpoch = Make.Envelope(envelope => envelope.BeginEpoch = new BeginEpoch { Epoch = 2, LostNodes = { "id1", "unknown" } });
+        var beginEpoch = Make.Envelope(envelope =>
+            envelope.BeginEpoch = new BeginEpoch { Epoch = 2, LostNodes = { "id1", "unknown" } }
+        );
         Assert.Equal(ReplyCodes.Ok, records.Apply(beginEpoch).Code);
         Assert.Equal(NodeState.Unreachable, records.State.Nodes.FindActive("n1")!.State);
         Assert.Equal(2, records.LastEvent.Position.Epoch.Value);
@@ -70,7 +77,10 @@ public sealed class ClusterCommandTests
         Raise(ahead + 5_000);
         records.Apply(SetBack(Make.StartMs));
 
-        Assert.Equal(["usable", "usable", "expired"], new[] { "before", "good", "over" }.Select(id => records.State.Tokens[id].StateAt(Make.StartMs)));
+        Assert.Equal(
+            ["usable", "usable", "expired"],
+            new[] { "before", "good", "over" }.Select(id => records.State.Tokens[id].StateAt(Make.StartMs))
+        );
         Assert.Equal(Make.StartMs + 4_000, records.State.Tokens["good"].ExpiresMs);
     }
 
@@ -90,16 +100,42 @@ public sealed class ClusterCommandTests
 
     private void Raise(long timeMs)
     {
-        records.Apply(Make.Envelope(envelope => envelope.ReportNode = new ReportNode { NodeId = "id1", Address = "10.0.0.1:7411", CommandVersion = CommandVersions.Second }));
-        Assert.Equal(ReplyCodes.Ok, records.Apply(Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Second }).At(timeMs)).Code);
+        records.Apply(
+            Make.Envelope(envelope =>
+                envelope.ReportNode = new ReportNode
+                {
+                    NodeId = "id1",
+                    Address = "10.0.0.1:7411",
+                    CommandVersion = CommandVersions.Second,
+                }
+            )
+        );
+        Assert.Equal(
+            ReplyCodes.Ok,
+            records
+                .Apply(
+                    Make.Envelope(envelope =>
+                            envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Second }
+                        )
+                        .At(timeMs)
+                )
+                .Code
+        );
     }
 
-    private static CommandEnvelope SetBack(long timeMs) => Make.Envelope(envelope => envelope.SetTimeBack = new SetTimeBack { TimeMs = timeMs });
+    private static CommandEnvelope SetBack(long timeMs) =>
+        Make.Envelope(envelope => envelope.SetTimeBack = new SetTimeBack { TimeMs = timeMs });
 
-    private static CommandEnvelope Token(string id, long expiresMs) => Make.Envelope(envelope => envelope.CreateToken = new CreateToken
-    {
-        Id = id, Hash = Google.Protobuf.ByteString.CopyFrom(new byte[32]), Role = "auto", ExpiresMs = expiresMs,
-    });
+    private static CommandEnvelope Token(string id, long expiresMs) =>
+        Make.Envelope(envelope =>
+            envelope.CreateToken = new CreateToken
+            {
+                Id = id,
+                Hash = Google.Protobuf.ByteString.CopyFrom(new byte[32]),
+                Role = "auto",
+                ExpiresMs = expiresMs,
+            }
+        );
 
     [Fact]
     public void A_lowered_dead_timeout_is_remembered_until_it_is_settled_and_a_raised_one_is_not()
@@ -115,9 +151,13 @@ public sealed class ClusterCommandTests
         Assert.Equal(ReplyCodes.Conflict, records.Apply(Settle(10_000)).Code);
         Assert.Equal(ReplyCodes.Ok, records.Apply(Settle(20_000)).Code);
         Assert.Equal(0, records.State.Cluster!.PreviousDeadTimeoutMs);
-        Assert.Equal(("cluster.dead_timeout", "20000", "5000"), (records.LastEvent.Kind, records.LastEvent.Old, records.LastEvent.New));
+        Assert.Equal(
+            ("cluster.dead_timeout", "20000", "5000"),
+            (records.LastEvent.Kind, records.LastEvent.Old, records.LastEvent.New)
+        );
 
-        static CommandEnvelope Settle(int previousMs) => Make.Envelope(envelope => envelope.SettleDeadTimeout = new SettleDeadTimeout { FormerMs = previousMs });
+        static CommandEnvelope Settle(int previousMs) =>
+            Make.Envelope(envelope => envelope.SettleDeadTimeout = new SettleDeadTimeout { FormerMs = previousMs });
     }
 
     [Fact]

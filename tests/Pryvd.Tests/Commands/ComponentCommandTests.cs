@@ -48,23 +48,38 @@ public sealed class ComponentCommandTests
     [InlineData("core", "{}")]
     [InlineData("core", "no json")]
     [InlineData("core", "[]")]
-    public void An_invalid_spec_is_rejected(string name, string json) => Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(name, json)).Code);
+    public void An_invalid_spec_is_rejected(string name, string json) =>
+        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(name, json)).Code);
 
     [Fact]
     public void M13_variables_of_the_cluster_in_a_spec_need_the_second_set_of_commands()
     {
-        var put = ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { Command = ["/bin/core", "${var.smtp.host}"] });
+        var put = ComponentCommandBuilder.Put(
+            ComponentCommandBuilder.Spec("core") with
+            {
+                Command = ["/bin/core", "${var.smtp.host}"],
+            }
+        );
         Assert.Equal(2u, CommandVersions.RequiredBy(put));
         Assert.Equal(1u, CommandVersions.RequiredBy(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core"))));
 
-        var filed = ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { Files = [new FileSpec("a", "b", FileSpec.DefaultMode, null, FileChange.Nothing, "", [])] });
+        var filed = ComponentCommandBuilder.Put(
+            ComponentCommandBuilder.Spec("core") with
+            {
+                Files = [new FileSpec("a", "b", FileSpec.DefaultMode, null, FileChange.Nothing, "", [])],
+            }
+        );
         Assert.Equal(2u, CommandVersions.RequiredBy(filed));
         Assert.Contains("not in canonical form", _records.Apply(filed).Message, StringComparison.Ordinal);
 
         // The wording must be that of version 0.1, because nodes of that version write it into their rows.
         var rejection = _records.Apply(put);
         Assert.Equal("invalid", rejection.Code);
-        Assert.EndsWith("PRYVD_EPOCH, PRYVD_SOCKET. For the text itself write $${...}", rejection.Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "PRYVD_EPOCH, PRYVD_SOCKET. For the text itself write $${...}",
+            rejection.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -74,12 +89,23 @@ public sealed class ComponentCommandTests
         Ok(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1")));
         var restart = ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "restart", "core", 0));
         Assert.Equal(2u, CommandVersions.RequiredBy(restart));
-        Assert.Equal("'restart' is no action; it is place, update, stop, start or remove", Assert.Single(_records.Apply(restart).Refused).Reason);
+        Assert.Equal(
+            "'restart' is no action; it is place, update, stop, start or remove",
+            Assert.Single(_records.Apply(restart).Refused).Reason
+        );
 
         _records.WithLatestVersion();
         var before = _records.Assigned("core", 0);
         Assert.Empty(Ok(restart).Refused);
-        Assert.Equal(before with { Restart = _records.Applied.Value, Reason = "restart for the test", Changed = _records.Applied }, _records.Assigned("core", 0));
+        Assert.Equal(
+            before with
+            {
+                Restart = _records.Applied.Value,
+                Reason = "restart for the test",
+                Changed = _records.Applied,
+            },
+            _records.Assigned("core", 0)
+        );
     }
 
     [Fact]
@@ -87,11 +113,24 @@ public sealed class ComponentCommandTests
     {
         var good = SpecJson.Write(ComponentCommandBuilder.Spec("core"));
         Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put("other", good)).Code);
-        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put("core", good.Replace("\"count\":1", "\"count\": 1", StringComparison.Ordinal))).Code);
+        Assert.Equal(
+            "invalid",
+            _records
+                .Apply(ComponentCommandBuilder.Put("core", good.Replace("\"count\":1", "\"count\": 1", StringComparison.Ordinal)))
+                .Code
+        );
         Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 1_001))).Code);
-        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { User = new string('x', 200) })).Code);
+        Assert.Equal(
+            "invalid",
+            _records
+                .Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { User = new string('x', 200) }))
+                .Code
+        );
         var large = Enumerable.Range(0, 250).Select(_ => new string('x', 4_000)).ToList();
-        Assert.Equal("invalid", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { Command = large })).Code);
+        Assert.Equal(
+            "invalid",
+            _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core") with { Command = large })).Code
+        );
     }
 
     [Fact]
@@ -108,12 +147,19 @@ public sealed class ComponentCommandTests
     [Fact]
     public void A_placement_is_an_assignment_whose_generation_is_the_index_and_an_event_with_the_reason()
     {
-        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null), new PortSpec("admin", 9_000))));
+        Ok(
+            ComponentCommandBuilder.Put(
+                ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null), new PortSpec("admin", 9_000))
+            )
+        );
         var reply = Decide("place", "core", 0, "n2");
 
         Assert.Empty(reply.Refused);
         var item = _records.Assigned("core", 0);
-        Assert.Equal((new NodeId("id2"), reply.Index, 1L, true, 9_000), (item.Node, item.Generation, item.SpecVersion, item.Wanted, item.Ports["admin"]));
+        Assert.Equal(
+            (new NodeId("id2"), reply.Index, 1L, true, 9_000),
+            (item.Node, item.Generation, item.SpecVersion, item.Wanted, item.Ports["admin"])
+        );
         Assert.Equal(("instance.placed", "instance/core/0"), (_records.LastEvent.Kind, _records.LastEvent.Subject));
         Assert.Contains("place for the test", _records.LastEvent.New, StringComparison.Ordinal);
         Assert.Contains("\"node_name\":\"n2\"", _records.LastEvent.New, StringComparison.Ordinal);
@@ -147,7 +193,19 @@ public sealed class ComponentCommandTests
         Assert.Single(Decide("place", "web", 1, "n2").Refused);
         Ok(ComponentCommandBuilder.Change("web", stopped: true));
         Assert.Single(Decide("place", "web", 1, "n3").Refused);
-        Assert.Single(Ok(ComponentCommandBuilder.Decide(new Decision { Component = "web", Ordinal = -1, Action = "jump", ComponentVersion = 1 })).Refused);
+        Assert.Single(
+            Ok(
+                ComponentCommandBuilder.Decide(
+                    new Decision
+                    {
+                        Component = "web",
+                        Ordinal = -1,
+                        Action = "jump",
+                        ComponentVersion = 1,
+                    }
+                )
+            ).Refused
+        );
     }
 
     [Fact]
@@ -177,7 +235,16 @@ public sealed class ComponentCommandTests
         Ok(ComponentCommandBuilder.Put(first));
         Decide("place", "core", 0, "n1");
         Decide("place", "core", 1, "n2");
-        Ok(ComponentCommandBuilder.Put(first with { Count = 5, Priority = 60, Constraints = [new TagConstraint("disk", ["ssd"], Not: false)] }));
+        Ok(
+            ComponentCommandBuilder.Put(
+                first with
+                {
+                    Count = 5,
+                    Priority = 60,
+                    Constraints = [new TagConstraint("disk", ["ssd"], Not: false)],
+                }
+            )
+        );
         Assert.Equal((2, 1), Versions());
         Ok(ComponentCommandBuilder.Put(first with { Command = ["/bin/other"] }));
         Assert.Equal((3, 3), Versions());
@@ -191,7 +258,8 @@ public sealed class ComponentCommandTests
         Ok(ComponentCommandBuilder.Put(first with { Command = ["/bin/other"] }));
         Assert.Equal((5, 5), Versions());
 
-        (long, long) Versions() => (_records.State.Running.Components["core"].Version, _records.State.Running.Components["core"].RunVersion);
+        (long, long) Versions() =>
+            (_records.State.Running.Components["core"].Version, _records.State.Running.Components["core"].RunVersion);
     }
 
     [Fact]
@@ -284,7 +352,19 @@ public sealed class ComponentCommandTests
     public void A_component_with_data_cannot_be_split_into_parts_that_would_not_find_it()
     {
         _records.WithLatestVersion();
-        var withParts = ComponentCommandBuilder.Spec("core") with { Command = [], Parts = [new ComponentSpec { Name = "db", Count = 1, Command = ["/bin/db"] }] };
+        var withParts = ComponentCommandBuilder.Spec("core") with
+        {
+            Command = [],
+            Parts =
+            [
+                new ComponentSpec
+                {
+                    Name = "db",
+                    Count = 1,
+                    Command = ["/bin/db"],
+                },
+            ],
+        };
         Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
         Decide("place", "core", 0, "n1");
         Ok(ComponentCommandBuilder.Put(withParts));
@@ -316,7 +396,10 @@ public sealed class ComponentCommandTests
         Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 500)));
         for (var round = 0; round < 5; round++)
         {
-            var decisions = Enumerable.Range(0, 500).Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1")).ToArray();
+            var decisions = Enumerable
+                .Range(0, 500)
+                .Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1"))
+                .ToArray();
             Assert.Empty(Ok(ComponentCommandBuilder.Decide(decisions)).Refused);
         }
 

@@ -17,7 +17,11 @@ public sealed class ComponentModelTests
     /// Each step is five numbers: action, component, ordinal, node or value, and staleness. The numbers are small so that they
     /// collide often and shrink well.
     /// </summary>
-    private static readonly Arbitrary<byte[][]> Steps = Gen.Choose(0, 11).Select(number => (byte)number).ArrayOf(5).ArrayOf().ToArbitrary();
+    private static readonly Arbitrary<byte[][]> Steps = Gen.Choose(0, 11)
+        .Select(number => (byte)number)
+        .ArrayOf(5)
+        .ArrayOf()
+        .ToArbitrary();
 
     [Fact]
     public void Components_assignments_and_statuses_are_as_in_the_model() =>
@@ -33,12 +37,24 @@ public sealed class ComponentModelTests
             var stale = step[4] == 0;
             switch (step[0])
             {
-                case < 2: Put(records, model, name, step); break;
-                case 2: Stop(records, model, name, step[3] % 2 == 0); break;
-                case 3: Delete(records, model, name); break;
-                case 4: Restart(records, model, name); break;
-                case < 7: ReportStatus(records, model, name, step); break;
-                default: Decide(records, model, name, step, stale); break;
+                case < 2:
+                    Put(records, model, name, step);
+                    break;
+                case 2:
+                    Stop(records, model, name, step[3] % 2 == 0);
+                    break;
+                case 3:
+                    Delete(records, model, name);
+                    break;
+                case 4:
+                    Restart(records, model, name);
+                    break;
+                case < 7:
+                    ReportStatus(records, model, name, step);
+                    break;
+                default:
+                    Decide(records, model, name, step, stale);
+                    break;
             }
 
             Compare(records, model);
@@ -48,7 +64,9 @@ public sealed class ComponentModelTests
     private static void Put(MemoryRecords records, Dictionary<string, ModelComponent> model, string name, byte[] step)
     {
         var (count, priority) = (step[2] % (Ordinals + 1), step[3] % 3);
-        var reply = records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec(name, count) with { Priority = priority }));
+        var reply = records.Apply(
+            ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec(name, count) with { Priority = priority })
+        );
         var item = model.GetValueOrDefault(name);
         if (item is { Deleting: true })
         {
@@ -112,7 +130,14 @@ public sealed class ComponentModelTests
         var assignment = Found(model, name)?.Instances.GetValueOrDefault(ordinal);
         var generation = step[4] < 8 && assignment is not null ? assignment.Generation : 3;
         var state = step[3] % 2 == 0 ? "healthy" : "starting";
-        var record = new StatusRecord { Component = name, Ordinal = ordinal, Generation = generation, State = state, HomeMade = step[4] == 5 };
+        var record = new StatusRecord
+        {
+            Component = name,
+            Ordinal = ordinal,
+            Generation = generation,
+            State = state,
+            HomeMade = step[4] == 5,
+        };
         var before = records.EventCount;
         var reply = records.Apply(ComponentCommandBuilder.Status(node, record));
         var isValid = assignment is not null && assignment.Node == node && assignment.Generation == generation;
@@ -125,24 +150,44 @@ public sealed class ComponentModelTests
         }
     }
 
-    private static void Decide(MemoryRecords records, Dictionary<string, ModelComponent> model, string name, byte[] step, bool stale)
+    private static void Decide(
+        MemoryRecords records,
+        Dictionary<string, ModelComponent> model,
+        string name,
+        byte[] step,
+        bool stale
+    )
     {
         var ordinal = step[2] % Ordinals;
         var node = 1 + (step[3] % 3);
-        var action = step[0] switch { 7 or 8 => "place", 9 => "update", 10 => step[3] % 2 == 0 ? "stop" : "start", _ => "remove" };
+        var action = step[0] switch
+        {
+            7 or 8 => "place",
+            9 => "update",
+            10 => step[3] % 2 == 0 ? "stop" : "start",
+            _ => "remove",
+        };
         var decision = ComponentCommandBuilder.Decision(records, action, name, ordinal, action == "place" ? "n" + node : "");
         decision.AssignmentChanged += stale ? 1 : 0;
         var reply = records.Apply(ComponentCommandBuilder.Decide(decision));
         var item = Found(model, name);
         var assignment = item?.Instances.GetValueOrDefault(ordinal);
-        var isAccepted = !stale && item is not null && action switch
-        {
-            "place" => item is { Stopped: false, Deleting: false } && ordinal < item.Spec.Count,
-            "update" => assignment is not null && !item.Deleting && ordinal < item.Spec.Count && assignment.Version < item.Version,
-            "start" => assignment is { Wanted: false } && item is { Stopped: false, Deleting: false } && ordinal < item.Spec.Count,
-            "stop" => assignment is { Wanted: true },
-            _ => assignment is not null,
-        };
+        var isAccepted =
+            !stale
+            && item is not null
+            && action switch
+            {
+                "place" => item is { Stopped: false, Deleting: false } && ordinal < item.Spec.Count,
+                "update" => assignment is not null
+                    && !item.Deleting
+                    && ordinal < item.Spec.Count
+                    && assignment.Version < item.Version,
+                "start" => assignment is { Wanted: false }
+                    && item is { Stopped: false, Deleting: false }
+                    && ordinal < item.Spec.Count,
+                "stop" => assignment is { Wanted: true },
+                _ => assignment is not null,
+            };
         Assert.True(reply.Refused.Count == (isAccepted ? 0 : 1), $"{action} {name}/{ordinal}: {reply}");
         if (isAccepted)
         {
@@ -150,7 +195,14 @@ public sealed class ComponentModelTests
         }
     }
 
-    private static void ApplyToModel(Dictionary<string, ModelComponent> model, string name, int ordinal, string action, string node, long index)
+    private static void ApplyToModel(
+        Dictionary<string, ModelComponent> model,
+        string name,
+        int ordinal,
+        string action,
+        string node,
+        long index
+    )
     {
         var item = model[name];
         var assignment = item.Instances.GetValueOrDefault(ordinal);
@@ -158,7 +210,14 @@ public sealed class ComponentModelTests
         {
             case "place":
                 var keepsHome = assignment is { HomeMade: true } && assignment.Node == node;
-                item.Instances[ordinal] = new ModelAssignment { Node = node, Generation = index, Version = item.Version, Wanted = true, HomeMade = keepsHome };
+                item.Instances[ordinal] = new ModelAssignment
+                {
+                    Node = node,
+                    Generation = index,
+                    Version = item.Version,
+                    Wanted = true,
+                    HomeMade = keepsHome,
+                };
                 break;
             case "update":
                 assignment!.Version = item.Version;
@@ -173,7 +232,8 @@ public sealed class ComponentModelTests
         }
     }
 
-    private static ModelComponent? Found(Dictionary<string, ModelComponent> model, string name) => model.GetValueOrDefault(name) is { IsRemoved: false } item ? item : null;
+    private static ModelComponent? Found(Dictionary<string, ModelComponent> model, string name) =>
+        model.GetValueOrDefault(name) is { IsRemoved: false } item ? item : null;
 
     private static void Compare(MemoryRecords records, Dictionary<string, ModelComponent> model)
     {
@@ -181,18 +241,29 @@ public sealed class ComponentModelTests
         var active = model.Where(item => !item.Value.IsRemoved).OrderBy(item => item.Key, StringComparer.Ordinal).ToList();
         Assert.Equal(
             active.Select(item => (item.Key, item.Value.Version, item.Value.Spec.Count, item.Value.Stopped, item.Value.Deleting)),
-            running.Components.Values.Select(item => (item.Name, item.Version, item.Spec.Count, item.Stopped, item.Deleting)));
+            running.Components.Values.Select(item => (item.Name, item.Version, item.Spec.Count, item.Stopped, item.Deleting))
+        );
         Assert.Equal(
-            active.SelectMany(item => item.Value.Instances.OrderBy(assignment => assignment.Key).Select(assignment => Text(item.Key, assignment.Key, assignment.Value))),
-            running.Assignments.All.Select(item => Text(item, running)));
+            active.SelectMany(item =>
+                item.Value.Instances.OrderBy(assignment => assignment.Key)
+                    .Select(assignment => Text(item.Key, assignment.Key, assignment.Value))
+            ),
+            running.Assignments.All.Select(item => Text(item, running))
+        );
         Assert.Equal(running.Assignments.Count, running.Assignments.All.Count());
         Assert.Equal(running.Assignments.Count, records.State.Nodes.Active.Sum(node => running.Assignments.On(node.Id).Count()));
 
         // An older spec is kept exactly as long as an assignment uses it.
-        var older = running.Assignments.All.Where(item => item.SpecVersion != running.Components[item.Instance.Component].Version)
-            .Select(item => SpecRow.Key(item.Instance.Component, item.SpecVersion)).Distinct().Order(StringComparer.Ordinal);
+        var older = running
+            .Assignments.All.Where(item => item.SpecVersion != running.Components[item.Instance.Component].Version)
+            .Select(item => SpecRow.Key(item.Instance.Component, item.SpecVersion))
+            .Distinct()
+            .Order(StringComparer.Ordinal);
         Assert.Equal(older, records.Rows[Tables.Specs].Keys);
-        Assert.Equal(model.Where(item => item.Value.IsRemoved).Select(item => item.Key).Order(StringComparer.Ordinal), running.Deleted.Keys);
+        Assert.Equal(
+            model.Where(item => item.Value.IsRemoved).Select(item => item.Key).Order(StringComparer.Ordinal),
+            running.Deleted.Keys
+        );
     }
 
     private static string Text(string name, int ordinal, ModelAssignment assignment) =>
@@ -215,7 +286,13 @@ public sealed class ComponentModelTests
 
         public Dictionary<int, ModelAssignment> Instances { get; init; } = [];
 
-        public ModelComponent AsRemoved() => new() { Version = Version, IsRemoved = true, Spec = Spec };
+        public ModelComponent AsRemoved() =>
+            new()
+            {
+                Version = Version,
+                IsRemoved = true,
+                Spec = Spec,
+            };
     }
 
     private sealed class ModelAssignment

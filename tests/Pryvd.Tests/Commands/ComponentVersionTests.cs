@@ -19,7 +19,9 @@ public sealed class ComponentVersionTests
         var history = Versions.ForComponent("core");
         Assert.Equal([1, 2], history.Select(item => item.Version));
         Assert.Equal([1, 2], history.Select(item => item.Spec.Count));
-        Assert.All(history, item => Assert.Equal(("1000@n1", "test", Make.StartMs), (item.Actor.ToString(), item.Cause, item.TimeMs)));
+        Assert.All(history, item =>
+            Assert.Equal(("1000@n1", "test", Make.StartMs), (item.Actor.ToString(), item.Cause, item.TimeMs))
+        );
         RequireSameOnDisk();
     }
 
@@ -44,7 +46,10 @@ public sealed class ComponentVersionTests
     {
         for (var count = 1; count <= 10; count++)
         {
-            var spec = ComponentCommandBuilder.Spec("core", count) with { Command = ["/bin/x", .. Enumerable.Repeat(new string('x', 4_000), 14)] };
+            var spec = ComponentCommandBuilder.Spec("core", count) with
+            {
+                Command = ["/bin/x", .. Enumerable.Repeat(new string('x', 4_000), 14)],
+            };
             Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(spec)).Code);
         }
 
@@ -73,8 +78,16 @@ public sealed class ComponentVersionTests
     {
         Put(1);
         Run("healthy");
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "restart", "core", 0)).At(_nowMs)).Refused);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy").At(_nowMs)).Refused);
+        Assert.Empty(
+            _records
+                .Apply(
+                    ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "restart", "core", 0)).At(_nowMs)
+                )
+                .Refused
+        );
+        Assert.Empty(
+            _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy").At(_nowMs)).Refused
+        );
         Put(2);
         Assert.Equal(VersionOutcome.Ran, Versions.Find("core", 1)!.Fate);
     }
@@ -125,22 +138,48 @@ public sealed class ComponentVersionTests
         Assert.Empty(records.Rows[Tables.ComponentVersions]);
         var rejection = records.Apply(Make.Set("cluster", "pryvd.component.max_versions", "5"));
         Assert.Equal("invalid", rejection.Code);
-        Assert.DoesNotContain("max_versions,", rejection.Message[rejection.Message.IndexOf("settings are", StringComparison.Ordinal)..].Replace("pryvd.history.max_versions,", "", StringComparison.Ordinal), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "max_versions,",
+            rejection
+                .Message[rejection.Message.IndexOf("settings are", StringComparison.Ordinal)..]
+                .Replace("pryvd.history.max_versions,", "", StringComparison.Ordinal),
+            StringComparison.Ordinal
+        );
 
-        Assert.Equal("ok", records.WithLatestVersion().Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2))).Code);
-        Assert.Equal([(1, 0), (2, Make.StartMs)], records.State.Running.Versions.ForComponent("core").Select(item => (item.Version, item.TimeMs)));
+        Assert.Equal(
+            "ok",
+            records.WithLatestVersion().Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", 2))).Code
+        );
+        Assert.Equal(
+            [(1, 0), (2, Make.StartMs)],
+            records.State.Running.Versions.ForComponent("core").Select(item => (item.Version, item.TimeMs))
+        );
     }
 
-    private void Put(int count) => Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count)).At(_nowMs)).Code);
+    private void Put(int count) =>
+        Assert.Equal(
+            "ok",
+            _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count)).At(_nowMs)).Code
+        );
 
     private void Run(string state)
     {
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1")))
+                .Refused
+        );
         Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), state)).Refused);
         _nowMs += UpdatePolicy.Default.HealthyForMs;
     }
 
-    private void RequireSameOnDisk() => Assert.Equal(
-        Versions.All.Select(item => (item.Component, item.Version, item.SpecJson, item.Fate)).Order(),
-        _records.Rows[Tables.ComponentVersions].Select(row => ComponentVersionRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value))).Select(item => (item.Component, item.Version, item.SpecJson, item.Fate)).Order());
+    private void RequireSameOnDisk() =>
+        Assert.Equal(
+            Versions.All.Select(item => (item.Component, item.Version, item.SpecJson, item.Fate)).Order(),
+            _records
+                .Rows[Tables.ComponentVersions]
+                .Select(row => ComponentVersionRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value)))
+                .Select(item => (item.Component, item.Version, item.SpecJson, item.Fate))
+                .Order()
+        );
 }

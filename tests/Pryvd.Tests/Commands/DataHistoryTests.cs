@@ -34,7 +34,8 @@ public sealed class DataHistoryTests
 
     private Assignment Held => State.Running.Assignments.Find(Db)!;
 
-    private StandbyCopy CurrentCopy => new(State.TimeMs, 0, "") { Lineage = Held.History.Lineage, Term = Held.History.StandbyTerm };
+    private StandbyCopy CurrentCopy =>
+        new(State.TimeMs, 0, "") { Lineage = Held.History.Lineage, Term = Held.History.StandbyTerm };
 
     [Fact]
     public void A_standby_from_before_a_replacement_takes_over_only_when_a_person_asks()
@@ -78,7 +79,12 @@ public sealed class DataHistoryTests
     [Fact]
     public void A_restore_starts_a_new_lineage_before_the_instance_starts()
     {
-        var work = new JobWork { Id = "w", Node = Held.Node, Action = JobWork.Put };
+        var work = new JobWork
+        {
+            Id = "w",
+            Node = Held.Node,
+            Action = JobWork.Put,
+        };
         var job = RestoreJob.Create([Db], "0123456789abcdef", isTest: false) with { Step = "put", Work = work };
         var change = JobRules.Next(job, Input(null) with { ResultOf = _ => new WorkResult("w", WorkState.Done, "") })!;
         Assert.Contains(change.Instances, decision => decision.Action == JobDecision.Replace);
@@ -119,7 +125,9 @@ public sealed class DataHistoryTests
         Assert.Equal(StandbyVerdict.Allowed, CopyPolicy.MayStartFromStandby(State, Held, copy, State.TimeMs));
 
         Decide("stop");
-        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(AutomaticFailovers.CreateJob(Held), []))));
+        Apply(
+            Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(AutomaticFailovers.CreateJob(Held), [])))
+        );
         var job = State.Jobs.Values.Single();
         var move = Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, [])));
         move.PutJob.Decisions.Add(ComponentCommandBuilder.Decision(_records, JobDecision.Move, "db", 0, "n2"));
@@ -143,7 +151,13 @@ public sealed class DataHistoryTests
     [Fact]
     public void A_home_that_has_just_stopped_answering_makes_its_standby_the_last_copy()
     {
-        var standby = new DataCopy { Node = new NodeId("id2"), Folder = "db/0.standby", Role = CopyRole.Standby, Instance = Db };
+        var standby = new DataCopy
+        {
+            Node = new NodeId("id2"),
+            Folder = "db/0.standby",
+            Role = CopyRole.Standby,
+            Instance = Db,
+        };
         var catalog = new CopyList([standby], [new UnlistedNode(Held.Node, "n1", UnlistedReason.NoAnswer)]);
         Assert.Throws<RpcException>(() => LastCopyCheck.RequireRemovable(State, "n2", catalog));
     }
@@ -156,10 +170,21 @@ public sealed class DataHistoryTests
         Kill("n1");
         var retired = new DataCopy
         {
-            Node = new NodeId("id3"), Folder = "db/0.moved-1", Role = CopyRole.Retired, Instance = Db,
-            TimeMs = 2_000, IsComplete = true, HasMarker = true,
+            Node = new NodeId("id3"),
+            Folder = "db/0.moved-1",
+            Role = CopyRole.Retired,
+            Instance = Db,
+            TimeMs = 2_000,
+            IsComplete = true,
+            HasMarker = true,
         };
-        var standby = retired with { Node = new NodeId("id2"), Folder = "db/0.standby", Role = CopyRole.Standby, TimeMs = standbyMs };
+        var standby = retired with
+        {
+            Node = new NodeId("id2"),
+            Folder = "db/0.standby",
+            Role = CopyRole.Standby,
+            TimeMs = standbyMs,
+        };
         Assert.Equal(isLast, CopyPolicy.LastCopiesOn(State, retired.Node, [retired, standby]).Count == 1);
     }
 
@@ -210,7 +235,9 @@ public sealed class DataHistoryTests
     public void An_older_disk_does_not_bring_replaced_data_back()
     {
         Decide("standby");
-        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, JobDecision.Replace, "db", 0)).At(LaterMs));
+        Apply(
+            ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, JobDecision.Replace, "db", 0)).At(LaterMs)
+        );
         RecordOldDisk(LaterMs + 5_000);
         Assert.Equal(0, Held.HomeFrom);
 
@@ -237,7 +264,13 @@ public sealed class DataHistoryTests
         Assert.False(CopyPolicy.ProvesOldDisk(State, Held.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
     }
 
-    private StepInput Input(StandbyCopy? copy) => new() { State = State, NowMs = State.TimeMs, StandbyOf = _ => copy };
+    private StepInput Input(StandbyCopy? copy) =>
+        new()
+        {
+            State = State,
+            NowMs = State.TimeMs,
+            StandbyOf = _ => copy,
+        };
 
     private void Apply(CommandEnvelope command)
     {
@@ -245,7 +278,8 @@ public sealed class DataHistoryTests
         Assert.True(reply is { Code: "ok", Refused.Count: 0 }, reply.ToString());
     }
 
-    private void Decide(string action, string node = "") => Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, action, "db", 0, node)));
+    private void Decide(string action, string node = "") =>
+        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, action, "db", 0, node)));
 
     private void HandOver(string node)
     {
@@ -275,6 +309,15 @@ public sealed class DataHistoryTests
     }
 
     /// <summary>The present standby node, if there is one, reports that it has no complete copy.</summary>
-    private void RecordOldDisk(long diskMs) => Apply(Make.Envelope(envelope =>
-        envelope.RecordOldDisk = new RecordOldDisk { NodeId = "id1", DiskMs = diskMs, Standbys = { ["db/0"] = 0 } }));
+    private void RecordOldDisk(long diskMs) =>
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.RecordOldDisk = new RecordOldDisk
+                {
+                    NodeId = "id1",
+                    DiskMs = diskMs,
+                    Standbys = { ["db/0"] = 0 },
+                }
+            )
+        );
 }

@@ -22,7 +22,10 @@ public sealed class DeletionTests
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Change("core", stopped: true)).Code);
         Delete("expires");
         Assert.False(Running.Components.ContainsKey("core"));
-        Assert.Equal((DataRetention.Expires, _records.State.TimeMs + WeekMs), (Running.Deleted["core"].DataRetention, Running.Deleted["core"].ExpiresMs));
+        Assert.Equal(
+            (DataRetention.Expires, _records.State.TimeMs + WeekMs),
+            (Running.Deleted["core"].DataRetention, Running.Deleted["core"].ExpiresMs)
+        );
         RequireSameOnDisk();
 
         Restore();
@@ -36,13 +39,21 @@ public sealed class DeletionTests
     public void A_deletion_in_progress_is_undone_at_once()
     {
         Put(1);
-        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"))).Code);
+        Assert.Equal(
+            "ok",
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1")))
+                .Code
+        );
         Delete("expires");
         Assert.True(Running.Components["core"].Deleting);
         Assert.NotEqual("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core"))).Code);
 
         Restore();
-        Assert.Equal((false, 2, DataRetention.Stays), (Running.Components["core"].Deleting, Running.Components["core"].Version, Running.Components["core"].DataRetention));
+        Assert.Equal(
+            (false, 2, DataRetention.Stays),
+            (Running.Components["core"].Deleting, Running.Components["core"].Version, Running.Components["core"].DataRetention)
+        );
         Assert.Equal(1, Running.Assignments.Count);
     }
 
@@ -62,7 +73,10 @@ public sealed class DeletionTests
         Put(1);
         Assert.Equal((2, purged.EmptyFrom), (Running.Components["core"].Version, Running.EmptyFrom("core")));
         Delete("expires");
-        Assert.Equal((DataRetention.Expires, purged.EmptyFrom), (Running.Deleted["core"].DataRetention, Running.EmptyFrom("core")));
+        Assert.Equal(
+            (DataRetention.Expires, purged.EmptyFrom),
+            (Running.Deleted["core"].DataRetention, Running.EmptyFrom("core"))
+        );
         RequireSameOnDisk();
     }
 
@@ -72,7 +86,10 @@ public sealed class DeletionTests
     {
         Put(1);
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Delete("core")).Code);
-        Assert.Equal((DataRetention.Stays, 0, 0), (Running.Deleted["core"].DataRetention, Running.Deleted["core"].ExpiresMs, Running.EmptyFrom("core")));
+        Assert.Equal(
+            (DataRetention.Stays, 0, 0),
+            (Running.Deleted["core"].DataRetention, Running.Deleted["core"].ExpiresMs, Running.EmptyFrom("core"))
+        );
     }
 
     /// <summary>
@@ -89,7 +106,14 @@ public sealed class DeletionTests
         Assert.Equal(WeekMs - HourMs, Running.Deleted["core"].ExpiresMs - _records.State.TimeMs);
         RequireSameOnDisk();
 
-        Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.SetTimeBack = new SetTimeBack { TimeMs = _records.State.TimeMs - WeekMs })).Code);
+        Assert.Equal(
+            "ok",
+            _records
+                .Apply(
+                    Make.Envelope(envelope => envelope.SetTimeBack = new SetTimeBack { TimeMs = _records.State.TimeMs - WeekMs })
+                )
+                .Code
+        );
         Assert.Equal(WeekMs - HourMs, Running.Deleted["core"].ExpiresMs - _records.State.TimeMs);
     }
 
@@ -117,9 +141,14 @@ public sealed class DeletionTests
         Restore();
     }
 
-    private void AdvanceTime(long byMs) => Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.PassTime = new PassTime()).At(_records.State.TimeMs + byMs)).Code);
+    private void AdvanceTime(long byMs) =>
+        Assert.Equal(
+            "ok",
+            _records.Apply(Make.Envelope(envelope => envelope.PassTime = new PassTime()).At(_records.State.TimeMs + byMs)).Code
+        );
 
-    private void Put(int count) => Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count))).Code);
+    private void Put(int count) =>
+        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count))).Code);
 
     private void Delete(string data) => Assert.Equal("ok", _records.Apply(Command(data)).Code);
 
@@ -139,7 +168,17 @@ public sealed class DeletionTests
 
     private void RequireSameOnDisk()
     {
-        Assert.All(Running.Deleted.Values, item => Assert.Equal(item, DeletedComponentRow.Read(item.Name, System.Text.Encoding.UTF8.GetString(DeletedComponentRow.Write(item)))));
-        Assert.All(Running.Components.Values, item => Assert.Equal(item.EmptyFrom, ComponentRow.Read(item.Name, System.Text.Encoding.UTF8.GetString(ComponentRow.Write(item))).EmptyFrom));
+        Assert.All(Running.Deleted.Values, item =>
+            Assert.Equal(
+                item,
+                DeletedComponentRow.Read(item.Name, System.Text.Encoding.UTF8.GetString(DeletedComponentRow.Write(item)))
+            )
+        );
+        Assert.All(Running.Components.Values, item =>
+            Assert.Equal(
+                item.EmptyFrom,
+                ComponentRow.Read(item.Name, System.Text.Encoding.UTF8.GetString(ComponentRow.Write(item))).EmptyFrom
+            )
+        );
     }
 }

@@ -52,7 +52,10 @@ public sealed class FormatTests
             new(new Epoch(2), new LogIndex(1), 1),
         ];
         Assert.Equal(ascending, ascending.Reverse().Order());
-        Assert.Equal(ascending.Select(position => position.SortKey()), ascending.Select(position => position.SortKey()).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ascending.Select(position => position.SortKey()),
+            ascending.Select(position => position.SortKey()).Order(StringComparer.Ordinal)
+        );
         Assert.All(ascending, position =>
         {
             Assert.True(EventPosition.TryParse(position.ToString(), out var read));

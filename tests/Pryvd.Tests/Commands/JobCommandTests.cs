@@ -20,7 +20,11 @@ public sealed class JobCommandTests
         Assert.Equal("ok", Drain("n2").Code);
         var rejection = Drain("n2");
         Assert.Equal("conflict", rejection.Code);
-        Assert.Contains("job 1 (drain, started by 1000@n1) is under way for node/n2", rejection.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "job 1 (drain, started by 1000@n1) is under way for node/n2",
+            rejection.Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal("ok", Drain("n3").Code);
         Assert.Equal([1, 2], _records.State.Jobs.Keys);
     }
@@ -41,7 +45,19 @@ public sealed class JobCommandTests
         _records.Apply(Make.State("n2", "ready", "maintenance"));
         Assert.Equal("conflict", Drain("n2").Code);
         Assert.Empty(_records.State.Jobs);
-        Assert.Equal("not_found", Put(new Job { Id = 7, Kind = "drain", Step = "leave", Subjects = ["node/n2"], Values = Newer.Values }).Code);
+        Assert.Equal(
+            "not_found",
+            Put(
+                new Job
+                {
+                    Id = 7,
+                    Kind = "drain",
+                    Step = "leave",
+                    Subjects = ["node/n2"],
+                    Values = Newer.Values,
+                }
+            ).Code
+        );
     }
 
     /// <summary>Homes on disk may carry the ids of jobs that a state restored from an older snapshot does not know.</summary>
@@ -74,7 +90,18 @@ public sealed class JobCommandTests
     public void A_row_is_read_back_with_the_work_that_got_its_id()
     {
         Drain("n2");
-        Put(Newest with { Work = new Model.Jobs.JobWork { Node = new NodeId("id2"), Action = Model.Jobs.JobWork.Run, Command = "echo \"ä\"" }, Message = "runs" });
+        Put(
+            Newest with
+            {
+                Work = new Model.Jobs.JobWork
+                {
+                    Node = new NodeId("id2"),
+                    Action = Model.Jobs.JobWork.Run,
+                    Command = "echo \"ä\"",
+                },
+                Message = "runs",
+            }
+        );
         var row = System.Text.Encoding.UTF8.GetString(_records.Rows[Tables.Jobs].Values.Last());
         var read = JobRow.Read("1", row);
         Assert.Equal($"1-{_records.Applied}", read.Work!.Id);
@@ -84,9 +111,11 @@ public sealed class JobCommandTests
 
     private static Job Newer => DrainJob.Create(ComponentCommandBuilder.Cluster().State.Nodes.Find("n2")!);
 
-    private CommandReply Drain(string node) => Send(JobRules.Start(DrainJob.Create(_records.State.Nodes.Find(node)!), new StepInput { State = _records.State }));
+    private CommandReply Drain(string node) =>
+        Send(JobRules.Start(DrainJob.Create(_records.State.Nodes.Find(node)!), new StepInput { State = _records.State }));
 
     private CommandReply Put(Job job, params JobNodeAction[] nodes) => Send(new JobChange(job, [.. nodes]));
 
-    private CommandReply Send(JobChange change) => _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change))));
+    private CommandReply Send(JobChange change) =>
+        _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change))));
 }

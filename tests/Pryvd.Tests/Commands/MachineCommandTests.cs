@@ -23,7 +23,12 @@ public sealed class MachineCommandTests
     [Fact]
     public void One_event_reports_all_new_machines()
     {
-        Ok(Record("", [.. Enumerable.Range(0, MachineSource.MaxMachines).Select(number => new MachineRecord { Name = $"m{number}" })]));
+        Ok(
+            Record(
+                "",
+                [.. Enumerable.Range(0, MachineSource.MaxMachines).Select(number => new MachineRecord { Name = $"m{number}" })]
+            )
+        );
         Assert.Equal(("source.found", "source/hosts"), (records.LastEvent.Kind, records.LastEvent.Subject.ToString()));
         Assert.Contains("\"count\":5000", records.LastEvent.New.ToString(), StringComparison.Ordinal);
 
@@ -31,7 +36,13 @@ public sealed class MachineCommandTests
         Ok(Record("it is silent", new MachineRecord { Name = "m1", MissingMs = 7 }, new MachineRecord { Name = "m2" }));
         Assert.Equal(["source.problem", "source.missing"], records.Events.Skip((int)before).Select(item => item.Kind));
 
-        Ok(Record("it is silent in another way", new MachineRecord { Name = "m1", MissingMs = 7 }, new MachineRecord { Name = "m2" }));
+        Ok(
+            Record(
+                "it is silent in another way",
+                new MachineRecord { Name = "m1", MissingMs = 7 },
+                new MachineRecord { Name = "m2" }
+            )
+        );
         Assert.Equal(before + 2, records.EventCount);
         Assert.Equal("it is silent in another way", records.State.Sources["hosts"].Error);
     }
@@ -39,7 +50,19 @@ public sealed class MachineCommandTests
     [Fact]
     public void The_row_of_a_source_round_trips()
     {
-        Ok(Record("odd \"line\"", new MachineRecord { Name = "m1", Address = "10.0.0.1", Tags = { ["disk"] = "ssd" }, MissingMs = 7 }, new MachineRecord { Name = "m2" }));
+        Ok(
+            Record(
+                "odd \"line\"",
+                new MachineRecord
+                {
+                    Name = "m1",
+                    Address = "10.0.0.1",
+                    Tags = { ["disk"] = "ssd" },
+                    MissingMs = 7,
+                },
+                new MachineRecord { Name = "m2" }
+            )
+        );
 
         var row = Assert.Single(records.Rows[Tables.MachineSources]);
         var read = MachineSourceRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value));
@@ -55,7 +78,16 @@ public sealed class MachineCommandTests
     public void A_discovered_machine_gets_the_tags_of_its_source_when_it_is_commissioned_and_its_history_begins_there()
     {
         Ok(Record("", new MachineRecord { Name = "n2", Tags = { ["disk"] = "ssd", ["rack"] = "r1" } }));
-        Ok(Make.Envelope(envelope => envelope.CommissionNode = new CommissionNode { Name = "n2", Group = "db", Tags = { ["rack"] = "r2" } }));
+        Ok(
+            Make.Envelope(envelope =>
+                envelope.CommissionNode = new CommissionNode
+                {
+                    Name = "n2",
+                    Group = "db",
+                    Tags = { ["rack"] = "r2" },
+                }
+            )
+        );
         Ok(Make.Token("t1"));
         var record = Make.Node("n2", "id2", "2", 2);
         record.CommandVersion = 2;
@@ -73,7 +105,10 @@ public sealed class MachineCommandTests
         AssertRejected("is no name", Record("", new MachineRecord { Name = "a b" }));
         AssertRejected("there twice", Record("", new MachineRecord { Name = "a" }, new MachineRecord { Name = "a" }));
         AssertRejected("at most 500", Record(new string('x', 501)));
-        AssertRejected("at most 5000", Record("", [.. Enumerable.Range(0, 5_001).Select(number => new MachineRecord { Name = $"m{number}" })]));
+        AssertRejected(
+            "at most 5000",
+            Record("", [.. Enumerable.Range(0, 5_001).Select(number => new MachineRecord { Name = $"m{number}" })])
+        );
         Assert.Empty(records.State.Sources);
     }
 
@@ -101,11 +136,19 @@ public sealed class MachineCommandTests
         Assert.Equal(CommandVersions.First, CommandVersions.RequiredBy(Make.Set("cluster", "pryvd.voters", "5")));
         Assert.Equal(
             $"there is no setting {key}; settings are pryvd.events.max_count, pryvd.events.max_age_hours, pryvd.voters, pryvd.members, pryvd.raft.heartbeat_ms, pryvd.raft.election_ms, pryvd.history.max_versions, pryvd.dead_timeout_ms, pryvd.ports.first, pryvd.ports.last, pryvd.failover.parallel",
-            first.Apply(Make.Set("cluster", key, value)).Message);
+            first.Apply(Make.Set("cluster", key, value)).Message
+        );
     }
 
     private static CommandEnvelope Record(string error, params MachineRecord[] machines) =>
-        Make.Envelope(envelope => envelope.RecordSource = new RecordSource { Name = "hosts", Problem = error, Machines = { machines } });
+        Make.Envelope(envelope =>
+            envelope.RecordSource = new RecordSource
+            {
+                Name = "hosts",
+                Problem = error,
+                Machines = { machines },
+            }
+        );
 
     private void Ok(CommandEnvelope envelope)
     {
@@ -113,5 +156,6 @@ public sealed class MachineCommandTests
         Assert.True(reply.Code == ReplyCodes.Ok, reply.Message);
     }
 
-    private void AssertRejected(string reason, CommandEnvelope envelope) => Assert.Contains(reason, records.Apply(envelope).Message, StringComparison.Ordinal);
+    private void AssertRejected(string reason, CommandEnvelope envelope) =>
+        Assert.Contains(reason, records.Apply(envelope).Message, StringComparison.Ordinal);
 }

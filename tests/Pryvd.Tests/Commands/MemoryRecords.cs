@@ -43,20 +43,32 @@ internal sealed class MemoryRecords : IRecords
         return outcome.Reply;
     }
 
-    public CommandReply? FindReply(RequestId id) => Rows[Tables.Requests].TryGetValue(RequestRow.Key(id), out var row)
-        ? RequestRow.Read(RequestRow.Key(id), Text(row))
-        : null;
+    public CommandReply? FindReply(RequestId id) =>
+        Rows[Tables.Requests].TryGetValue(RequestRow.Key(id), out var row)
+            ? RequestRow.Read(RequestRow.Key(id), Text(row))
+            : null;
 
     public User? FindUser(string component, string key) =>
-        Rows[Tables.Users].TryGetValue(UserRow.Key(component, key), out var row) ? UserRow.Read(UserRow.Key(component, key), Text(row)) : null;
+        Rows[Tables.Users].TryGetValue(UserRow.Key(component, key), out var row)
+            ? UserRow.Read(UserRow.Key(component, key), Text(row))
+            : null;
 
     public RetainedEvent? OldestEvent(int number) =>
-        Rows[Tables.Events].Skip(number).Select(row => ReadEvent(row.Key, row.Value)).Select(item => (RetainedEvent?)new RetainedEvent(item.Position, item.TimeMs)).FirstOrDefault();
+        Rows[Tables.Events]
+            .Skip(number)
+            .Select(row => ReadEvent(row.Key, row.Value))
+            .Select(item => (RetainedEvent?)new RetainedEvent(item.Position, item.TimeMs))
+            .FirstOrDefault();
 
-    public RequestId? OldestRequest(int number) => Rows[Tables.Requests].Keys.Skip(number).Select(key => (RequestId?)RequestRow.IdOf(key)).FirstOrDefault();
+    public RequestId? OldestRequest(int number) =>
+        Rows[Tables.Requests].Keys.Skip(number).Select(key => (RequestId?)RequestRow.IdOf(key)).FirstOrDefault();
 
-    private Event ReadEvent(string key, byte[] row) => EventRow.Read(key, Text(row), (version, at) =>
-        EventValue.OfVersion(version, at, sought => Rows[Tables.VarHistory].TryGetValue(sought, out var found) ? VarRow.ReadVersion(sought, Text(found)) : null));
+    private Event ReadEvent(string key, byte[] row) =>
+        EventRow.Read(key, Text(row), (version, at) =>
+            EventValue.OfVersion(version, at, sought =>
+                Rows[Tables.VarHistory].TryGetValue(sought, out var found) ? VarRow.ReadVersion(sought, Text(found)) : null
+            )
+        );
 
     private void Write(RowChange change)
     {

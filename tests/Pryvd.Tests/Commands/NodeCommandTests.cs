@@ -86,10 +86,19 @@ public sealed class NodeCommandTests
     [Fact]
     public void A_joining_node_gets_the_settings_commissioned_for_its_name()
     {
-        Ok(records.Apply(Make.Envelope(envelope => envelope.CommissionNode = new CommissionNode
-        {
-            Name = "n2", Group = "db", Tags = { ["rack"] = "r7" }, Vars = { Make.Write("", "port", "1") },
-        })));
+        Ok(
+            records.Apply(
+                Make.Envelope(envelope =>
+                    envelope.CommissionNode = new CommissionNode
+                    {
+                        Name = "n2",
+                        Group = "db",
+                        Tags = { ["rack"] = "r7" },
+                        Vars = { Make.Write("", "port", "1") },
+                    }
+                )
+            )
+        );
         var node = Make.Node("n2", "id2", "2", 2);
         node.Tags["disk"] = "ssd";
         var reply = Ok(records.Apply(Make.Admit("t1", node, Make.Write("", "size", "2"))));
@@ -142,7 +151,9 @@ public sealed class NodeCommandTests
         Ok(records.Apply(Make.State("n2", "commissioning", "ready")));
         Ok(records.Apply(Make.Dismiss("n2", "left")));
 
-        var steps = records.Rows[Tables.NodeHistory].Where(row => row.Key.StartsWith("id2:", StringComparison.Ordinal))
+        var steps = records
+            .Rows[Tables.NodeHistory]
+            .Where(row => row.Key.StartsWith("id2:", StringComparison.Ordinal))
             .Select(row => NodeHistoryRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value)).To);
         Assert.Equal([NodeState.Commissioning, NodeState.Ready, NodeState.Decommissioning, NodeState.Decommissioned], steps);
         Assert.Contains("c002", records.State.Revoked.Keys);
@@ -186,13 +197,23 @@ public sealed class NodeCommandTests
         Ok(records.Apply(Make.State("n1", "ready", "maintenance")));
         var step = records.Rows[Tables.NodeHistory].Last();
         var transition = NodeHistoryRow.Read(step.Key, System.Text.Encoding.UTF8.GetString(step.Value));
-        Assert.Equal((NodeState.Ready, NodeState.Maintenance, "test", "1000@n1"), (transition.From, transition.To, transition.Cause, transition.Actor.ToString()));
+        Assert.Equal(
+            (NodeState.Ready, NodeState.Maintenance, "test", "1000@n1"),
+            (transition.From, transition.To, transition.Cause, transition.Actor.ToString())
+        );
     }
 
     [Fact]
     public void A_report_is_recorded_only_when_it_differs()
     {
-        var report = new ReportNode { NodeId = "id1", Address = "10.0.0.1:7411", Datacenter = "dc1", Version = "0.1.0", CommandVersion = 1 };
+        var report = new ReportNode
+        {
+            NodeId = "id1",
+            Address = "10.0.0.1:7411",
+            Datacenter = "dc1",
+            Version = "0.1.0",
+            CommandVersion = 1,
+        };
         var same = Make.Envelope(envelope => envelope.ReportNode = report);
         var events = records.EventCount;
         Ok(records.Apply(same));
@@ -229,25 +250,41 @@ public sealed class NodeCommandTests
         return reply;
     }
 
-    private static CommandEnvelope Rejoin(string node, string old, string member) => Make.Envelope(envelope => envelope.RejoinNode =
-        new RejoinNode { NodeId = node, OldMember = old, NewMember = member, Address = "10.0.0.9:7411" });
+    private static CommandEnvelope Rejoin(string node, string old, string member) =>
+        Make.Envelope(envelope =>
+            envelope.RejoinNode = new RejoinNode
+            {
+                NodeId = node,
+                OldMember = old,
+                NewMember = member,
+                Address = "10.0.0.9:7411",
+            }
+        );
 
-    private static CommandEnvelope Renew(string node, byte key) => Make.Envelope(envelope => envelope.RenewCertificate =
-        new RenewCertificate { NodeId = node, Certificate = Make.Node("x", "x", "1", key).Certificate, SealingKey = ByteString.Empty });
+    private static CommandEnvelope Renew(string node, byte key) =>
+        Make.Envelope(envelope =>
+            envelope.RenewCertificate = new RenewCertificate
+            {
+                NodeId = node,
+                Certificate = Make.Node("x", "x", "1", key).Certificate,
+                SealingKey = ByteString.Empty,
+            }
+        );
 
-    private static CommandEnvelope Tags(string set = "", string remove = "") => Make.Envelope(envelope =>
-    {
-        envelope.ChangeNodeTags = new ChangeNodeTags { Node = "n1" };
-        if (set.Length > 0)
+    private static CommandEnvelope Tags(string set = "", string remove = "") =>
+        Make.Envelope(envelope =>
         {
-            envelope.ChangeNodeTags.Set.Add(set.Split('=')[0], set.Split('=')[1]);
-        }
+            envelope.ChangeNodeTags = new ChangeNodeTags { Node = "n1" };
+            if (set.Length > 0)
+            {
+                envelope.ChangeNodeTags.Set.Add(set.Split('=')[0], set.Split('=')[1]);
+            }
 
-        if (remove.Length > 0)
-        {
-            envelope.ChangeNodeTags.Remove.Add(remove);
-        }
-    });
+            if (remove.Length > 0)
+            {
+                envelope.ChangeNodeTags.Remove.Add(remove);
+            }
+        });
 
     private void AssertRejected(string code, string reason, CommandEnvelope command)
     {

@@ -25,7 +25,10 @@ public sealed class OldDiskTests
         var (before, follower) = (AssignmentOf(Db), AssignmentOf(Db with { Copy = 1 }));
 
         ReturnWithDisk("id2", diskMs: Make.StartMs);
-        Assert.Equal((0, follower.Generation), (AssignmentOf(follower.Instance).HomeFrom, AssignmentOf(follower.Instance).Generation));
+        Assert.Equal(
+            (0, follower.Generation),
+            (AssignmentOf(follower.Instance).HomeFrom, AssignmentOf(follower.Instance).Generation)
+        );
 
         ReturnWithDisk("id1", diskMs: Make.StartMs);
         var now = AssignmentOf(Db);
@@ -46,12 +49,17 @@ public sealed class OldDiskTests
         var before = AssignmentOf(Web);
         ReturnWithDisk("id1", diskMs: Make.StartMs + 5);
         Assert.Equal(before, AssignmentOf(Web));
-        Assert.Equal((Make.StartMs + 5, _records.Applied), (_records.State.Nodes.Find("n1")!.OldDisk!.Ms, _records.State.Nodes.Find("n1")!.OldDisk!.Since));
+        Assert.Equal(
+            (Make.StartMs + 5, _records.Applied),
+            (_records.State.Nodes.Find("n1")!.OldDisk!.Ms, _records.State.Nodes.Find("n1")!.OldDisk!.Since)
+        );
 
         foreach (var (savedMs, isNewer) in new[] { (Make.StartMs + 1_005, false), (Make.StartMs + 1_006, true) })
         {
             var state = _records.State with { Backups = _records.State.Backups.SetItem("web/0", savedMs) };
-            var after = new CommandApplier(Limits.ReplyRetentionEntries).Apply(state, _records, new EntryCommand(_records.Applied.Next(), Rejoin("id1", Make.StartMs + 5))).After;
+            var after = new CommandApplier(Limits.ReplyRetentionEntries)
+                .Apply(state, _records, new EntryCommand(_records.Applied.Next(), Rejoin("id1", Make.StartMs + 5)))
+                .After;
             Assert.Equal(isNewer, after.Running.Assignments.Find(Web)!.HomeFrom > 0);
         }
     }
@@ -67,7 +75,11 @@ public sealed class OldDiskTests
     public void An_instance_waits_only_where_its_standby_may_be_newer_than_the_disk(long? standbyTime, bool isWaiting)
     {
         Put(ComponentCommandBuilder.Spec("web"), "n1");
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "standby", "web", 0, "n2"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "standby", "web", 0, "n2")))
+                .Refused
+        );
         var command = Rejoin("id1", 5);
         if (standbyTime is { } standbyTimeMs)
         {
@@ -78,9 +90,15 @@ public sealed class OldDiskTests
         Assert.Equal(isWaiting, AssignmentOf(Web).HomeFrom > 0);
 
         // Once the instance is healthy, an operator has made the decision, so the wait is cleared.
-        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Status("id1", AssignmentOf(Web), "data_lost", homeMade: true)).Code);
+        Assert.Equal(
+            "ok",
+            _records.Apply(ComponentCommandBuilder.Status("id1", AssignmentOf(Web), "data_lost", homeMade: true)).Code
+        );
         Assert.Equal(isWaiting, AssignmentOf(Web).HomeFrom > 0);
-        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Status("id1", AssignmentOf(Web), "healthy", homeMade: true)).Code);
+        Assert.Equal(
+            "ok",
+            _records.Apply(ComponentCommandBuilder.Status("id1", AssignmentOf(Web), "healthy", homeMade: true)).Code
+        );
         Assert.Equal(0, AssignmentOf(Web).HomeFrom);
     }
 
@@ -98,7 +116,11 @@ public sealed class OldDiskTests
         {
             Remove();
             Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("web"))).Code);
-            Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "web", 0, "n1"))).Refused);
+            Assert.Empty(
+                _records
+                    .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "web", 0, "n1")))
+                    .Refused
+            );
             Assert.Equal((from, true), (AssignmentOf(Web).HomeFrom, AssignmentOf(Web).HomeMade));
         }
     }
@@ -124,13 +146,31 @@ public sealed class OldDiskTests
     {
         Put(ComponentCommandBuilder.Spec("web"), "n1");
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Change("web", stopped: true)).Code);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "stop", "web", 0))).Refused);
-        Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.PutJob = new PutJob { Job = Moving("copy", "running") })).Code);
+        Assert.Empty(
+            _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "stop", "web", 0))).Refused
+        );
+        Assert.Equal(
+            "ok",
+            _records.Apply(Make.Envelope(envelope => envelope.PutJob = new PutJob { Job = Moving("copy", "running") })).Code
+        );
         var job = _records.State.Jobs.Values.Single();
-        Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.PutJob = new PutJob
-        {
-            Id = job.Id, Changed = job.Changed.Value, Job = Moving("keep", "done"), Decisions = { ComponentCommandBuilder.Decision(_records, JobDecision.Move, "web", 0, "n2") },
-        }).At(Make.StartMs + 1_000)).Code);
+        Assert.Equal(
+            "ok",
+            _records
+                .Apply(
+                    Make.Envelope(envelope =>
+                            envelope.PutJob = new PutJob
+                            {
+                                Id = job.Id,
+                                Changed = job.Changed.Value,
+                                Job = Moving("keep", "done"),
+                                Decisions = { ComponentCommandBuilder.Decision(_records, JobDecision.Move, "web", 0, "n2") },
+                            }
+                        )
+                        .At(Make.StartMs + 1_000)
+                )
+                .Code
+        );
         Assert.Equal((new NodeId("id2"), job.Id), (AssignmentOf(Web).Node, AssignmentOf(Web).HomeJob));
 
         ReturnWithDisk("id2", Make.StartMs + afterMs);
@@ -170,24 +210,58 @@ public sealed class OldDiskTests
         Assert.Equal("ok", _records.Apply(Report(node, 1)).Code);
         var (events, changed) = (_records.EventCount, _records.State.Nodes.Find("n1")!.Changed);
         Assert.Equal("ok", _records.Apply(Report(node, 2)).Code);
-        Assert.Equal((events, changed, 2), (_records.EventCount, _records.State.Nodes.Find("n1")!.Changed, DiskCopies.HoursOf(_records.State.Nodes.Find("n1")!, node.Member)));
+        Assert.Equal(
+            (events, changed, 2),
+            (
+                _records.EventCount,
+                _records.State.Nodes.Find("n1")!.Changed,
+                DiskCopies.HoursOf(_records.State.Nodes.Find("n1")!, node.Member)
+            )
+        );
     }
 
-    private static CommandEnvelope Report(Node node, long hours) => Make.Envelope(envelope => envelope.ReportNode = new ReportNode
-    {
-        NodeId = node.Id.Value, Address = node.Address, CommandVersion = CommandVersions.Known, Tags = { DiskCopies.StartCountTag(node.Member, 1, hours).Items.ToDictionary() },
-    });
+    private static CommandEnvelope Report(Node node, long hours) =>
+        Make.Envelope(envelope =>
+            envelope.ReportNode = new ReportNode
+            {
+                NodeId = node.Id.Value,
+                Address = node.Address,
+                CommandVersion = CommandVersions.Known,
+                Tags = { DiskCopies.StartCountTag(node.Member, 1, hours).Items.ToDictionary() },
+            }
+        );
 
-    private static JobRecord Moving(string step, string state) => new() { Kind = "move", Step = step, State = state, Subjects = { "instance/web/0" } };
+    private static JobRecord Moving(string step, string state) =>
+        new()
+        {
+            Kind = "move",
+            Step = step,
+            State = state,
+            Subjects = { "instance/web/0" },
+        };
 
     private void Remove()
     {
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("web", 0))).Code);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "remove", "web", 0))).Refused);
+        Assert.Empty(
+            _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "remove", "web", 0))).Refused
+        );
     }
 
     private void Save(string subject, long timeMs) =>
-        Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(BackupJob.Create(_records.State, [subject]), []) { Saved = [subject] })).At(timeMs)).Code);
+        Assert.Equal(
+            "ok",
+            _records
+                .Apply(
+                    Make.Envelope(envelope =>
+                            envelope.PutJob = JobRecords.ToProto(
+                                new JobChange(BackupJob.Create(_records.State, [subject]), []) { Saved = [subject] }
+                            )
+                        )
+                        .At(timeMs)
+                )
+                .Code
+        );
 
     private void Put(ComponentSpec spec, params string[] nodes)
     {
@@ -195,21 +269,51 @@ public sealed class OldDiskTests
         for (var copy = 0; copy < nodes.Length; copy++)
         {
             var instance = new InstanceId(spec.Name, 0) with { Copy = copy };
-            Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", spec.Name, instance.Number, nodes[copy]))).Refused);
+            Assert.Empty(
+                _records
+                    .Apply(
+                        ComponentCommandBuilder.Decide(
+                            ComponentCommandBuilder.Decision(_records, "place", spec.Name, instance.Number, nodes[copy])
+                        )
+                    )
+                    .Refused
+            );
             var assignment = AssignmentOf(instance);
-            Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Status(assignment.Node.Value, new StatusRecord
-            {
-                Component = spec.Name, Ordinal = instance.Number, Generation = assignment.Generation, SpecVersion = assignment.RunVersion, State = "healthy", HomeMade = true,
-            })).Code);
+            Assert.Equal(
+                "ok",
+                _records
+                    .Apply(
+                        ComponentCommandBuilder.Status(
+                            assignment.Node.Value,
+                            new StatusRecord
+                            {
+                                Component = spec.Name,
+                                Ordinal = instance.Number,
+                                Generation = assignment.Generation,
+                                SpecVersion = assignment.RunVersion,
+                                State = "healthy",
+                                HomeMade = true,
+                            }
+                        )
+                    )
+                    .Code
+            );
         }
     }
 
     private void ReturnWithDisk(string node, long diskMs) => Assert.Equal("ok", _records.Apply(Rejoin(node, diskMs)).Code);
 
-    private CommandEnvelope Rejoin(string node, long diskMs, string? member = null) => Make.Envelope(envelope => envelope.RejoinNode = new RejoinNode
-    {
-        NodeId = node, OldMember = _records.State.Nodes.Find(node)!.MemberText, NewMember = member ?? $"{_records.Applied.Value + 100:x}", Address = "10.0.0.9:7411", DiskMs = diskMs,
-    });
+    private CommandEnvelope Rejoin(string node, long diskMs, string? member = null) =>
+        Make.Envelope(envelope =>
+            envelope.RejoinNode = new RejoinNode
+            {
+                NodeId = node,
+                OldMember = _records.State.Nodes.Find(node)!.MemberText,
+                NewMember = member ?? $"{_records.Applied.Value + 100:x}",
+                Address = "10.0.0.9:7411",
+                DiskMs = diskMs,
+            }
+        );
 
     private Assignment AssignmentOf(InstanceId instance) => _records.State.Running.Assignments.Find(instance)!;
 }

@@ -24,7 +24,8 @@ public sealed class OperateCommandTests
         Assert.False(N2.Cordoned);
         Assert.Empty(Place().Refused);
 
-        CommandReply Place() => _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "web", 0, "n2")));
+        CommandReply Place() =>
+            _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "web", 0, "n2")));
     }
 
     [Theory]
@@ -48,7 +49,10 @@ public sealed class OperateCommandTests
     [Fact]
     public void Repeating_an_action_changes_nothing()
     {
-        foreach (var action in (string[])["restore", "cordon", "cordon", "drain", "drain", "maintenance", "maintenance", "restore", "restore"])
+        foreach (
+            var action in (string[])
+                ["restore", "cordon", "cordon", "drain", "drain", "maintenance", "maintenance", "restore", "restore"]
+        )
         {
             Assert.Equal("ok", Operate(action));
         }

@@ -13,7 +13,10 @@ public sealed class SyncCommandTests
 
     public SyncCommandTests()
     {
-        Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("db") with { Replicas = 3 })).Code);
+        Assert.Equal(
+            "ok",
+            _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("db") with { Replicas = 3 })).Code
+        );
         for (var copy = 0; copy < 3; copy++)
         {
             Decide("place", copy, node: $"id{copy + 1}");
@@ -47,7 +50,17 @@ public sealed class SyncCommandTests
         Decide("in_sync", 1);
         Decide("in_sync", 2);
         var node = _records.State.Nodes.Find(new Pryvd.Model.NodeId("id3"))!;
-        var reply = _records.Apply(Make.Envelope(envelope => envelope.RejoinNode = new RejoinNode { NodeId = "id3", OldMember = $"{node.Member}", NewMember = "77", Address = node.Address }));
+        var reply = _records.Apply(
+            Make.Envelope(envelope =>
+                envelope.RejoinNode = new RejoinNode
+                {
+                    NodeId = "id3",
+                    OldMember = $"{node.Member}",
+                    NewMember = "77",
+                    Address = node.Address,
+                }
+            )
+        );
         Assert.Equal("ok", reply.Code);
         Assert.Equal((true, false), (Copy(1).InSync, Copy(2).InSync));
     }
@@ -81,7 +94,10 @@ public sealed class SyncCommandTests
             var json = System.Text.Encoding.UTF8.GetString(_records.Rows[Tables.Assignments][copy.Instance.ToString()]);
             var read = AssignmentRow.Read(copy.Instance.ToString(), json, (_, _) => copy.Spec);
             Assert.Equal((copy.InSync, copy.SyncMs, copy.AwaitingMs), (read.InSync, read.SyncMs, read.AwaitingMs));
-            Assert.Equal(copy.Instance.Copy == 2, !json.Contains("sync", StringComparison.Ordinal) && !json.Contains("awaiting", StringComparison.Ordinal));
+            Assert.Equal(
+                copy.Instance.Copy == 2,
+                !json.Contains("sync", StringComparison.Ordinal) && !json.Contains("awaiting", StringComparison.Ordinal)
+            );
         }
     }
 
@@ -93,16 +109,17 @@ public sealed class SyncCommandTests
         Assert.True(reply.Refused.Count == 0, $"{reply}");
     }
 
-    private Decision Decision(string action, int copy, string node = "") => new()
-    {
-        Component = "db",
-        Ordinal = (First with { Copy = copy }).Number,
-        Action = action,
-        NodeId = node,
-        Reason = $"{action} for the test",
-        ComponentVersion = 1,
-        AssignmentChanged = _records.State.Running.Assignments.Find(First with { Copy = copy })?.Changed.Value ?? 0,
-        NodeChanged = node.Length > 0 ? _records.State.Nodes.Find(new Pryvd.Model.NodeId(node))!.Changed.Value : 0,
-        PrimaryChanged = _records.State.Running.Assignments.PrimaryOf(First)?.Changed.Value ?? 0,
-    };
+    private Decision Decision(string action, int copy, string node = "") =>
+        new()
+        {
+            Component = "db",
+            Ordinal = (First with { Copy = copy }).Number,
+            Action = action,
+            NodeId = node,
+            Reason = $"{action} for the test",
+            ComponentVersion = 1,
+            AssignmentChanged = _records.State.Running.Assignments.Find(First with { Copy = copy })?.Changed.Value ?? 0,
+            NodeChanged = node.Length > 0 ? _records.State.Nodes.Find(new Pryvd.Model.NodeId(node))!.Changed.Value : 0,
+            PrimaryChanged = _records.State.Running.Assignments.PrimaryOf(First)?.Changed.Value ?? 0,
+        };
 }

@@ -11,7 +11,9 @@ public sealed class UpdateProgressTests
     {
         var records = ComponentCommandBuilder.Cluster(1).WithLatestVersion();
         records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 0)));
-        records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 0) with { Command = ["/bin/true"] }));
+        records.Apply(
+            ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 0) with { Command = ["/bin/true"] })
+        );
         Assert.Equal(UpdateProgress.None, UpdateProgress.From(records.State, records.State.Running.Components["core"]));
     }
 
@@ -20,14 +22,39 @@ public sealed class UpdateProgressTests
     {
         var records = ComponentCommandBuilder.Cluster(2).WithLatestVersion();
         records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 2)));
-        records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(records, "place", "core", 0, "n1"), ComponentCommandBuilder.Decision(records, "place", "core", 1, "n2")));
-        records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 2) with { Command = ["/bin/true"] }));
+        records.Apply(
+            ComponentCommandBuilder.Decide(
+                ComponentCommandBuilder.Decision(records, "place", "core", 0, "n1"),
+                ComponentCommandBuilder.Decision(records, "place", "core", 1, "n2")
+            )
+        );
+        records.Apply(
+            ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 2) with { Command = ["/bin/true"] })
+        );
         records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(records, "update", "core", 0, "n1")));
         Assert.Equal("ok", records.Apply(Make.State("n2", "ready", "unreachable")).Code);
         Assert.Equal(UpdatePhase.Updating, Story().Phase);
 
-        records.Apply(Make.Envelope(envelope => envelope.Decide = new Decide { Steps = { new UpdateStep { Component = "core", Action = "finish", Reason = "core/0 runs well", ComponentVersion = 2 } } }));
-        records.Apply(Make.Envelope(envelope => envelope.ChangeComponent = new ChangeComponent { Name = "core", RestartInTurn = true }));
+        records.Apply(
+            Make.Envelope(envelope =>
+                envelope.Decide = new Decide
+                {
+                    Steps =
+                    {
+                        new UpdateStep
+                        {
+                            Component = "core",
+                            Action = "finish",
+                            Reason = "core/0 runs well",
+                            ComponentVersion = 2,
+                        },
+                    },
+                }
+            )
+        );
+        records.Apply(
+            Make.Envelope(envelope => envelope.ChangeComponent = new ChangeComponent { Name = "core", RestartInTurn = true })
+        );
         Assert.Equal(UpdatePhase.Restarting, Story().Phase);
 
         UpdateProgress Story() => UpdateProgress.From(records.State, records.State.Running.Components["core"]);

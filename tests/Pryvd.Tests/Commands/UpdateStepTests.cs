@@ -21,9 +21,15 @@ public sealed class UpdateStepTests
         Assert.Equal(UpdateStage.Rolling, Core.Update.Stage);
         Assert.Empty(Step("roll_back", "core/0 is in a crash loop", to: 1).Refused);
 
-        Assert.Equal((3, 1, new UpdateState(UpdateStage.Returning, false, 2, "core/0 is in a crash loop")), (Core.Version, Core.RunVersion, Core.Update));
+        Assert.Equal(
+            (3, 1, new UpdateState(UpdateStage.Returning, false, 2, "core/0 is in a crash loop")),
+            (Core.Version, Core.RunVersion, Core.Update)
+        );
         Assert.Equal((VersionOutcome.Failed, "core/0 is in a crash loop"), (StoredVersion(2).Fate, StoredVersion(2).Reason));
-        Assert.Equal(("component.rolled_back", "version 2 failed: core/0 is in a crash loop"), (_records.LastEvent.Kind, _records.LastEvent.Cause));
+        Assert.Equal(
+            ("component.rolled_back", "version 2 failed: core/0 is in a crash loop"),
+            (_records.LastEvent.Kind, _records.LastEvent.Cause)
+        );
 
         // A rollback cannot itself be rolled back.
         Assert.Single(Step("roll_back", "again", to: 2).Refused);
@@ -35,7 +41,13 @@ public sealed class UpdateStepTests
     public void A_step_that_was_decided_from_another_version_is_refused()
     {
         Updating(UpdatePolicy.Default);
-        var step = new UpdateStep { Component = "core", Action = "finish", Reason = "late", ComponentVersion = 1 };
+        var step = new UpdateStep
+        {
+            Component = "core",
+            Action = "finish",
+            Reason = "late",
+            ComponentVersion = 1,
+        };
         Assert.Single(_records.Apply(Make.Envelope(envelope => envelope.Decide = new Decide { Steps = { step } })).Refused);
         Assert.Single(Step("dance", "no such step").Refused);
         Assert.Single(Step("promote", "there is no canary").Refused);
@@ -47,22 +59,53 @@ public sealed class UpdateStepTests
     {
         Updating(UpdatePolicy.Default with { Canary = 1 });
         Change(change => change.Paused = true);
-        Assert.Contains("paused", Assert.Single(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "paused",
+            Assert
+                .Single(
+                    _records
+                        .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0)))
+                        .Refused
+                )
+                .Reason,
+            StringComparison.Ordinal
+        );
         Change(change => change.Paused = false);
         Assert.Equal("component.resumed", _records.LastEvent.Kind);
         Change(change => change.Promote = true);
         Assert.Equal(UpdateStage.Promoted, Core.Update.Stage);
         Assert.Equal("conflict", _records.Apply(Changing(change => change.Promote = true)).Code);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0)))
+                .Refused
+        );
     }
 
     [Fact]
     public void Verification_is_requested_from_the_instance_until_the_version_is_promoted()
     {
-        Updating(UpdatePolicy.Default with { Verify = new CheckSpec("verify", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0) });
-        Assert.Single(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "verify", "core", 0))).Refused);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "verify", "core", 0))).Refused);
+        Updating(
+            UpdatePolicy.Default with
+            {
+                Verify = new CheckSpec("verify", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0),
+            }
+        );
+        Assert.Single(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "verify", "core", 0)))
+                .Refused
+        );
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0)))
+                .Refused
+        );
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "verify", "core", 0)))
+                .Refused
+        );
         Assert.Equal((2, _nowMs), (_records.Assigned("core", 0).Verify, _records.Assigned("core", 0).VersionAssignedMs));
         Assert.Empty(Step("promote", "it was verified").Refused);
         Assert.Equal((0, UpdateStage.Rolling), (_records.Assigned("core", 0).Verify, Core.Update.Stage));
@@ -73,9 +116,16 @@ public sealed class UpdateStepTests
     [InlineData(false)]
     public void An_automatic_rollback_skips_a_version_whose_checks_never_passed(bool hasPolicy)
     {
-        var spec = ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null)) with { Update = hasPolicy ? UpdatePolicy.Default : null };
+        var spec = ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null)) with
+        {
+            Update = hasPolicy ? UpdatePolicy.Default : null,
+        };
         Put(spec);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1")))
+                .Refused
+        );
         Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
         Put(spec with { Checks = [new CheckSpec("http", CheckKind.Http, "http", "/missing", [], 1_000, 1_000, 1, 1, 0)] });
         Put(spec with { Command = ["/bin/new"] });
@@ -88,11 +138,26 @@ public sealed class UpdateStepTests
     [Fact]
     public void An_update_names_the_parts_that_it_leaves_alone()
     {
-        ComponentSpec Project(string web, string db) => ComponentCommandBuilder.Spec("core", 1) with { Command = [], Parts = [Part("db", db), Part("web", web)] };
-        static ComponentSpec Part(string name, string command) => new() { Name = name, Count = 1, Command = [command] };
+        ComponentSpec Project(string web, string db) =>
+            ComponentCommandBuilder.Spec("core", 1) with
+            {
+                Command = [],
+                Parts = [Part("db", db), Part("web", web)],
+            };
+        static ComponentSpec Part(string name, string command) =>
+            new()
+            {
+                Name = name,
+                Count = 1,
+                Command = [command],
+            };
 
         Put(Project("/bin/web", "/bin/db"));
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1")))
+                .Refused
+        );
         Assert.Equal((2, 1), UpdatedTo(Project("/bin/new", "/bin/db")));
         Assert.Equal((2, 3), UpdatedTo(Project("/bin/new", "/bin/db16")));
         var json = System.Text.Encoding.UTF8.GetString(_records.Rows[Pryvd.Model.Rows.Tables.Assignments]["core/0"]);
@@ -105,28 +170,53 @@ public sealed class UpdateStepTests
     [Fact]
     public void The_hook_of_a_version_runs_on_its_first_instance_and_once()
     {
-        var spec = ComponentCommandBuilder.Spec("core", 2) with { Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["/bin/migrate"], 60_000) } };
+        var spec = ComponentCommandBuilder.Spec("core", 2) with
+        {
+            Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["/bin/migrate"], 60_000) },
+        };
         Put(spec);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"), ComponentCommandBuilder.Decision(_records, "place", "core", 1, "n1"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(
+                    ComponentCommandBuilder.Decide(
+                        ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"),
+                        ComponentCommandBuilder.Decision(_records, "place", "core", 1, "n1")
+                    )
+                )
+                .Refused
+        );
         Assert.Equal((1, 0, 0), Releases());
         Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
         Assert.Equal((0, 0, 1), Releases());
 
         Put(spec with { Command = ["/bin/new"] });
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0)))
+                .Refused
+        );
         Assert.Equal((2, 0, 1), Releases());
         Step("roll_back", "hook release failed", to: 1);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0)))
+                .Refused
+        );
         Assert.Equal((0, 0, 1), Releases());
         Assert.False(Core.IsReleasePending);
 
-        (long First, long Second, long Done) Releases() => (_records.Assigned("core", 0).Release, _records.Assigned("core", 1).Release, Core.Released);
+        (long First, long Second, long Done) Releases() =>
+            (_records.Assigned("core", 0).Release, _records.Assigned("core", 1).Release, Core.Released);
     }
 
     private (long Web, long Db) UpdatedTo(ComponentSpec spec)
     {
         Put(spec);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "update", "core", 0)))
+                .Refused
+        );
         return (_records.Assigned("core", 0).RunVersionOf("web"), _records.Assigned("core", 0).RunVersionOf("db"));
     }
 
@@ -134,9 +224,18 @@ public sealed class UpdateStepTests
     [Fact]
     public void The_update_state_round_trips_through_its_row()
     {
-        Updating(UpdatePolicy.Default with { Canary = 1, Verify = new CheckSpec("verify", CheckKind.Http, "http", "/", [], 1_000, 1_000, 1, 1, 0) });
+        Updating(
+            UpdatePolicy.Default with
+            {
+                Canary = 1,
+                Verify = new CheckSpec("verify", CheckKind.Http, "http", "/", [], 1_000, 1_000, 1, 1, 0),
+            }
+        );
         Step("roll_back", "it failed", to: 1);
-        var read = Pryvd.Model.Rows.ComponentRow.Read("core", System.Text.Encoding.UTF8.GetString(_records.Rows[Pryvd.Model.Rows.Tables.Components]["core"]));
+        var read = Pryvd.Model.Rows.ComponentRow.Read(
+            "core",
+            System.Text.Encoding.UTF8.GetString(_records.Rows[Pryvd.Model.Rows.Tables.Components]["core"])
+        );
         Assert.Equal((Core.Update, Core.SpecJson), (read.Update, SpecJson.Write(read.Spec)));
     }
 
@@ -145,26 +244,50 @@ public sealed class UpdateStepTests
         var spec = ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null)) with { Update = policy };
         Put(spec);
         Assert.Equal(UpdateState.None, Core.Update);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1")))
+                .Refused
+        );
         Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy")).Refused);
         Put(spec with { Command = ["/bin/new"] });
         Assert.Equal(VersionOutcome.Ran, StoredVersion(1).Fate);
     }
 
-    private void Put(ComponentSpec spec) => Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(spec).At(_nowMs += UpdatePolicy.Default.HealthyForMs)).Code);
+    private void Put(ComponentSpec spec) =>
+        Assert.Equal(
+            "ok",
+            _records.Apply(ComponentCommandBuilder.Put(spec).At(_nowMs += UpdatePolicy.Default.HealthyForMs)).Code
+        );
 
     private ComponentVersion StoredVersion(long version) => _records.State.Running.Versions.Find("core", version)!;
 
-    private CommandReply Step(string action, string reason, long to = 0) => _records.Apply(Make.Envelope(envelope => envelope.Decide = new Decide
-    {
-        Steps = { new UpdateStep { Component = "core", Action = action, Reason = reason, ComponentVersion = Core.Version, ToVersion = to } },
-    }));
+    private CommandReply Step(string action, string reason, long to = 0) =>
+        _records.Apply(
+            Make.Envelope(envelope =>
+                envelope.Decide = new Decide
+                {
+                    Steps =
+                    {
+                        new UpdateStep
+                        {
+                            Component = "core",
+                            Action = action,
+                            Reason = reason,
+                            ComponentVersion = Core.Version,
+                            ToVersion = to,
+                        },
+                    },
+                }
+            )
+        );
 
     private void Change(Action<ChangeComponent> fill) => Assert.Equal("ok", _records.Apply(Changing(fill)).Code);
 
-    private static CommandEnvelope Changing(Action<ChangeComponent> fill) => Make.Envelope(envelope =>
-    {
-        envelope.ChangeComponent = new ChangeComponent { Name = "core" };
-        fill(envelope.ChangeComponent);
-    });
+    private static CommandEnvelope Changing(Action<ChangeComponent> fill) =>
+        Make.Envelope(envelope =>
+        {
+            envelope.ChangeComponent = new ChangeComponent { Name = "core" };
+            fill(envelope.ChangeComponent);
+        });
 }

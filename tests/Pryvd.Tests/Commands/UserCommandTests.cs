@@ -61,7 +61,18 @@ public sealed class UserCommandTests
     public void A_user_that_a_job_works_on_is_not_removed()
     {
         _records.Apply(Add("ana@example.com=0"));
-        var job = Make.Envelope(envelope => envelope.PutJob = new PutJob { Job = new JobRecord { Kind = "drain", Step = "leave", State = "running", Subjects = { "user/core/ana@example.com" } } });
+        var job = Make.Envelope(envelope =>
+            envelope.PutJob = new PutJob
+            {
+                Job = new JobRecord
+                {
+                    Kind = "drain",
+                    Step = "leave",
+                    State = "running",
+                    Subjects = { "user/core/ana@example.com" },
+                },
+            }
+        );
         Assert.Equal("ok", _records.Apply(job).Code);
         Assert.Contains("job 1 works on", _records.Apply(Remove("ana@example.com")).Message, StringComparison.Ordinal);
     }
@@ -70,12 +81,21 @@ public sealed class UserCommandTests
     public void S4_replicas_are_kept_outside_the_home_and_are_removed_with_the_user()
     {
         _records.Apply(Add("ana=0", "ben=0"));
-        _records.Apply(ComponentCommandBuilder.Decide([.. Enumerable.Range(0, 3).Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1"))]));
+        _records.Apply(
+            ComponentCommandBuilder.Decide([
+                .. Enumerable
+                    .Range(0, 3)
+                    .Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1")),
+            ])
+        );
         Assert.Equal("conflict", _records.Apply(Replicate("ana", 0)).Code);
         Assert.Equal("not_found", _records.Apply(Replicate("ana", 3)).Code);
         Assert.Equal("not_found", _records.Apply(Replicate("nobody", 1)).Code);
         Assert.Equal("invalid", _records.Apply(Replicate("ana", 1, "no part")).Code);
-        Assert.All([Replicate("ana", 1), Replicate("ana", 2, "events"), Replicate("ana", 2, "events"), Replicate("ben", 1)], command => Assert.Equal("ok", _records.Apply(command).Code));
+        Assert.All(
+            [Replicate("ana", 1), Replicate("ana", 2, "events"), Replicate("ana", 2, "events"), Replicate("ben", 1)],
+            command => Assert.Equal("ok", _records.Apply(command).Code)
+        );
         Assert.Equal(["core/ana/1", "core/ana/2", "core/ben/1"], _records.State.UserReplicas.All.Select(replica => replica.Id));
         Assert.Equal(_records.Rows[Tables.UserReplicas].Keys, _records.State.UserReplicas.All.Select(replica => replica.Id));
 
@@ -90,20 +110,47 @@ public sealed class UserCommandTests
     public void S9_a_removed_or_moved_user_leaves_a_tombstone_on_each_previous_instance()
     {
         _records.Apply(Add("ana=0", "ben=0"));
-        _records.Apply(ComponentCommandBuilder.Decide([.. Enumerable.Range(0, 3).Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1"))]));
+        _records.Apply(
+            ComponentCommandBuilder.Decide([
+                .. Enumerable
+                    .Range(0, 3)
+                    .Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1")),
+            ])
+        );
         _records.Apply(Replicate("ana", 1));
         Assert.Empty(_records.Rows[Tables.UserTombstones]);
         _records.Apply(Remove("ana"));
 
-        var tombstones = _records.Rows[Tables.UserTombstones].Select(row => UserTombstoneRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value))).ToList();
-        Assert.Equal(["core/0 ana True", "core/1 ana True"], tombstones.Select(user => $"{user.Instance} {user.Name} {user.IsDeletionPending}"));
-        _records.Apply(Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Former = { UserTombstoneRow.Key(tombstones[1]) }, FormerBeforeMs = 7 }));
+        var tombstones = _records
+            .Rows[Tables.UserTombstones]
+            .Select(row => UserTombstoneRow.Read(row.Key, System.Text.Encoding.UTF8.GetString(row.Value)))
+            .ToList();
+        Assert.Equal(
+            ["core/0 ana True", "core/1 ana True"],
+            tombstones.Select(user => $"{user.Instance} {user.Name} {user.IsDeletionPending}")
+        );
+        _records.Apply(
+            Make.Envelope(envelope =>
+                envelope.RemoveUsers = new RemoveUsers { Former = { UserTombstoneRow.Key(tombstones[1]) }, FormerBeforeMs = 7 }
+            )
+        );
 
         // An older copy that returns later is still not trusted, although the user's name is no longer stored.
         Assert.Equal([UserTombstoneRow.Key(tombstones[0]), "core/1/~"], _records.Rows[Tables.UserTombstones].Keys);
-        var unnamed = UserTombstoneRow.Read("core/1/~", System.Text.Encoding.UTF8.GetString(_records.Rows[Tables.UserTombstones]["core/1/~"]));
-        Assert.Equal((tombstones[1].Instance, tombstones[1].RemovedAt, 7, true, true), (unnamed.Instance, unnamed.RemovedAt, unnamed.TimeMs, unnamed.IsDeletionPending, unnamed.IsUnnamed));
-        Assert.All(tombstones, user => Assert.True(string.CompareOrdinal(user.RemovedAt, UserTombstoneRow.Position(_records.State.Cluster!.Epoch, _records.Applied)) < 0));
+        var unnamed = UserTombstoneRow.Read(
+            "core/1/~",
+            System.Text.Encoding.UTF8.GetString(_records.Rows[Tables.UserTombstones]["core/1/~"])
+        );
+        Assert.Equal(
+            (tombstones[1].Instance, tombstones[1].RemovedAt, 7, true, true),
+            (unnamed.Instance, unnamed.RemovedAt, unnamed.TimeMs, unnamed.IsDeletionPending, unnamed.IsUnnamed)
+        );
+        Assert.All(tombstones, user =>
+            Assert.True(
+                string.CompareOrdinal(user.RemovedAt, UserTombstoneRow.Position(_records.State.Cluster!.Epoch, _records.Applied))
+                    < 0
+            )
+        );
     }
 
     /// <summary>S9: a reused name belongs to a different user, and the position that shows this survives a move.</summary>
@@ -119,10 +166,46 @@ public sealed class UserCommandTests
         Assert.Equal(UserTombstoneRow.Position(new Pryv.Consensus.Epoch(3), _records.Applied), second.CreatedAt);
         Assert.True(string.CompareOrdinal(first.CreatedAt, second.CreatedAt) < 0);
 
-        _records.Apply(ComponentCommandBuilder.Decide([.. Enumerable.Range(0, 2).Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1"))]));
-        var change = new UserChange { Component = "core", Key = "ana", From = 0, FromGeneration = _records.Assigned("core", 0).Generation, To = 1, ToGeneration = _records.Assigned("core", 1).Generation };
-        Assert.Equal("ok", _records.Apply(Make.Envelope(envelope => envelope.PutJob = new PutJob { Job = new JobRecord { Kind = "drain", Step = "leave", State = "done", Subjects = { "user/core/ana" } }, Users = { change } })).Code);
-        Assert.Equal((1, second.CreatedAt), (_records.FindUser("core", "ana")!.Home, _records.FindUser("core", "ana")!.CreatedAt));
+        _records.Apply(
+            ComponentCommandBuilder.Decide([
+                .. Enumerable
+                    .Range(0, 2)
+                    .Select(ordinal => ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1")),
+            ])
+        );
+        var change = new UserChange
+        {
+            Component = "core",
+            Key = "ana",
+            From = 0,
+            FromGeneration = _records.Assigned("core", 0).Generation,
+            To = 1,
+            ToGeneration = _records.Assigned("core", 1).Generation,
+        };
+        Assert.Equal(
+            "ok",
+            _records
+                .Apply(
+                    Make.Envelope(envelope =>
+                        envelope.PutJob = new PutJob
+                        {
+                            Job = new JobRecord
+                            {
+                                Kind = "drain",
+                                Step = "leave",
+                                State = "done",
+                                Subjects = { "user/core/ana" },
+                            },
+                            Users = { change },
+                        }
+                    )
+                )
+                .Code
+        );
+        Assert.Equal(
+            (1, second.CreatedAt),
+            (_records.FindUser("core", "ana")!.Home, _records.FindUser("core", "ana")!.CreatedAt)
+        );
     }
 
     /// <summary>A million users need thousands of events, not a million, and no event is truncated.</summary>
@@ -134,7 +217,10 @@ public sealed class UserCommandTests
         _records.Apply(Add([0, 1, 2], names));
         var events = _records.Events.Skip(before).ToList();
         Assert.InRange(events.Count, 3, 15);
-        Assert.Equal(names.Order(StringComparer.Ordinal), events.SelectMany(item => UserEvent.Read(item.New).Names).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            names.Order(StringComparer.Ordinal),
+            events.SelectMany(item => UserEvent.Read(item.New).Names).Order(StringComparer.Ordinal)
+        );
     }
 
     private static IEnumerable<int> Added(CommandReply reply)
@@ -145,24 +231,38 @@ public sealed class UserCommandTests
 
     private static CommandEnvelope Add(params string[] users) => Add([], users);
 
-    private static CommandEnvelope Add(int[] candidates, params string[] users) => Make.Envelope(envelope =>
-    {
-        envelope.Version = 2;
-        envelope.AddUsers = new AddUsers { Component = "core", Takers = { candidates } };
-        foreach (var fields in users.Select(user => user.Split('=')))
+    private static CommandEnvelope Add(int[] candidates, params string[] users) =>
+        Make.Envelope(envelope =>
         {
-            var record = new UserRecord { Name = fields[0] };
-            if (fields is [_, var home])
+            envelope.Version = 2;
+            envelope.AddUsers = new AddUsers { Component = "core", Takers = { candidates } };
+            foreach (var fields in users.Select(user => user.Split('=')))
             {
-                record.Home = int.Parse(home, System.Globalization.CultureInfo.InvariantCulture);
+                var record = new UserRecord { Name = fields[0] };
+                if (fields is [_, var home])
+                {
+                    record.Home = int.Parse(home, System.Globalization.CultureInfo.InvariantCulture);
+                }
+
+                envelope.AddUsers.Users.Add(record);
             }
+        });
 
-            envelope.AddUsers.Users.Add(record);
-        }
-    });
+    private static CommandEnvelope Replicate(string user, int to, string part = "", bool ends = false) =>
+        Make.Envelope(envelope =>
+            (envelope.Version, envelope.ReplicateUser) = (
+                2,
+                new ReplicateUser
+                {
+                    Component = "core",
+                    Key = user,
+                    To = to,
+                    Part = part,
+                    Ends = ends,
+                }
+            )
+        );
 
-    private static CommandEnvelope Replicate(string user, int to, string part = "", bool ends = false) => Make.Envelope(envelope =>
-        (envelope.Version, envelope.ReplicateUser) = (2, new ReplicateUser { Component = "core", Key = user, To = to, Part = part, Ends = ends }));
-
-    private static CommandEnvelope Remove(params string[] keys) => Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Component = "core", Keys = { keys } });
+    private static CommandEnvelope Remove(params string[] keys) =>
+        Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Component = "core", Keys = { keys } });
 }

@@ -30,7 +30,8 @@ public sealed class UserNameTests
     [InlineData("ΝΙΚΟΣ", "νικος")]
     [InlineData("علی", "علي")]
     [InlineData("i", "ı")]
-    public void Names_that_look_the_same_are_the_same(string one, string other) => Assert.Equal(Parsed(one).Key, Parsed(other).Key);
+    public void Names_that_look_the_same_are_the_same(string one, string other) =>
+        Assert.Equal(Parsed(one).Key, Parsed(other).Key);
 
     [Theory]
     [InlineData("")]
@@ -77,5 +78,6 @@ public sealed class UserNameTests
         }
     }
 
-    private static UserName Parsed(string text) => UserName.Parse(text, out var error) ?? throw new InvalidOperationException(error);
+    private static UserName Parsed(string text) =>
+        UserName.Parse(text, out var error) ?? throw new InvalidOperationException(error);
 }

@@ -51,10 +51,14 @@ public sealed class VarCommandTests
     [Fact]
     public void All_are_set_or_none_is()
     {
-        var reply = records.Apply(Make.Envelope(envelope => envelope.SetVars = new SetVars
-        {
-            Writes = { Make.Write("cluster", "a", "1"), Make.Write("cluster", "b", "2", ifVersion: 5) },
-        }));
+        var reply = records.Apply(
+            Make.Envelope(envelope =>
+                envelope.SetVars = new SetVars
+                {
+                    Writes = { Make.Write("cluster", "a", "1"), Make.Write("cluster", "b", "2", ifVersion: 5) },
+                }
+            )
+        );
         Assert.Equal(ReplyCodes.Conflict, reply.Code);
         Assert.Equal(0, records.State.Vars.Count);
     }
@@ -65,7 +69,10 @@ public sealed class VarCommandTests
         records.Apply(Make.Set("group/db", "port", "1"));
         records.Apply(Make.Set("group/db", "port", "{\"a\":\"ü\\u0000\"}"));
         var item = records.LastEvent;
-        Assert.Equal(("var.set", "var/group/db/port", "1", "{\"a\":\"ü\\u0000\"}"), (item.Kind, item.Subject, item.Old, item.New));
+        Assert.Equal(
+            ("var.set", "var/group/db/port", "1", "{\"a\":\"ü\\u0000\"}"),
+            (item.Kind, item.Subject, item.Old, item.New)
+        );
         Assert.Equal(("1000@n1", "test", "1:3:1"), (item.Actor.ToString(), item.Cause, item.Position.ToString()));
         records.Apply(Make.Delete("group/db", "port"));
         Assert.Equal(("var.deleted", ""), (records.LastEvent.Kind, records.LastEvent.New));
@@ -74,7 +81,12 @@ public sealed class VarCommandTests
     [Fact]
     public void A_secret_shows_in_no_event()
     {
-        var write = new VarWrite { Scope = "cluster", Key = "password", Sealed = ByteString.CopyFromUtf8("sealed-bytes") };
+        var write = new VarWrite
+        {
+            Scope = "cluster",
+            Key = "password",
+            Sealed = ByteString.CopyFromUtf8("sealed-bytes"),
+        };
         var set = Make.Envelope(envelope => envelope.SetVars = new SetVars { Writes = { write } });
         records.Apply(set);
         records.Apply(set);
@@ -87,10 +99,18 @@ public sealed class VarCommandTests
     [Fact]
     public void A_value_that_is_not_UTF8_is_rejected()
     {
-        var write = new VarWrite { Scope = "cluster", Key = "bytes", Json = ByteString.CopyFrom((byte)'"', 0xff, (byte)'"') };
+        var write = new VarWrite
+        {
+            Scope = "cluster",
+            Key = "bytes",
+            Json = ByteString.CopyFrom((byte)'"', 0xff, (byte)'"'),
+        };
         var records = new MemoryRecords();
         records.Apply(Make.Bootstrap());
-        Assert.Equal(ReplyCodes.Invalid, records.Apply(Make.Envelope(envelope => envelope.SetVars = new SetVars { Writes = { write } })).Code);
+        Assert.Equal(
+            ReplyCodes.Invalid,
+            records.Apply(Make.Envelope(envelope => envelope.SetVars = new SetVars { Writes = { write } })).Code
+        );
     }
 
     [Fact]
@@ -130,12 +150,18 @@ public sealed class VarCommandTests
         }
 
         records.Apply(Make.Set("cluster", "only", "1"));
-        var action = records.State.Vars.Find(new VarName(VarScope.ForNode("n2"), "port"))! with { Value = Utf8Text.From("\"action\"") };
+        var action = records.State.Vars.Find(new VarName(VarScope.ForNode("n2"), "port"))! with
+        {
+            Value = Utf8Text.From("\"action\""),
+        };
         var resolved = VarResolution.Resolve(records.State.Vars, "n1", "db", "core", [action]);
 
         Assert.Equal(["only", "port"], resolved.Select(item => item.Winner.Name.Key));
         Assert.Equal("\"action\"", resolved[1].Winner.Json);
-        Assert.Equal(["component/core", "node/n1", "group/db", "cluster"], resolved[1].Shadowed.Select(item => item.Name.Scope.ToString()));
+        Assert.Equal(
+            ["component/core", "node/n1", "group/db", "cluster"],
+            resolved[1].Shadowed.Select(item => item.Name.Scope.ToString())
+        );
     }
 
     private ExtraVar? Find(string key) => records.State.Vars.Find(new VarName(VarScope.Cluster, key));

@@ -16,7 +16,11 @@ public sealed class VarModelTests
     /// Each step is four numbers: action, variable, condition and request id. The numbers are small so that they collide often
     /// and shrink well.
     /// </summary>
-    private static readonly Arbitrary<byte[][]> Steps = Gen.Choose(0, 11).Select(number => (byte)number).ArrayOf(4).ArrayOf().ToArbitrary();
+    private static readonly Arbitrary<byte[][]> Steps = Gen.Choose(0, 11)
+        .Select(number => (byte)number)
+        .ArrayOf(4)
+        .ArrayOf()
+        .ToArbitrary();
 
     [Fact]
     public void Versions_conditions_retries_and_history_are_as_in_the_model() =>
@@ -59,13 +63,19 @@ public sealed class VarModelTests
 
     private static long? Condition(byte number) => number < 6 ? null : number - 6;
 
-    private static CommandEnvelope Command(byte[] step, VarName name, long index) => step[0] < 8
-        ? Make.Set(name.Scope.ToString(), name.Key, Value(index), Condition(step[2]))
-        : Make.Delete(name.Scope.ToString(), name.Key, Condition(step[2]));
+    private static CommandEnvelope Command(byte[] step, VarName name, long index) =>
+        step[0] < 8
+            ? Make.Set(name.Scope.ToString(), name.Key, Value(index), Condition(step[2]))
+            : Make.Delete(name.Scope.ToString(), name.Key, Condition(step[2]));
 
     private static string Value(long index) => $"{{\"made\":{index}}}";
 
-    private static (string Code, long Version) Expect(Dictionary<VarName, List<string?>> model, VarName name, byte[] step, long applied)
+    private static (string Code, long Version) Expect(
+        Dictionary<VarName, List<string?>> model,
+        VarName name,
+        byte[] step,
+        long applied
+    )
     {
         var history = model.TryGetValue(name, out var found) ? found : model[name] = [];
         var version = history.Count > 0 && history[^1] is not null ? history.Count : 0;
@@ -89,8 +99,11 @@ public sealed class VarModelTests
         foreach (var (name, history) in model.Where(item => item.Value.Count > 0))
         {
             Assert.Equal(history[^1], records.State.Vars.Find(name)?.Json);
-            var stored = records.Rows[Tables.VarHistory].Where(row => row.Key.EndsWith(":" + name, StringComparison.Ordinal))
-                .Select(row => VarRow.ReadVersion(row.Key, System.Text.Encoding.UTF8.GetString(row.Value))).OrderBy(item => item.Version);
+            var stored = records
+                .Rows[Tables.VarHistory]
+                .Where(row => row.Key.EndsWith(":" + name, StringComparison.Ordinal))
+                .Select(row => VarRow.ReadVersion(row.Key, System.Text.Encoding.UTF8.GetString(row.Value)))
+                .OrderBy(item => item.Version);
             Assert.Equal(history, stored.Select(item => item.Deleted ? null : item.Json));
         }
 

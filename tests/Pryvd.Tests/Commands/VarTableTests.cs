@@ -7,7 +7,13 @@ namespace Pryvd.Tests.Commands;
 /// <summary>M2: the variable table behaves like a sorted dictionary, after a bulk load and any later changes.</summary>
 public sealed class VarTableTests
 {
-    private static readonly VarScope[] Scopes = [VarScope.Cluster, VarScope.ForNode("n1"), VarScope.ForNode("n2"), VarScope.ForComponent("c")];
+    private static readonly VarScope[] Scopes =
+    [
+        VarScope.Cluster,
+        VarScope.ForNode("n1"),
+        VarScope.ForNode("n2"),
+        VarScope.ForComponent("c"),
+    ];
 
     private static readonly Gen<ExtraVar> AnyItem =
         from scope in Gen.Elements(Scopes)
@@ -20,38 +26,41 @@ public sealed class VarTableTests
         from many in Gen.Choose(0, 400)
         from loaded in AnyItem.ArrayOf(many)
         from later in AnyItem.ArrayOf()
-        select (loaded, later)).ToArbitrary();
+        select (loaded, later)
+    ).ToArbitrary();
 
     [Fact]
-    public void A_bulk_loaded_table_equals_one_built_entry_by_entry() => Prop.ForAll(Histories, history =>
-    {
-        var model = new SortedDictionary<VarName, ExtraVar>();
-        foreach (var item in history.Loaded)
-        {
-            model[item.Name] = item;
-        }
-
-        var table = VarTable.From([.. model.Values]);
-        RequireSame(model, table, inDepth: false);
-        foreach (var item in history.Later)
-        {
-            // Deleting an entry that is already marked as deleted removes it.
-            if (item.Deleted && model.TryGetValue(item.Name, out var old) && old.Deleted)
+    public void A_bulk_loaded_table_equals_one_built_entry_by_entry() =>
+        Prop.ForAll(Histories, history =>
             {
-                model.Remove(item.Name);
-                table = table.Remove(old);
-            }
-            else
-            {
-                model[item.Name] = item;
-                table = table.Put(item);
-            }
+                var model = new SortedDictionary<VarName, ExtraVar>();
+                foreach (var item in history.Loaded)
+                {
+                    model[item.Name] = item;
+                }
 
-            RequireSame(model, table, inDepth: false);
-        }
+                var table = VarTable.From([.. model.Values]);
+                RequireSame(model, table, inDepth: false);
+                foreach (var item in history.Later)
+                {
+                    // Deleting an entry that is already marked as deleted removes it.
+                    if (item.Deleted && model.TryGetValue(item.Name, out var old) && old.Deleted)
+                    {
+                        model.Remove(item.Name);
+                        table = table.Remove(old);
+                    }
+                    else
+                    {
+                        model[item.Name] = item;
+                        table = table.Put(item);
+                    }
 
-        RequireSame(model, table, inDepth: true);
-    }).QuickCheckThrowOnFailure();
+                    RequireSame(model, table, inDepth: false);
+                }
+
+                RequireSame(model, table, inDepth: true);
+            })
+            .QuickCheckThrowOnFailure();
 
     [Theory]
     [InlineData(1)]
@@ -92,10 +101,15 @@ public sealed class VarTableTests
     private static void RequireSame(SortedDictionary<VarName, ExtraVar> model, VarTable table, bool inDepth)
     {
         var active = model.Values.Where(item => !item.Deleted).ToList();
-        var oldest = model.Values.Where(item => item.Deleted).OrderBy(item => item.Index.Value).ThenBy(item => item.Name).FirstOrDefault();
+        var oldest = model
+            .Values.Where(item => item.Deleted)
+            .OrderBy(item => item.Index.Value)
+            .ThenBy(item => item.Name)
+            .FirstOrDefault();
         Assert.Equal(
             (active.Count, model.Count - active.Count, model.Values.Sum(item => (long)item.Size), oldest),
-            (table.Count, table.DeletedCount, table.Size, table.OldestDeleted));
+            (table.Count, table.DeletedCount, table.Size, table.OldestDeleted)
+        );
         if (inDepth)
         {
             Assert.Equal(active, table.All());

@@ -16,8 +16,14 @@ public sealed class DevFolderTests : IDisposable
     {
         var home = _folder.In("home");
         Directory.CreateDirectory(home);
-        Assert.Equal((Path.Combine(home, ".local/state/pryvd-dev"), "/var/lib/pryvd-dev", "/state/pryvd-dev"),
-            (DevFolder.Default(null, home, isRoot: false), DevFolder.Default("", home, isRoot: true), DevFolder.Default("/state", home, isRoot: true)));
+        Assert.Equal(
+            (Path.Combine(home, ".local/state/pryvd-dev"), "/var/lib/pryvd-dev", "/state/pryvd-dev"),
+            (
+                DevFolder.Default(null, home, isRoot: false),
+                DevFolder.Default("", home, isRoot: true),
+                DevFolder.Default("/state", home, isRoot: true)
+            )
+        );
 
         var existing = Directory.CreateDirectory(Path.Combine(home, ".local/state/pryvd-dev")).FullName;
         Assert.Equal(existing, DevFolder.Default(null, home, isRoot: true));
@@ -25,12 +31,18 @@ public sealed class DevFolderTests : IDisposable
 
     [Fact]
     public void Without_a_home_directory_the_current_directory_is_not_used() =>
-        Assert.Contains("pryvd dev --data-dir PATH", Assert.Throws<DevException>(() => DevFolder.Default(null, _folder.In("nowhere"), isRoot: false)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "pryvd dev --data-dir PATH",
+            Assert.Throws<DevException>(() => DevFolder.Default(null, _folder.In("nowhere"), isRoot: false)).Message,
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void A_folder_created_by_root_is_traversable_and_a_closed_parent_is_reported()
     {
-        var above = Directory.CreateDirectory(_folder.In("above"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;
+        var above = Directory
+            .CreateDirectory(_folder.In("above"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute)
+            .FullName;
         var made = Path.Combine(above, "dev");
         DevFolder.Create(made, isRoot: true);
         Assert.NotNull(DevFolder.FindInaccessible(made));
@@ -65,7 +77,11 @@ public sealed class DevFolderTests : IDisposable
             var run = await CliRun.RunAsync(null, "dev", "--data-dir", folder.Path, "--reset");
 
             Assert.Equal(ExitCode.Conflict, run.ExitCode);
-            Assert.Contains($"is running with the data in {folder.Path}, as process {Environment.ProcessId}", run.Error.ToString(), StringComparison.Ordinal);
+            Assert.Contains(
+                $"is running with the data in {folder.Path}, as process {Environment.ProcessId}",
+                run.Error.ToString(),
+                StringComparison.Ordinal
+            );
             Assert.True(Directory.Exists(folder.In("n1")));
         }
 

@@ -17,7 +17,12 @@ public sealed class InventoryTests
     public void A_machine_that_the_list_no_longer_names_is_missing_until_it_is_named_again()
     {
         var less = After(_known, ["n2"]);
-        Assert.Equal(("n1", Now), Assert.Single(less.Machines.Values, machine => machine.IsMissing) is var missing ? (missing.Name, missing.MissingMs) : default);
+        Assert.Equal(
+            ("n1", Now),
+            Assert.Single(less.Machines.Values, machine => machine.IsMissing) is var missing
+                ? (missing.Name, missing.MissingMs)
+                : default
+        );
         Assert.Equal(Now, After(less, ["n2"], Now + Day).Machines["n1"].MissingMs);
 
         Assert.True(After(less, ["n1", "n2"]).HasSameContent(_known));
@@ -37,9 +42,17 @@ public sealed class InventoryTests
     [Fact]
     public void A_list_with_an_error_adds_machines_but_removes_none()
     {
-        var after = Inventory.Merge(_known, new DiscoveryResult([new Machine("n3", "", TagSet.Empty)], "line 1 is odd"), _ => false, Now);
+        var after = Inventory.Merge(
+            _known,
+            new DiscoveryResult([new Machine("n3", "", TagSet.Empty)], "line 1 is odd"),
+            _ => false,
+            Now
+        );
 
-        Assert.Equal(["n1", "n2", "n3"], after.Machines.Values.Where(machine => !machine.IsMissing).Select(machine => machine.Name));
+        Assert.Equal(
+            ["n1", "n2", "n3"],
+            after.Machines.Values.Where(machine => !machine.IsMissing).Select(machine => machine.Name)
+        );
         Assert.Equal("line 1 is odd", after.Error);
     }
 
@@ -54,21 +67,33 @@ public sealed class InventoryTests
     }
 
     [Fact]
-    public void Listed_machines_take_priority_over_missing_ones_at_the_limit() => Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
-    {
-        var random = new Random(seed);
-        var known = MachineSource.Empty("hosts");
-        for (var round = 0; round < 5; round++)
-        {
-            string[] names = [.. Enumerable.Range(random.Next(9_000), random.Next(1, MachineSource.MaxMachines)).Select(number => $"m{number}")];
-            known = After(known, names, Now + round);
+    public void Listed_machines_take_priority_over_missing_ones_at_the_limit() =>
+        Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
+            {
+                var random = new Random(seed);
+                var known = MachineSource.Empty("hosts");
+                for (var round = 0; round < 5; round++)
+                {
+                    string[] names =
+                    [
+                        .. Enumerable
+                            .Range(random.Next(9_000), random.Next(1, MachineSource.MaxMachines))
+                            .Select(number => $"m{number}"),
+                    ];
+                    known = After(known, names, Now + round);
 
-            Assert.InRange(known.Machines.Count, names.Length, MachineSource.MaxMachines);
-            Assert.Equal(names.Order(StringComparer.Ordinal), known.Machines.Values.Where(machine => !machine.IsMissing).Select(machine => machine.Name));
-        }
-    }).Check(Config.QuickThrowOnFailure.WithMaxTest(10));
+                    Assert.InRange(known.Machines.Count, names.Length, MachineSource.MaxMachines);
+                    Assert.Equal(
+                        names.Order(StringComparer.Ordinal),
+                        known.Machines.Values.Where(machine => !machine.IsMissing).Select(machine => machine.Name)
+                    );
+                }
+            })
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(10));
 
-    private static MachineSource After(MachineSource known, string[] names, long now = Now) => Inventory.Merge(known, Listed(names), _ => false, now);
+    private static MachineSource After(MachineSource known, string[] names, long now = Now) =>
+        Inventory.Merge(known, Listed(names), _ => false, now);
 
-    private static DiscoveryResult Listed(string[] names) => new([.. names.Select(name => new Machine(name, "10.0.0.1", TagSet.Empty))], "");
+    private static DiscoveryResult Listed(string[] names) =>
+        new([.. names.Select(name => new Machine(name, "10.0.0.1", TagSet.Empty))], "");
 }

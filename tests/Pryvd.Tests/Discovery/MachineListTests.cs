@@ -18,18 +18,25 @@ public sealed class MachineListTests
     public void A_list_is_read_as_editors_save_it(string encoding, string lineEnd)
     {
         var text = Encoding.GetEncoding(encoding);
-        var listing = MachineList.Read([.. text.Preamble, .. text.GetBytes(Plain.Replace("\n", "  " + lineEnd, StringComparison.Ordinal))]);
+        var listing = MachineList.Read([
+            .. text.Preamble,
+            .. text.GetBytes(Plain.Replace("\n", "  " + lineEnd, StringComparison.Ordinal)),
+        ]);
 
         Assert.Equal("", listing.Error);
         Assert.Equal(["n1 10.0.0.1 disk=ssd,rack=r1", "n2 10.0.0.2 ", "n3  rack=r2=b", "n4  "], listing.Machines.Select(Show));
     }
 
     [Theory]
-    [InlineData("""[{"name": "n1", "address": "10.0.0.1", "tags": {"disk": "ssd", "rack": 1}}, {"name": "n2", "address": null}, "n3"]""")]
-    [InlineData("""
-         [ {"name": "n1", "more": [1], "address": "10.0.0.1", "tags": {"disk": "ssd", "rack": 1}}, // made by hand
-           {"name": "n2"}, {"name": "n3", "tags": null}, ]
-        """)]
+    [InlineData(
+        """[{"name": "n1", "address": "10.0.0.1", "tags": {"disk": "ssd", "rack": 1}}, {"name": "n2", "address": null}, "n3"]"""
+    )]
+    [InlineData(
+        """
+             [ {"name": "n1", "more": [1], "address": "10.0.0.1", "tags": {"disk": "ssd", "rack": 1}}, // made by hand
+               {"name": "n2"}, {"name": "n3", "tags": null}, ]
+            """
+    )]
     public void JSON_lists_objects_or_names(string json)
     {
         var listing = Read(json);
@@ -41,7 +48,8 @@ public sealed class MachineListTests
     [Theory]
     [InlineData("N1\nDB-2 10.0.0.2")]
     [InlineData("""["N1", {"name": "DB-2", "address": "10.0.0.2"}]""")]
-    public void Names_are_lowercased_as_in_a_join(string text) => Assert.Equal(["n1  ", "db-2 10.0.0.2 "], Read(text).Machines.Select(Show));
+    public void Names_are_lowercased_as_in_a_join(string text) =>
+        Assert.Equal(["n1  ", "db-2 10.0.0.2 "], Read(text).Machines.Select(Show));
 
     [Theory]
     [InlineData("n1 10.0.0.1 ssd\nn2", "line 1 has 'ssd'")]
@@ -85,23 +93,33 @@ public sealed class MachineListTests
     [Fact]
     public void A_long_list_ends_with_a_whole_line()
     {
-        var listing = Read(string.Join('\n', Enumerable.Range(0, 4_000).Select(number => $"m{number} 10.0.0.1 note={new string('x', 250)}{number}")));
+        var listing = Read(
+            string.Join(
+                '\n',
+                Enumerable.Range(0, 4_000).Select(number => $"m{number} 10.0.0.1 note={new string('x', 250)}{number}")
+            )
+        );
 
         Assert.InRange(listing.Machines.Count, 3_000, 3_999);
-        Assert.All(listing.Machines, machine => Assert.EndsWith("x" + machine.Name[1..], machine.Tags.Items["note"], StringComparison.Ordinal));
+        Assert.All(listing.Machines, machine =>
+            Assert.EndsWith("x" + machine.Name[1..], machine.Tags.Items["note"], StringComparison.Ordinal)
+        );
         Assert.Contains("too long", listing.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Any_bytes_give_valid_machines_or_an_error() => Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), ArbMap.Default.ArbFor<bool>(), (bytes, isJson) =>
-    {
-        var listing = MachineList.Read(isJson ? [(byte)'[', .. bytes] : bytes);
+    public void Any_bytes_give_valid_machines_or_an_error() =>
+        Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), ArbMap.Default.ArbFor<bool>(), (bytes, isJson) =>
+            {
+                var listing = MachineList.Read(isJson ? [(byte)'[', .. bytes] : bytes);
 
-        Assert.All(listing.Machines, machine => Assert.Null(machine.Validate()));
-        Assert.Equal(listing.Machines.Count, listing.Machines.DistinctBy(machine => machine.Name).Count());
-    }).QuickCheckThrowOnFailure();
+                Assert.All(listing.Machines, machine => Assert.Null(machine.Validate()));
+                Assert.Equal(listing.Machines.Count, listing.Machines.DistinctBy(machine => machine.Name).Count());
+            })
+            .QuickCheckThrowOnFailure();
 
     private static DiscoveryResult Read(string text) => MachineList.Read(Encoding.UTF8.GetBytes(text));
 
-    private static string Show(Machine machine) => $"{machine.Name} {machine.Address} {string.Join(",", machine.Tags.Items.Select(tag => $"{tag.Key}={tag.Value}"))}";
+    private static string Show(Machine machine) =>
+        $"{machine.Name} {machine.Address} {string.Join(",", machine.Tags.Items.Select(tag => $"{tag.Key}={tag.Value}"))}";
 }

@@ -56,13 +56,29 @@ internal sealed class NameServer : IDisposable
         foreach (var (host, port) in isKnown ? _records : [])
         {
             var target = Labels(host);
-            answer.AddRange([.. Short(PointerToQuestion), .. Short(Srv), .. Short(Internet), 0, 0, 0, 60, .. Short((short)(6 + target.Length)), 0, 0, 0, 0, .. Short((short)port), .. target]);
+            answer.AddRange([
+                .. Short(PointerToQuestion),
+                .. Short(Srv),
+                .. Short(Internet),
+                0,
+                0,
+                0,
+                60,
+                .. Short((short)(6 + target.Length)),
+                0,
+                0,
+                0,
+                0,
+                .. Short((short)port),
+                .. target,
+            ]);
         }
 
         return [.. answer];
     }
 
-    private static byte[] Labels(string name) => [.. name.Split('.').SelectMany(label => Encoding.ASCII.GetBytes(label).Prepend((byte)label.Length)), 0];
+    private static byte[] Labels(string name) =>
+        [.. name.Split('.').SelectMany(label => Encoding.ASCII.GetBytes(label).Prepend((byte)label.Length)), 0];
 
     private static byte[] Short(short value)
     {

@@ -23,7 +23,8 @@ public sealed class PollScheduleTests
         Assert.Equal(["a", "b"], At(25));
         Assert.Empty(schedule.TakeDue([], TimeSpan.FromSeconds(1_000)));
 
-        IEnumerable<string> At(int seconds) => schedule.TakeDue(sources, TimeSpan.FromSeconds(seconds)).Select(source => source.Name);
+        IEnumerable<string> At(int seconds) =>
+            schedule.TakeDue(sources, TimeSpan.FromSeconds(seconds)).Select(source => source.Name);
     }
 
     [Fact]
@@ -37,20 +38,22 @@ public sealed class PollScheduleTests
     }
 
     [Fact]
-    public void A_source_is_polled_once_per_interval_however_often_the_schedule_is_checked() => Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), steps =>
-    {
-        var (schedule, now, pollTimes) = (new PollSchedule(), 0, new List<int>());
-        foreach (var step in steps)
-        {
-            now += step % 8;
-            if (schedule.TakeDue([Source("a", 10)], TimeSpan.FromSeconds(now)).Count > 0)
+    public void A_source_is_polled_once_per_interval_however_often_the_schedule_is_checked() =>
+        Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), steps =>
             {
-                pollTimes.Add(now);
-            }
-        }
+                var (schedule, now, pollTimes) = (new PollSchedule(), 0, new List<int>());
+                foreach (var step in steps)
+                {
+                    now += step % 8;
+                    if (schedule.TakeDue([Source("a", 10)], TimeSpan.FromSeconds(now)).Count > 0)
+                    {
+                        pollTimes.Add(now);
+                    }
+                }
 
-        Assert.All(pollTimes.Zip(pollTimes.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, 10, 17));
-    }).QuickCheckThrowOnFailure();
+                Assert.All(pollTimes.Zip(pollTimes.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, 10, 17));
+            })
+            .QuickCheckThrowOnFailure();
 
     internal static SourceSetting Source(string name, int seconds) =>
         SourceJson.Read(name, $$"""{"file": "/etc/{{name}}", "every": "{{seconds}}s"}""", version: 1);

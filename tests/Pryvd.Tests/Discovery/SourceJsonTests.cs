@@ -10,15 +10,33 @@ public sealed class SourceJsonTests
 {
     [Theory]
     [InlineData("""{"file": "/etc/pryvd/machines"}""", SourceKind.File, "/etc/pryvd/machines", 60_000)]
-    [InlineData("""{"http": "https://inventory.example/machines", "every": "5m"}""", SourceKind.Http, "https://inventory.example/machines", 300_000)]
-    [InlineData("""{"dns": "_pryvd._tcp.example.com", "server": "127.0.0.1:8600", "every": "1s"}""", SourceKind.Dns, "_pryvd._tcp.example.com", 1_000)]
-    [InlineData("""{"command": ["/usr/bin/machines", "--dc", ""], "every": "7d"}""", SourceKind.Command, "/usr/bin/machines --dc ", 604_800_000)]
+    [InlineData(
+        """{"http": "https://inventory.example/machines", "every": "5m"}""",
+        SourceKind.Http,
+        "https://inventory.example/machines",
+        300_000
+    )]
+    [InlineData(
+        """{"dns": "_pryvd._tcp.example.com", "server": "127.0.0.1:8600", "every": "1s"}""",
+        SourceKind.Dns,
+        "_pryvd._tcp.example.com",
+        1_000
+    )]
+    [InlineData(
+        """{"command": ["/usr/bin/machines", "--dc", ""], "every": "7d"}""",
+        SourceKind.Command,
+        "/usr/bin/machines --dc ",
+        604_800_000
+    )]
     public void A_source_has_a_location_and_an_interval(string json, SourceKind kind, string location, int everyMs)
     {
         Assert.Null(SourceJson.Validate(json));
         var source = SourceJson.Read("x", json, 3);
 
-        Assert.Equal((kind, location, everyMs, 3L), (source.Kind, string.Join(' ', source.Location), source.IntervalMs, source.Version));
+        Assert.Equal(
+            (kind, location, everyMs, 3L),
+            (source.Kind, string.Join(' ', source.Location), source.IntervalMs, source.Version)
+        );
     }
 
     [Theory]
@@ -44,17 +62,20 @@ public sealed class SourceJsonTests
     [InlineData("""{"file": "/a", "commission": [{"tags": {"a b": "1"}}]}""", "tag 'a b' is not valid")]
     [InlineData("{\"file\": \"/\\ud800\"}", "not valid Unicode")]
     [InlineData("{\"\\ud800\": \"/\"}", "not valid Unicode")]
-    public void An_invalid_source_is_rejected_with_the_reason(string json, string error) => Assert.Contains(error, SourceJson.Validate(json), StringComparison.Ordinal);
+    public void An_invalid_source_is_rejected_with_the_reason(string json, string error) =>
+        Assert.Contains(error, SourceJson.Validate(json), StringComparison.Ordinal);
 
     [Fact]
-    public void Any_source_that_passes_validation_can_be_read() => Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
-    {
-        var json = Value(new Random(seed), 0);
-        if (SourceJson.Validate(json) is null)
-        {
-            Assert.Equal("x", SourceJson.Read("x", json, 1).Name);
-        }
-    }).Check(Config.QuickThrowOnFailure.WithMaxTest(5_000));
+    public void Any_source_that_passes_validation_can_be_read() =>
+        Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
+            {
+                var json = Value(new Random(seed), 0);
+                if (SourceJson.Validate(json) is null)
+                {
+                    Assert.Equal("x", SourceJson.Read("x", json, 1).Name);
+                }
+            })
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(5_000));
 
     [Theory]
     [InlineData("web-*", "", "web-1", true)]
@@ -70,12 +91,36 @@ public sealed class SourceJsonTests
     [InlineData("", "role=db", "x", false)]
     [InlineData("", "", "x", true)]
     public void A_rule_matches_by_name_and_tag(string name, string tag, string machine, bool fits) =>
-        Assert.Equal(fits, new CommissionRule(name, tag, "", TagSet.Empty).Matches(new Machine(machine, "", TagSet.From([KeyValuePair.Create("role", "web")]))));
+        Assert.Equal(
+            fits,
+            new CommissionRule(name, tag, "", TagSet.Empty).Matches(
+                new Machine(machine, "", TagSet.From([KeyValuePair.Create("role", "web")]))
+            )
+        );
 
     /// <summary>Generates random JSON from the keys and values of a source, mostly in the wrong positions.</summary>
     private static string Value(Random random, int depth)
     {
-        string[] tokens = ["file", "http", "dns", "command", "server", "every", "commission", "name", "tag", "group", "tags", "/etc/x", "http://x", "1m", "x.y", "*", ""];
+        string[] tokens =
+        [
+            "file",
+            "http",
+            "dns",
+            "command",
+            "server",
+            "every",
+            "commission",
+            "name",
+            "tag",
+            "group",
+            "tags",
+            "/etc/x",
+            "http://x",
+            "1m",
+            "x.y",
+            "*",
+            "",
+        ];
         string Word() => JsonSerializer.Serialize(tokens[random.Next(tokens.Length)]);
         var kind = depth switch
         {
@@ -88,7 +133,8 @@ public sealed class SourceJsonTests
             0 => Word(),
             1 => random.Next(2) == 0 ? "null" : "7",
             2 => $"[{string.Join(",", Enumerable.Range(0, random.Next(3)).Select(_ => Value(random, depth + 1)))}]",
-            _ => $"{{{string.Join(",", Enumerable.Range(0, random.Next(4)).Select(_ => $"{Word()}:{Value(random, depth + 1)}"))}}}",
+            _ =>
+                $"{{{string.Join(",", Enumerable.Range(0, random.Next(4)).Select(_ => $"{Word()}:{Value(random, depth + 1)}"))}}}",
         };
     }
 }

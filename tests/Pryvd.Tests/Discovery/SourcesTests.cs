@@ -42,17 +42,35 @@ public sealed class SourcesTests : IAsyncLifetime
         }
 
         var sources = new Sources(Run) { QueryTimeout = TimeSpan.FromMilliseconds(200) };
-        Assert.Contains("no answer within 0.2 s", (await sources.QueryAsync(Source("file", path), CancellationToken.None)).Error, StringComparison.Ordinal);
-        Assert.Contains("no answer within 0.2 s", (await sources.QueryAsync(Source("file", path), CancellationToken.None)).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "no answer within 0.2 s",
+            (await sources.QueryAsync(Source("file", path), CancellationToken.None)).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "no answer within 0.2 s",
+            (await sources.QueryAsync(Source("file", path), CancellationToken.None)).Error,
+            StringComparison.Ordinal
+        );
 
         await File.WriteAllTextAsync(path, Machines);
-        await Api.Within.UntilAsync(async () => Names(await sources.QueryAsync(Source("file", path), CancellationToken.None)) is ["n1", "n2"]);
+        await Api.Within.UntilAsync(async () =>
+            Names(await sources.QueryAsync(Source("file", path), CancellationToken.None)) is ["n1", "n2"]
+        );
     }
 
     [Fact]
     public async Task A_web_server_is_queried()
     {
-        using var server = WebServer(context => Reply(context, context.Request.Url!.AbsolutePath == "/machines" ? 200 : 404, """[{"name": "n1", "address": "10.0.0.1"}, "n2"]"""), out var address);
+        using var server = WebServer(
+            context =>
+                Reply(
+                    context,
+                    context.Request.Url!.AbsolutePath == "/machines" ? 200 : 404,
+                    """[{"name": "n1", "address": "10.0.0.1"}, "n2"]"""
+                ),
+            out var address
+        );
 
         Assert.Equal(["n1", "n2"], Names(await Query("http", address + "machines")));
         Assert.Contains("404", (await Query("http", address + "other")).Error, StringComparison.Ordinal);
@@ -66,7 +84,10 @@ public sealed class SourcesTests : IAsyncLifetime
     {
         using var server = WebServer(context => context.Response.OutputStream.Write("n1\n"u8), out var address);
 
-        var listing = await new Sources(Run) { QueryTimeout = TimeSpan.FromMilliseconds(500) }.QueryAsync(Source("http", address), CancellationToken.None);
+        var listing = await new Sources(Run) { QueryTimeout = TimeSpan.FromMilliseconds(500) }.QueryAsync(
+            Source("http", address),
+            CancellationToken.None
+        );
 
         Assert.Empty(listing.Machines);
         Assert.Contains("no answer within 0.5 s", listing.Error, StringComparison.Ordinal);
@@ -78,11 +99,22 @@ public sealed class SourcesTests : IAsyncLifetime
         using var server = new NameServer("_pryvd._tcp.example.test", ("n2.example.test", 7411), ("n1.example.test", 7412));
 
         var found = await QueryDns("_pryvd._tcp.example.test", server.Address);
-        Assert.Equal([("n1", "n1.example.test:7412"), ("n2", "n2.example.test:7411")], found.Machines.Select(machine => (machine.Name, machine.Address)));
+        Assert.Equal(
+            [("n1", "n1.example.test:7412"), ("n2", "n2.example.test:7411")],
+            found.Machines.Select(machine => (machine.Name, machine.Address))
+        );
         Assert.Equal("", found.Error);
         Assert.NotEmpty((await QueryDns("_other._tcp.example.test", server.Address)).Error);
-        Assert.Contains("is not a valid DNS name", (await QueryDns(new string('a', 64) + ".test", server.Address)).Error, StringComparison.Ordinal);
-        Assert.Contains("is not a valid name server", (await QueryDns("_pryvd._tcp.example.test", "ns1")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "is not a valid DNS name",
+            (await QueryDns(new string('a', 64) + ".test", server.Address)).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "is not a valid name server",
+            (await QueryDns("_pryvd._tcp.example.test", "ns1")).Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -107,10 +139,16 @@ public sealed class SourcesTests : IAsyncLifetime
     public async Task A_command_lists_machines_on_its_output(string script, string error, string names)
     {
         var program = Path.Combine(_lab.Folder, "machines.sh");
-        await File.WriteAllTextAsync(program, "#!/bin/sh\n" + script.Replace("yes machine", "yes machine | head -c 300000", StringComparison.Ordinal) + "\n");
+        await File.WriteAllTextAsync(
+            program,
+            "#!/bin/sh\n" + script.Replace("yes machine", "yes machine | head -c 300000", StringComparison.Ordinal) + "\n"
+        );
         File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
 
-        var listing = await new Sources(Run) { QueryTimeout = TimeSpan.FromSeconds(error == "was killed" ? 1 : 20) }.QueryAsync(Source("command", program), CancellationToken.None);
+        var listing = await new Sources(Run) { QueryTimeout = TimeSpan.FromSeconds(error == "was killed" ? 1 : 20) }.QueryAsync(
+            Source("command", program),
+            CancellationToken.None
+        );
 
         Assert.Equal(names, string.Join(",", Names(listing)));
         Assert.Contains(error, listing.Error, StringComparison.Ordinal);
@@ -127,17 +165,24 @@ public sealed class SourcesTests : IAsyncLifetime
         Assert.Contains("could not be run", (await Query("command", "/no/such/program")).Error, StringComparison.Ordinal);
     }
 
-    private Task<(string Output, string? Problem)> Run(IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel) =>
-        HostCommand.RunAsync(_lab.Driver, command, timeout, maxOutput, cancel);
+    private Task<(string Output, string? Problem)> Run(
+        IReadOnlyList<string> command,
+        TimeSpan timeout,
+        int maxOutput,
+        CancellationToken cancel
+    ) => HostCommand.RunAsync(_lab.Driver, command, timeout, maxOutput, cancel);
 
-    private Task<DiscoveryResult> Query(string kind, string location) => new Sources(Run).QueryAsync(Source(kind, location), CancellationToken.None);
+    private Task<DiscoveryResult> Query(string kind, string location) =>
+        new Sources(Run).QueryAsync(Source(kind, location), CancellationToken.None);
 
-    private Task<DiscoveryResult> QueryDns(string name, string server) => new Sources(Run).QueryAsync(DnsSource(name, server), CancellationToken.None);
+    private Task<DiscoveryResult> QueryDns(string name, string server) =>
+        new Sources(Run).QueryAsync(DnsSource(name, server), CancellationToken.None);
 
     private static SourceSetting Source(string kind, string location) =>
         SourceJson.Read("x", kind == "command" ? $$"""{"command": ["{{location}}"]}""" : $$"""{"{{kind}}": "{{location}}"}""", 1);
 
-    private static SourceSetting DnsSource(string name, string server) => SourceJson.Read("x", $$"""{"dns": "{{name}}", "server": "{{server}}"}""", 1);
+    private static SourceSetting DnsSource(string name, string server) =>
+        SourceJson.Read("x", $$"""{"dns": "{{name}}", "server": "{{server}}"}""", 1);
 
     private static string[] Names(DiscoveryResult listing) => [.. listing.Machines.Select(machine => machine.Name)];
 

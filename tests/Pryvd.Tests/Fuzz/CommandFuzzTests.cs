@@ -16,23 +16,26 @@ public sealed class CommandFuzzTests
 
     [Fact]
     public Task Any_bytes_in_any_entry_are_applied_or_refused_alike_by_two_nodes() => FuzzRuns.EachAsync(12, random =>
-    {
-        using var here = new Folder();
-        using var there = new Folder();
-        using var one = StateStore.Open(here.Path);
-        using var other = StateStore.Open(there.Path);
-        var log = RandomLog.Generate(random.Next(), Length).Select((entry, i) => i > 0 && random.Next(3) == 0 ? Garbled(entry, random) : entry).ToList();
-        var applied = one.ApplyBatch(log);
-        Assert.Null(applied.Stopped);
-        Assert.Empty(applied.Faults);
-        foreach (var entry in log)
         {
-            other.ApplyBatch([entry]);
-        }
+            using var here = new Folder();
+            using var there = new Folder();
+            using var one = StateStore.Open(here.Path);
+            using var other = StateStore.Open(there.Path);
+            var log = RandomLog
+                .Generate(random.Next(), Length)
+                .Select((entry, i) => i > 0 && random.Next(3) == 0 ? Garbled(entry, random) : entry)
+                .ToList();
+            var applied = one.ApplyBatch(log);
+            Assert.Null(applied.Stopped);
+            Assert.Empty(applied.Faults);
+            foreach (var entry in log)
+            {
+                other.ApplyBatch([entry]);
+            }
 
-        Assert.Equal(one.Digest, other.Digest);
-        Assert.Equal(one.Digest, one.RecomputeDigest());
-    });
+            Assert.Equal(one.Digest, other.Digest);
+            Assert.Equal(one.Digest, one.RecomputeDigest());
+        });
 
     /// <summary>
     /// Mutates an entry. If the result still parses, it may mix the fields of different commands and gets extreme values.
@@ -57,6 +60,9 @@ public sealed class CommandFuzzTests
             // The bytes are not a command at all. The store must tolerate that too.
         }
 
-        return Make.Raw(entry.Index.Value, bytes) with { Kind = entry.Kind };
+        return Make.Raw(entry.Index.Value, bytes) with
+        {
+            Kind = entry.Kind,
+        };
     }
 }

@@ -26,10 +26,10 @@ internal static class FuzzRuns
     }
 
     public static Task EachAsync(int seeds, Action<Random> run) => EachAsync(seeds, random =>
-    {
-        run(random);
-        return Task.CompletedTask;
-    });
+        {
+            run(random);
+            return Task.CompletedTask;
+        });
 
     private static async Task OneAsync(int seed, Func<Random, Task> run)
     {

@@ -46,7 +46,9 @@ public sealed class HostileMemberTests
     {
         var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;
-        await session.Runner.ChangeAsync([new MemberChange.Put(new Member(Hostile, session.NodeId, "127.0.0.1:1", MemberRole.Learner))]);
+        await session.Runner.ChangeAsync([
+            new MemberChange.Put(new Member(Hostile, session.NodeId, "127.0.0.1:1", MemberRole.Learner)),
+        ]);
         return node;
     }
 
@@ -80,7 +82,10 @@ public sealed class HostileMemberTests
     /// <summary>Sends a few messages over one link and returns them for the failure message.</summary>
     private static async Task<IReadOnlyList<Message>> SendAsync(MemberSession session, string address, Random random)
     {
-        var messages = Enumerable.Range(0, random.Next(1, 6)).Select(_ => HostileMessages.Next(random, Hostile, session)).ToList();
+        var messages = Enumerable
+            .Range(0, random.Next(1, 6))
+            .Select(_ => HostileMessages.Next(random, Hostile, session))
+            .ToList();
         await using var link = await TestLink.OpenAsync(session, address);
         Assert.Equal(0, (await link.AnswerAsync()).Status);
         await link.SendAsync(messages.Select(m => Bytes(m, random)));

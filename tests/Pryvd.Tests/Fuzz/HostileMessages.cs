@@ -34,7 +34,9 @@ internal static class HostileMessages
         var fits = random.Next(2) == 0;
         var previous = fits ? new LogPosition(session.Runner.Status.Last.Index, session.Term) : Position(random, session);
         term = fits ? session.Term.Next() : term;
-        var entries = Enumerable.Range(1, random.Next(4)).Select(i => new Entry(previous.Index + i, TermOf(random, term), (EntryKind)random.Next(3), Data(random)));
+        var entries = Enumerable
+            .Range(1, random.Next(4))
+            .Select(i => new Entry(previous.Index + i, TermOf(random, term), (EntryKind)random.Next(3), Data(random)));
         return new Message.Append(from, to, term, previous, Index(random, session), [.. entries]);
     }
 
@@ -55,22 +57,27 @@ internal static class HostileMessages
     /// <summary>Higher terms are legal and only cause an election.</summary>
     private static Term TermOf(Random random, Term now) => new(Math.Max(0, now.Value + random.Next(-2, 3)));
 
-    private static LogPosition Position(Random random, MemberSession session) => new(Index(random, session), TermOf(random, session.Term));
+    private static LogPosition Position(Random random, MemberSession session) =>
+        new(Index(random, session), TermOf(random, session.Term));
 
-    private static LogIndex Index(Random random, MemberSession session) => new(random.Next(6) switch
-    {
-        0 => 0,
-        1 => Math.Max(0, session.Commit.Value - random.Next(3)),
-        2 => session.Commit.Value + random.Next(4),
-        3 => long.MaxValue - random.Next(3),
-        4 => random.NextInt64(long.MaxValue),
-        _ => session.Runner.Status.Last.Index.Value,
-    });
+    private static LogIndex Index(Random random, MemberSession session) =>
+        new(
+            random.Next(6) switch
+            {
+                0 => 0,
+                1 => Math.Max(0, session.Commit.Value - random.Next(3)),
+                2 => session.Commit.Value + random.Next(4),
+                3 => long.MaxValue - random.Next(3),
+                4 => random.NextInt64(long.MaxValue),
+                _ => session.Runner.Status.Last.Index.Value,
+            }
+        );
 
-    private static long Number(Random random) => random.Next(3) switch
-    {
-        0 => random.Next(4),
-        1 => long.MaxValue - random.Next(3),
-        _ => random.NextInt64(long.MaxValue),
-    };
+    private static long Number(Random random) =>
+        random.Next(3) switch
+        {
+            0 => random.Next(4),
+            1 => long.MaxValue - random.Next(3),
+            _ => random.NextInt64(long.MaxValue),
+        };
 }

@@ -20,12 +20,21 @@ internal static class Mutated
         var length = random.Next(1, Math.Min(64, bytes.Length - at) + 1);
         switch (random.Next(6))
         {
-            case 0: return bytes[..at];
-            case 1: return [.. bytes[..at], .. bytes[(at + length)..]];
-            case 2: return [.. bytes[..at], .. bytes.AsSpan(at, length), .. bytes[at..]];
-            case 3: random.NextBytes(bytes.AsSpan(at, length)); return bytes;
-            case 4: bytes.AsSpan(at, length).Fill((byte)(random.Next(2) * 255)); return bytes;
-            default: bytes[at] ^= (byte)(1 << random.Next(8)); return bytes;
+            case 0:
+                return bytes[..at];
+            case 1:
+                return [.. bytes[..at], .. bytes[(at + length)..]];
+            case 2:
+                return [.. bytes[..at], .. bytes.AsSpan(at, length), .. bytes[at..]];
+            case 3:
+                random.NextBytes(bytes.AsSpan(at, length));
+                return bytes;
+            case 4:
+                bytes.AsSpan(at, length).Fill((byte)(random.Next(2) * 255));
+                return bytes;
+            default:
+                bytes[at] ^= (byte)(1 << random.Next(8));
+                return bytes;
         }
     }
 }

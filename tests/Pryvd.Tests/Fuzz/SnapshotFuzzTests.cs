@@ -88,7 +88,8 @@ public sealed class SnapshotFuzzTests : IDisposable
             4 => $"INSERT INTO {table} VALUES ('zz{random.Next()}', '{{}}')",
             5 => $"UPDATE {table} SET value = x'00ff'",
             6 => $"PRAGMA user_version = {random.Next(-3, 9)}",
-            7 => $"UPDATE applied SET {new[] { "digest = 'x'", "events_pruned_to = '?'", "log_index = -1", "term = -5" }[random.Next(4)]}",
+            7 =>
+                $"UPDATE applied SET {new[] { "digest = 'x'", "events_pruned_to = '?'", "log_index = -1", "term = -5" }[random.Next(4)]}",
             _ => "DELETE FROM applied",
         };
     }

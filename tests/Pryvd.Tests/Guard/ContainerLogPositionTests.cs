@@ -17,15 +17,29 @@ public sealed class ContainerLogPositionTests : IDisposable
     [Fact]
     public void Entries_of_a_second_are_counted_where_the_engine_gives_no_finer_time()
     {
-        Assert.Equal([true, true, true], Accepted("2026-01-31T14:00:01+02:00", "2026-01-31T14:00:02+02:00", "2026-01-31T14:00:02+02:00"));
+        Assert.Equal(
+            [true, true, true],
+            Accepted("2026-01-31T14:00:01+02:00", "2026-01-31T14:00:02+02:00", "2026-01-31T14:00:02+02:00")
+        );
         Assert.Equal(new DateTimeOffset(2026, 1, 31, 12, 0, 2, TimeSpan.Zero).ToUnixTimeSeconds(), Loaded().Since);
-        Assert.Equal([false, false, true, true], Accepted("2026-01-31T14:00:02+02:00", "2026-01-31T14:00:02+02:00", "2026-01-31T14:00:02+02:00", "2026-01-31T14:00:03+02:00"));
+        Assert.Equal(
+            [false, false, true, true],
+            Accepted(
+                "2026-01-31T14:00:02+02:00",
+                "2026-01-31T14:00:02+02:00",
+                "2026-01-31T14:00:02+02:00",
+                "2026-01-31T14:00:03+02:00"
+            )
+        );
     }
 
     [Fact]
     public void With_finer_timestamps_nothing_is_lost_when_the_engine_has_deleted_the_copied_entries()
     {
-        Assert.Equal([true, true, true], Accepted("2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.123456789Z", "2026-01-31T12:00:02.2Z"));
+        Assert.Equal(
+            [true, true, true],
+            Accepted("2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.123456789Z", "2026-01-31T12:00:02.2Z")
+        );
         Assert.Equal([true, true], Accepted("2026-01-31T12:00:02.21Z", "2026-01-31T12:00:02.3Z"));
         Assert.Equal([false, false, true], Accepted("2026-01-31T12:00:02.21Z", "2026-01-31T12:00:02.3Z", "2026-01-31T12:00:03Z"));
     }
@@ -33,7 +47,10 @@ public sealed class ContainerLogPositionTests : IDisposable
     [Fact]
     public void Entries_that_docker_repeats_are_copied_once_and_entries_after_a_clock_reset_are_copied()
     {
-        Assert.Equal([true, true, false, true], Accepted("2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.2Z", "2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.3Z"));
+        Assert.Equal(
+            [true, true, false, true],
+            Accepted("2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.2Z", "2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.3Z")
+        );
         Assert.Equal([true, true, true], Accepted("2026-01-31T13:00:00.1Z", "2026-01-31T12:00:05.1Z", "2026-01-31T12:00:05.2Z"));
     }
 
@@ -41,7 +58,10 @@ public sealed class ContainerLogPositionTests : IDisposable
     public void A_position_of_version_0_2_is_understood()
     {
         File.WriteAllText(_path, "2026-01-31T12:00:02 0000000002");
-        Assert.Equal([false, false, true], Accepted("2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.2Z", "2026-01-31T12:00:02.3Z"));
+        Assert.Equal(
+            [false, false, true],
+            Accepted("2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.2Z", "2026-01-31T12:00:02.3Z")
+        );
 
         _clock.HoursEast = 2;
         File.WriteAllText(_path, "2026-01-31T14:00:02 0000000001");
@@ -63,7 +83,8 @@ public sealed class ContainerLogPositionTests : IDisposable
     {
         public int HoursEast { get; set; }
 
-        public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.CreateCustomTimeZone("here", TimeSpan.FromHours(HoursEast), "here", "here");
+        public override TimeZoneInfo LocalTimeZone =>
+            TimeZoneInfo.CreateCustomTimeZone("here", TimeSpan.FromHours(HoursEast), "here", "here");
 
         public override DateTimeOffset GetUtcNow() => new(2026, 1, 31, 12, 0, 10, TimeSpan.Zero);
     }

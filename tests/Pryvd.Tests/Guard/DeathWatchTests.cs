@@ -9,7 +9,9 @@ public sealed class DeathWatchTests
     [Fact]
     public async Task H4_a_guard_that_crashes_leaves_no_leased_run_behind()
     {
-        using var leased = Process.Start(new ProcessStartInfo("setsid", ["sh", "-c", "echo; exec sleep 1000"]) { RedirectStandardOutput = true })!;
+        using var leased = Process.Start(
+            new ProcessStartInfo("setsid", ["sh", "-c", "echo; exec sleep 1000"]) { RedirectStandardOutput = true }
+        )!;
 
         // Until it prints its first line, the process may still be in the process group of this test.
         await leased.StandardOutput.ReadLineAsync();

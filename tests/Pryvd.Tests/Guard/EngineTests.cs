@@ -7,7 +7,8 @@ namespace Pryvd.Tests.Guard;
 /// <summary>Tests the error that podman 4.3 returns for a container whose process exits during the request.</summary>
 public sealed class EngineTests : IDisposable
 {
-    private const string ExitingError = """{"cause":"no such process","message":"read /proc/26171/cgroup: no such process","response":500}""";
+    private const string ExitingError =
+        """{"cause":"no such process","message":"read /proc/26171/cgroup: no such process","response":500}""";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-engine-").FullName;
 
@@ -20,7 +21,9 @@ public sealed class EngineTests : IDisposable
         using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(path));
         listener.Listen();
-        var answers = Task.Run(() => Array.ForEach([$"500 Oops\r\n\r\n{ExitingError}", "200 OK\r\n\r\n{\"Id\":\"a\"}"], answer => Answer(listener, answer)));
+        var answers = Task.Run(() =>
+            Array.ForEach([$"500 Oops\r\n\r\n{ExitingError}", "200 OK\r\n\r\n{\"Id\":\"a\"}"], answer => Answer(listener, answer))
+        );
 
         Assert.Equal("a", new Engine(path).Find("/containers/a/json")?.GetProperty("Id").GetString());
         await answers;

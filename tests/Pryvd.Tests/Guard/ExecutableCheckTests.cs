@@ -15,7 +15,11 @@ public sealed class ExecutableCheckTests : IDisposable
 
     [Fact]
     public void A_script_whose_interpreter_is_missing_names_it() =>
-        Assert.Contains("its first line names /nowhere/python", ErrorFor("#! /nowhere/python -u\nprint(1)\n"u8.ToArray()), StringComparison.Ordinal);
+        Assert.Contains(
+            "its first line names /nowhere/python",
+            ErrorFor("#! /nowhere/python -u\nprint(1)\n"u8.ToArray()),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void A_program_for_another_machine_is_refused()
@@ -31,7 +35,8 @@ public sealed class ExecutableCheckTests : IDisposable
     [InlineData("#!/usr/bin/env no-such-program\n")]
     [InlineData("echo a shell runs this as well\n")]
     [InlineData("")]
-    public void A_file_that_might_run_is_left_to_the_kernel(string text) => Assert.Equal("", ErrorFor(System.Text.Encoding.UTF8.GetBytes(text)));
+    public void A_file_that_might_run_is_left_to_the_kernel(string text) =>
+        Assert.Equal("", ErrorFor(System.Text.Encoding.UTF8.GetBytes(text)));
 
     private string ErrorFor(byte[] content)
     {

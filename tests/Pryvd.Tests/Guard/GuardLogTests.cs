@@ -34,7 +34,15 @@ public sealed class GuardLogTests : IDisposable
         }
 
         using var read = new StreamReader(_folder.In("log"));
-        Assert.True(SpinWait.SpinUntil(() => read.ReadLine()?.EndsWith("lines are missing here: the disk was blocked for too long", StringComparison.Ordinal) ?? false, WaitTimeout));
+        Assert.True(
+            SpinWait.SpinUntil(
+                () =>
+                    read.ReadLine()
+                        ?.EndsWith("lines are missing here: the disk was blocked for too long", StringComparison.Ordinal)
+                    ?? false,
+                WaitTimeout
+            )
+        );
     }
 
     [Fact]
@@ -59,7 +67,11 @@ public sealed class GuardLogTests : IDisposable
         }
 
         var text = File.ReadAllText(_folder.In("log"));
-        Assert.Contains("counting files failed; the guard continues: System.IO.IOException: Too many open files", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "counting files failed; the guard continues: System.IO.IOException: Too many open files",
+            text,
+            StringComparison.Ordinal
+        );
         Assert.EndsWith("next\n", text, StringComparison.Ordinal);
     }
 

@@ -11,7 +11,12 @@ public sealed class LineSplitterTests
         for (var seed = 0; seed < 200; seed++)
         {
             var random = new Random(seed);
-            var text = string.Concat(Enumerable.Range(0, random.Next(1, 60)).Select(_ => (string[])["a", "é", "日", "😀", "\n"]).Select(characters => characters[random.Next(characters.Length)]));
+            var text = string.Concat(
+                Enumerable
+                    .Range(0, random.Next(1, 60))
+                    .Select(_ => (string[])["a", "é", "日", "😀", "\n"])
+                    .Select(characters => characters[random.Next(characters.Length)])
+            );
             var lines = Cut(Encoding.UTF8.GetBytes(text), random, maxBytes: 10);
 
             Assert.Equal(text.Replace("\n", "", StringComparison.Ordinal), string.Concat(lines));
@@ -37,7 +42,7 @@ public sealed class LineSplitterTests
     {
         var lines = new List<string>();
         var cutter = new LineSplitter(maxBytes);
-        for (var at = 0; at < bytes.Length;)
+        for (var at = 0; at < bytes.Length; )
         {
             var length = Math.Min(random.Next(1, 40), bytes.Length - at);
             cutter.Take(bytes.AsSpan(at, length), line => lines.Add(Encoding.UTF8.GetString(line)));

@@ -11,7 +11,10 @@ public sealed class NetworkSettingsTests
     {
         var body = JsonNode.Parse("""{ "HostConfig": { "ExtraHosts": ["web:10.0.0.2", "mongo:10.0.0.3"] } }""")!.AsObject();
 
-        NetworkSettings.RemoveOverriddenHosts(body, JsonNode.Parse("""{ "HostConfig": { "ExtraHosts": ["mongo:127.0.0.1"] } }""")!.AsObject());
+        NetworkSettings.RemoveOverriddenHosts(
+            body,
+            JsonNode.Parse("""{ "HostConfig": { "ExtraHosts": ["mongo:127.0.0.1"] } }""")!.AsObject()
+        );
 
         Assert.Equal("""["web:10.0.0.2"]""", body["HostConfig"]!["ExtraHosts"]!.ToJsonString());
     }

@@ -93,7 +93,11 @@ public sealed class ClusterTimeTests
     {
         _passed += passedMs;
         var now = TimeSpan.FromMilliseconds(_passed);
-        _time = _time.Follow((offsetsMs.Length == 0 ? [0] : offsetsMs).Select(offset => Start + _passed + offset), _appliedMs, now);
+        _time = _time.Follow(
+            (offsetsMs.Length == 0 ? [0] : offsetsMs).Select(offset => Start + _passed + offset),
+            _appliedMs,
+            now
+        );
         return _time.NowMs(now);
     }
 }

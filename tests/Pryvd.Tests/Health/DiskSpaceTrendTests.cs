@@ -21,7 +21,10 @@ public sealed class DiskSpaceTrendTests
     [InlineData(100_000)]
     [InlineData(900)]
     public void A_disk_without_free_inodes_is_full(long files) =>
-        Assert.Equal(NodeConditionKind.DiskFull, DiskSpaceTrend.Unknown.WithSample(new DiskSpace(Gibibyte, Gibibyte / 2, files, 0), TimeSpan.Zero).Kind);
+        Assert.Equal(
+            NodeConditionKind.DiskFull,
+            DiskSpaceTrend.Unknown.WithSample(new DiskSpace(Gibibyte, Gibibyte / 2, files, 0), TimeSpan.Zero).Kind
+        );
 
     [Fact]
     public void The_remaining_time_follows_from_the_fill_rate_and_a_steady_rate_warns_in_time()
@@ -29,12 +32,19 @@ public sealed class DiskSpaceTrendTests
         var disk = DiskSpaceTrend.Unknown;
         for (var minute = 0; minute <= 60; minute++)
         {
-            Assert.Equal(minute < 50 ? NodeConditionKind.None : NodeConditionKind.DiskFilling, disk.WithSample(Space(100, 40 - (minute / 10.0)), TimeSpan.FromMinutes(minute)).Kind);
+            Assert.Equal(
+                minute < 50 ? NodeConditionKind.None : NodeConditionKind.DiskFilling,
+                disk.WithSample(Space(100, 40 - (minute / 10.0)), TimeSpan.FromMinutes(minute)).Kind
+            );
             disk = disk.WithSample(Space(100, 40 - (minute / 10.0)), TimeSpan.FromMinutes(minute));
         }
 
         Assert.Equal(340, disk.FullIn!.Value.TotalMinutes, 1.0);
-        Assert.Contains("at the current rate it is full in 5 h. Most of it: db/0 50 GiB.", disk.ToCondition("n4", "db/0 50 GiB")!.Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "at the current rate it is full in 5 h. Most of it: db/0 50 GiB.",
+            disk.ToCondition("n4", "db/0 50 GiB")!.Text,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

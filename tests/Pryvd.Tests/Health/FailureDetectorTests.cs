@@ -29,8 +29,13 @@ public sealed class FailureDetectorTests
         var world = Cluster(3, unresponsive: 1);
         var view = ClusterView.Create(world.Now).Observe(Report(Self, 1), world.Now + TimeSpan.FromSeconds(4.8));
 
-        Assert.Empty(FailureDetector.Evaluate(world.State, view, Self, Timing, 0, world.Now + TimeSpan.FromSeconds(4.9)).Verdicts);
-        Assert.Equal(2, FailureDetector.Evaluate(world.State, view, Self, Timing, 0, world.Now + TimeSpan.FromSeconds(5)).Verdicts.Count);
+        Assert.Empty(
+            FailureDetector.Evaluate(world.State, view, Self, Timing, 0, world.Now + TimeSpan.FromSeconds(4.9)).Verdicts
+        );
+        Assert.Equal(
+            2,
+            FailureDetector.Evaluate(world.State, view, Self, Timing, 0, world.Now + TimeSpan.FromSeconds(5)).Verdicts.Count
+        );
     }
 
     [Fact]
@@ -75,7 +80,10 @@ public sealed class FailureDetectorTests
         world.SetState("n1", NodeState.Dead);
         var view = ClusterView.Create(world.Now).Observe(Report(new NodeId("id-n1"), 90), world.Now);
 
-        Assert.Equal(NodeState.Ready, Assert.Single(FailureDetector.Evaluate(world.State, view, Self, Timing, 100, world.Now).Verdicts).To);
+        Assert.Equal(
+            NodeState.Ready,
+            Assert.Single(FailureDetector.Evaluate(world.State, view, Self, Timing, 100, world.Now).Verdicts).To
+        );
         Assert.Empty(FailureDetector.Evaluate(world.State, view, Self, Timing, 10_000, world.Now).Verdicts);
     }
 
@@ -113,9 +121,19 @@ public sealed class FailureDetectorTests
         var n1 = new NodeId("id-n1");
         var (ready, others) = (world.Now + TimeSpan.FromSeconds(195), new[] { Self, new NodeId("id-n2") });
         var view = hasReported ? world.View : ClusterView.Create(world.Now);
-        view = view.Await(others, world.Now).Await([.. others, n1], ready).Await([.. others, n1], ready + TimeSpan.FromSeconds(1));
+        view = view.Await(others, world.Now)
+            .Await([.. others, n1], ready)
+            .Await([.. others, n1], ready + TimeSpan.FromSeconds(1));
 
-        Judgement After(double seconds) => FailureDetector.Evaluate(world.State, WithOthersReporting(view, ready + TimeSpan.FromSeconds(seconds)), Self, Timing, 0, ready + TimeSpan.FromSeconds(seconds));
+        Judgement After(double seconds) =>
+            FailureDetector.Evaluate(
+                world.State,
+                WithOthersReporting(view, ready + TimeSpan.FromSeconds(seconds)),
+                Self,
+                Timing,
+                0,
+                ready + TimeSpan.FromSeconds(seconds)
+            );
         Assert.Empty(After(3.4).Verdicts);
         Assert.Equal("no report for 3.5 s", Assert.Single(After(3.5).Verdicts).Cause);
         Assert.NotEqual(Liveness.Alive, FailureDetector.LivenessOf(n1, view, Timing, ready));
@@ -125,11 +143,36 @@ public sealed class FailureDetectorTests
     public void A_planned_stop_is_not_a_failure_until_its_grace_period_has_passed()
     {
         var world = Cluster(3, unresponsive: 1);
-        var state = world.State with { Running = world.State.Running with { Graces = world.State.Running.Graces.Add(new NodeId("id-n1"), 60_000) } };
+        var state = world.State with
+        {
+            Running = world.State.Running with { Graces = world.State.Running.Graces.Add(new NodeId("id-n1"), 60_000) },
+        };
         var stopping = world.View.Observe(Report(new NodeId("id-n1"), 2) with { Sequence = 99, Stopping = true }, world.Now);
 
-        Assert.Empty(FailureDetector.Evaluate(state, WithOthersReporting(stopping, world.Now + TimeSpan.FromSeconds(63)), Self, Timing, 0, world.Now + TimeSpan.FromSeconds(63)).Verdicts);
-        Assert.Single(FailureDetector.Evaluate(state, WithOthersReporting(stopping, world.Now + TimeSpan.FromSeconds(64)), Self, Timing, 0, world.Now + TimeSpan.FromSeconds(64)).Verdicts);
+        Assert.Empty(
+            FailureDetector
+                .Evaluate(
+                    state,
+                    WithOthersReporting(stopping, world.Now + TimeSpan.FromSeconds(63)),
+                    Self,
+                    Timing,
+                    0,
+                    world.Now + TimeSpan.FromSeconds(63)
+                )
+                .Verdicts
+        );
+        Assert.Single(
+            FailureDetector
+                .Evaluate(
+                    state,
+                    WithOthersReporting(stopping, world.Now + TimeSpan.FromSeconds(64)),
+                    Self,
+                    Timing,
+                    0,
+                    world.Now + TimeSpan.FromSeconds(64)
+                )
+                .Verdicts
+        );
     }
 
     [Fact]
@@ -139,18 +182,24 @@ public sealed class FailureDetectorTests
         var report = Report(new NodeId("id-n1"), 90) with { Sequence = 99, MachineEnds = true };
         var view = ClusterView.Create(world.Now).Observe(report, world.Now);
 
-        StateVerdict? VerdictFor(ClusterView observed) => FailureDetector.Evaluate(world.State, observed, Self, Timing, 100, world.Now).Verdicts.SingleOrDefault();
+        StateVerdict? VerdictFor(ClusterView observed) =>
+            FailureDetector.Evaluate(world.State, observed, Self, Timing, 100, world.Now).Verdicts.SingleOrDefault();
         Assert.Equal((NodeState.Unreachable, "its machine goes down"), (VerdictFor(view)!.To, VerdictFor(view)!.Cause));
         world.SetState("n1", NodeState.Unreachable);
         Assert.Equal(NodeState.Dead, VerdictFor(view)!.To);
         world.SetState("n1", NodeState.Dead);
         Assert.Null(VerdictFor(view));
 
-        Assert.Equal(NodeState.Ready, VerdictFor(view.Observe(report with { Run = "2", Sequence = 1, MachineEnds = false }, world.Now))!.To);
+        Assert.Equal(
+            NodeState.Ready,
+            VerdictFor(view.Observe(report with { Run = "2", Sequence = 1, MachineEnds = false }, world.Now))!.To
+        );
     }
 
     private static ClusterView WithOthersReporting(ClusterView view, TimeSpan now) =>
-        new[] { "id-n0", "id-n2" }.Aggregate(view, (observed, node) => observed.Observe(Report(new NodeId(node), 0) with { Sequence = 1_000 }, now));
+        new[] { "id-n0", "id-n2" }.Aggregate(view, (observed, node) =>
+            observed.Observe(Report(new NodeId(node), 0) with { Sequence = 1_000 }, now)
+        );
 
     /// <summary>
     /// Creates a cluster led by n0. The unresponsive nodes are counted from n1, so n0 is unresponsive only if all nodes are.
@@ -174,9 +223,20 @@ public sealed class FailureDetectorTests
     private static Judgement At(PlanWorld world, double seconds)
     {
         var now = world.Now + TimeSpan.FromSeconds(seconds);
-        var view = world.Reporting.Keys.Aggregate(world.View, (observed, name) => observed.Observe(Report(world.Node(name).Id, 0) with { Sequence = 100 }, now));
+        var view = world.Reporting.Keys.Aggregate(world.View, (observed, name) =>
+            observed.Observe(Report(world.Node(name).Id, 0) with { Sequence = 100 }, now)
+        );
         return FailureDetector.Evaluate(world.State, view, Self, Timing, 0, now);
     }
 
-    private static NodeReport Report(NodeId node, long applied) => new() { Node = node, Run = "1", Sequence = 1, Capacity = new NodeCapacity(1, 1), Score = 100, Applied = applied };
+    private static NodeReport Report(NodeId node, long applied) =>
+        new()
+        {
+            Node = node,
+            Run = "1",
+            Sequence = 1,
+            Capacity = new NodeCapacity(1, 1),
+            Score = 100,
+            Applied = applied,
+        };
 }

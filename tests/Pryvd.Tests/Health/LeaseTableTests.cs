@@ -13,7 +13,16 @@ public sealed class LeaseTableTests
 {
     private static readonly HealthTiming Timing = HealthTiming.From(TimeSpan.FromSeconds(5));
     private static readonly InstanceId Core = new("core", 0);
-    private static readonly NodeReport Report = new() { Node = new NodeId("id-n1"), Run = "a", Sequence = 5, Capacity = default, Score = 100, Applied = 0, Claims = [new Claim(Core, 7)] };
+    private static readonly NodeReport Report = new()
+    {
+        Node = new NodeId("id-n1"),
+        Run = "a",
+        Sequence = 5,
+        Capacity = default,
+        Score = 100,
+        Applied = 0,
+        Claims = [new Claim(Core, 7)],
+    };
 
     [Fact]
     public void No_lease_counts_as_expired_while_one_granted_by_a_previous_leader_may_be_valid()
@@ -37,19 +46,23 @@ public sealed class LeaseTableTests
     }
 
     [Fact]
-    public void A_lease_expires_only_after_it_has_expired_on_the_slowest_holder() => Prop.ForAll(Gen.Choose(0, 200).ToArbitrary(), Gen.Choose(0, 200).ToArbitrary(), (leaderDrift, holderDrift) =>
-    {
-        // Each clock drifts by up to 10 % in either direction. The report arrives instantly, which is the worst case.
-        var (leader, holder) = (0.9 + (leaderDrift * 0.001), 0.9 + (holderDrift * 0.001));
-        var leases = LeaseTable.Create(TimeSpan.Zero).Grant(Report.Claims[0], Report, TimeSpan.Zero, Timing.LeaseTtl);
-        var realEnd = Timing.LeaseTtl / holder;
-        return !leases.HasExpired(Core, Timing, TimeSpan.Zero, (realEnd * leader) - TimeSpan.FromMilliseconds(1)) && leases.Find(Core)!.Until <= Timing.Dead;
-    }).Check(Config.QuickThrowOnFailure.WithMaxTest(1000));
+    public void A_lease_expires_only_after_it_has_expired_on_the_slowest_holder() =>
+        Prop.ForAll(Gen.Choose(0, 200).ToArbitrary(), Gen.Choose(0, 200).ToArbitrary(), (leaderDrift, holderDrift) =>
+            {
+                // Each clock drifts by up to 10 % in either direction. The report arrives instantly, which is the worst case.
+                var (leader, holder) = (0.9 + (leaderDrift * 0.001), 0.9 + (holderDrift * 0.001));
+                var leases = LeaseTable.Create(TimeSpan.Zero).Grant(Report.Claims[0], Report, TimeSpan.Zero, Timing.LeaseTtl);
+                var realEnd = Timing.LeaseTtl / holder;
+                return !leases.HasExpired(Core, Timing, TimeSpan.Zero, (realEnd * leader) - TimeSpan.FromMilliseconds(1))
+                    && leases.Find(Core)!.Until <= Timing.Dead;
+            })
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(1000));
 
     [Fact]
     public void No_grant_makes_a_lease_shorter()
     {
-        var leases = LeaseTable.Create(TimeSpan.Zero)
+        var leases = LeaseTable
+            .Create(TimeSpan.Zero)
             .Grant(Report.Claims[0], Report, TimeSpan.Zero, Seconds(64))
             .Grant(Report.Claims[0], Report with { Run = "b", Sequence = 1 }, Seconds(5), Timing.LeaseTtl);
 
@@ -69,8 +82,14 @@ public sealed class LeaseTableTests
         Assert.Equal(1, leases.Release(unclaimed with { Applied = changed - 1 }, assignments).Count);
         Assert.Equal(1, leases.Release(unclaimed with { Claims = Report.Claims }, assignments).Count);
         Assert.Equal(1, leases.Release(unclaimed, Stopped(wanted: true).Assignments).Count);
-        Assert.Equal(0, leases.Release(unclaimed with { MachineEnds = true, Applied = 0 }, Stopped(wanted: true).Assignments).Count);
-        Assert.Equal(1, leases.Release(unclaimed with { MachineEnds = true, Claims = Report.Claims }, Stopped(wanted: true).Assignments).Count);
+        Assert.Equal(
+            0,
+            leases.Release(unclaimed with { MachineEnds = true, Applied = 0 }, Stopped(wanted: true).Assignments).Count
+        );
+        Assert.Equal(
+            1,
+            leases.Release(unclaimed with { MachineEnds = true, Claims = Report.Claims }, Stopped(wanted: true).Assignments).Count
+        );
     }
 
     private static (AssignmentTable Assignments, long Changed) Stopped(bool wanted)

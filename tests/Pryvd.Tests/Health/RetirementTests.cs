@@ -19,15 +19,24 @@ public sealed class RetirementTests
     [InlineData(60, -5_000, 60, true)]
     [InlineData(2, 5_000, 1, false)]
     [InlineData(2, 5_000, 2, true)]
-    public void A_node_is_due_when_the_clock_says_so_and_this_leader_missed_it_for_a_while(int after, int dead, int missed, bool isDue) =>
-        Assert.Equal(isDue, Retirement.IsDue(after, TimeSpan.FromMinutes(dead), TimeSpan.FromMinutes(missed)));
+    public void A_node_is_due_when_the_clock_says_so_and_this_leader_missed_it_for_a_while(
+        int after,
+        int dead,
+        int missed,
+        bool isDue
+    ) => Assert.Equal(isDue, Retirement.IsDue(after, TimeSpan.FromMinutes(dead), TimeSpan.FromMinutes(missed)));
 
     [Fact]
-    public void A_node_without_a_vote_or_data_can_be_retired() => Assert.Null(Retirement.Obstacle(Cluster(5, dead: 1).State, Node("n0"), votes: false));
+    public void A_node_without_a_vote_or_data_can_be_retired() =>
+        Assert.Null(Retirement.Obstacle(Cluster(5, dead: 1).State, Node("n0"), votes: false));
 
     [Fact]
     public void A_node_that_votes_is_kept_because_no_other_could_take_its_place() =>
-        Assert.Contains("it is a voter", Retirement.Obstacle(Cluster(3, dead: 1).State, Node("n0"), votes: true), StringComparison.Ordinal);
+        Assert.Contains(
+            "it is a voter",
+            Retirement.Obstacle(Cluster(3, dead: 1).State, Node("n0"), votes: true),
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData(5, 3, true)]
@@ -61,7 +70,10 @@ public sealed class RetirementTests
             Reason = "",
             Changed = default,
         };
-        var state = world.State with { Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(assignment) } };
+        var state = world.State with
+        {
+            Running = world.State.Running with { Assignments = world.State.Running.Assignments.Put(assignment) },
+        };
 
         var obstacle = Retirement.Obstacle(state, Node("n0"), votes: false);
 

@@ -12,7 +12,10 @@ namespace Pryvd.Tests.Hosting;
 public sealed class ConfigReloaderTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();
-    private readonly Socket systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 20_000 };
+    private readonly Socket systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified)
+    {
+        ReceiveTimeout = 20_000,
+    };
     private readonly LoggingLevelSwitch level = new(LogEventLevel.Information);
     private readonly RecordedLog log = new();
 
@@ -50,7 +53,14 @@ public sealed class ConfigReloaderTests : IDisposable
     {
         var (text, node) = ("lissten: 1\n", "candidate");
         systemd.Bind(new UnixDomainSocketEndPoint(folder.In("notify")));
-        using var reload = new ConfigReloader(ServiceManagerFactory.Create(folder.In("notify")), () => Load(text), Load("").Options!, level, () => node, log.Log);
+        using var reload = new ConfigReloader(
+            ServiceManagerFactory.Create(folder.In("notify")),
+            () => Load(text),
+            Load("").Options!,
+            level,
+            () => node,
+            log.Log
+        );
         reload.Run();
 
         node = "leader";
@@ -75,7 +85,14 @@ public sealed class ConfigReloaderTests : IDisposable
     {
         systemd.Bind(new UnixDomainSocketEndPoint(folder.In("notify")));
         var running = Load(before).Options!;
-        using var reload = new ConfigReloader(ServiceManagerFactory.Create(folder.In("notify")), () => Load(after), running, level, () => "fine", log.Log);
+        using var reload = new ConfigReloader(
+            ServiceManagerFactory.Create(folder.In("notify")),
+            () => Load(after),
+            running,
+            level,
+            () => "fine",
+            log.Log
+        );
         reload.Run();
     }
 

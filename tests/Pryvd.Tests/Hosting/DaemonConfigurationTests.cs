@@ -43,7 +43,10 @@ public sealed class DaemonConfigurationTests : IDisposable
         Assert.Equal("n1", DaemonConfiguration.Load(folder.In("utf16.yaml"), NoFlags, _ => null).Options!.Name);
 
         File.WriteAllText(folder.In("latin1.yaml"), "name: n1\ndatacenter: Köln\n", System.Text.Encoding.Latin1);
-        Assert.Contains("not UTF-8 text: see line 2", Assert.Single(DaemonConfiguration.Check(folder.In("latin1.yaml")).Errors).Message);
+        Assert.Contains(
+            "not UTF-8 text: see line 2",
+            Assert.Single(DaemonConfiguration.Check(folder.In("latin1.yaml")).Errors).Message
+        );
     }
 
     [Fact]
@@ -72,7 +75,8 @@ public sealed class DaemonConfigurationTests : IDisposable
         Assert.Contains("cannot be read", Assert.Single(DaemonConfiguration.Check(folder.In("none.yaml")).Errors).Message);
 
     [Fact]
-    public void Checking_a_good_file_finds_nothing() => Assert.Empty(DaemonConfiguration.Check(Write("name: a\ntags: {disk: ssd}\n")).Errors);
+    public void Checking_a_good_file_finds_nothing() =>
+        Assert.Empty(DaemonConfiguration.Check(Write("name: a\ntags: {disk: ssd}\n")).Errors);
 
     [Fact]
     public void Flags_and_variables_follow_from_the_keys()

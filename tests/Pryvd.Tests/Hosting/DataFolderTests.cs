@@ -14,7 +14,10 @@ public sealed class DataFolderTests : IDisposable
         DataFolderCheck.Prepare(folder.In("data"));
         DataFolderCheck.Prepare(folder.In("data"));
 
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(folder.In("data")));
+        Assert.Equal(
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
+            File.GetUnixFileMode(folder.In("data"))
+        );
     }
 
     [Theory]
@@ -27,8 +30,16 @@ public sealed class DataFolderTests : IDisposable
         File.SetUnixFileMode(folder.In("data"), (UnixFileMode)mode);
         Directory.CreateSymbolicLink(folder.In("link"), folder.In("data"));
 
-        Assert.Contains("chmod 700", Assert.Throws<StartupException>(() => DataFolderCheck.Prepare(folder.In("data"))).Message, StringComparison.Ordinal);
-        Assert.Contains("chmod 700", Assert.Throws<StartupException>(() => DataFolderCheck.Prepare(folder.In("link"))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "chmod 700",
+            Assert.Throws<StartupException>(() => DataFolderCheck.Prepare(folder.In("data"))).Message,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "chmod 700",
+            Assert.Throws<StartupException>(() => DataFolderCheck.Prepare(folder.In("link"))).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -84,7 +95,11 @@ public sealed class DataFolderTests : IDisposable
     {
         File.WriteAllText(folder.In("version"), content);
 
-        Assert.Contains("damaged", Assert.Throws<StartupException>(() => DataVersion.Claim(folder.Path, "1.0.0")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "damaged",
+            Assert.Throws<StartupException>(() => DataVersion.Claim(folder.Path, "1.0.0")).Message,
+            StringComparison.Ordinal
+        );
     }
 
     public void Dispose() => folder.Dispose();

@@ -12,7 +12,9 @@ public sealed class DirectoryTreeTests : IDisposable
     [ProgramFact("find")]
     public void The_size_counts_the_blocks_of_each_file_once_and_ignores_holes()
     {
-        Run("mkdir -p 'a/-b c' && head -c 3000000 /dev/zero >a/large && ln a/large 'a/-b c/other name' && truncate -s 5G a/holes && ln -s / a/link && : >\"$(printf 'a/new\\nline\\377')\"");
+        Run(
+            "mkdir -p 'a/-b c' && head -c 3000000 /dev/zero >a/large && ln a/large 'a/-b c/other name' && truncate -s 5G a/holes && ln -s / a/link && : >\"$(printf 'a/new\\nline\\377')\""
+        );
         Assert.Equal(long.Parse(Run("du -s --block-size=1 . | cut -f 1"), null), DirectoryTree.Size(_folder.Path));
         Assert.Throws<IOException>(() => DirectoryTree.Size(_folder.In("missing")));
     }
@@ -41,7 +43,14 @@ public sealed class DirectoryTreeTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     private Process Start(string script) =>
-        Process.Start(new ProcessStartInfo("/bin/sh", ["-c", script]) { WorkingDirectory = _folder.Path, RedirectStandardOutput = true, RedirectStandardError = true })!;
+        Process.Start(
+            new ProcessStartInfo("/bin/sh", ["-c", script])
+            {
+                WorkingDirectory = _folder.Path,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        )!;
 
     private string Run(string script)
     {

@@ -47,9 +47,7 @@ public sealed class DiskReserveTests : IDisposable
     public void The_last_of_the_reserve_is_kept_for_urgent_writes()
     {
         _reserve.Fill();
-        while (_reserve.TryRelease(DiskReserve.Urgency.CanWait))
-        {
-        }
+        while (_reserve.TryRelease(DiskReserve.Urgency.CanWait)) { }
 
         Assert.Equal(DiskReserve.UrgentChunks, _reserve.RemainingChunks);
         Assert.True(_reserve.TryRelease(DiskReserve.Urgency.Now));
@@ -70,5 +68,6 @@ public sealed class DiskReserveTests : IDisposable
     }
 
     /// <summary>Fills the disk, as a service that never stops writing would.</summary>
-    private void FillDisk() => SmallDisk.Run("dd", "if=/dev/zero", $"of={Path.Combine(_disk.Path, "filler")}", "bs=4k", "oflag=append", "conv=notrunc");
+    private void FillDisk() =>
+        SmallDisk.Run("dd", "if=/dev/zero", $"of={Path.Combine(_disk.Path, "filler")}", "bs=4k", "oflag=append", "conv=notrunc");
 }

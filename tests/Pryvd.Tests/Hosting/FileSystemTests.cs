@@ -18,8 +18,12 @@ public sealed class FileSystemTests
     [InlineData("/var/lib/pryvd", "/var", true, true)]
     [InlineData("/var/my data/x", "/var/my data", false, false)]
     [InlineData("/variable", "/", false, false)]
-    public void The_innermost_mount_applies_together_with_the_options_of_its_file_system(string path, string point, bool isReadOnly, bool isNoExec) =>
-        Assert.Equal(new FileSystem.Mount(point, isReadOnly, isNoExec), FileSystem.Find(Mounts, path));
+    public void The_innermost_mount_applies_together_with_the_options_of_its_file_system(
+        string path,
+        string point,
+        bool isReadOnly,
+        bool isNoExec
+    ) => Assert.Equal(new FileSystem.Mount(point, isReadOnly, isNoExec), FileSystem.Find(Mounts, path));
 
     [SmallDiskFact]
     public void A_mount_with_noexec_or_read_only_is_named_instead_of_a_guess_about_permissions()
@@ -31,10 +35,16 @@ public sealed class FileSystemTests
         {
             File.WriteAllText(executable, "#!/bin/sh\n");
             File.SetUnixFileMode(executable, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-            Assert.Contains($"{folder.Path} is mounted with noexec", Assert.Throws<GuardException>(() => ExecutableCheck.Require(executable, user: null)).Message);
+            Assert.Contains(
+                $"{folder.Path} is mounted with noexec",
+                Assert.Throws<GuardException>(() => ExecutableCheck.Require(executable, user: null)).Message
+            );
 
             SmallDisk.Run("mount", "-o", "remount,ro", folder.Path);
-            Assert.Contains($"{folder.Path} is mounted read-only", Assert.Throws<StartupException>(() => DataFolderLock.Acquire(folder.Path)).Message);
+            Assert.Contains(
+                $"{folder.Path} is mounted read-only",
+                Assert.Throws<StartupException>(() => DataFolderLock.Acquire(folder.Path)).Message
+            );
         }
         finally
         {

@@ -32,7 +32,10 @@ public sealed class GrpcAppTests : IAsyncLifetime
         _health.SetStatus("", ServingStatus.Serving);
         _app = Build(kestrel => kestrel.ListenUnixSocket(_folder.In("pryvd.sock")));
         await _app.StartAsync();
-        _channel = GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(_folder.In("pryvd.sock")), DisposeHttpClient = true });
+        _channel = GrpcChannel.ForAddress(
+            "http://localhost",
+            new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(_folder.In("pryvd.sock")), DisposeHttpClient = true }
+        );
     }
 
     public async Task DisposeAsync()
@@ -76,7 +79,9 @@ public sealed class GrpcAppTests : IAsyncLifetime
     {
         _health.Fault = new RpcException(new Status(StatusCode.NotFound, "100 % größer"));
 
-        var rejection = await Assert.ThrowsAsync<RpcException>(() => new HealthClient(_channel).CheckAsync(Request).ResponseAsync);
+        var rejection = await Assert.ThrowsAsync<RpcException>(() =>
+            new HealthClient(_channel).CheckAsync(Request).ResponseAsync
+        );
 
         Assert.Equal((StatusCode.NotFound, "100 % größer"), (rejection.StatusCode, rejection.Status.Detail));
         Assert.All(_log.Lines, line => Assert.Contains("\"level\":\"debug\"", line, StringComparison.Ordinal));

@@ -127,7 +127,10 @@ public sealed class LocalSocketTests : IDisposable
 
     [Fact]
     public void A_missing_data_folder_is_reported() =>
-        Assert.Contains("cannot be locked", Assert.Throws<StartupException>(() => DataFolderLock.Acquire(folder.In("none"))).Message);
+        Assert.Contains(
+            "cannot be locked",
+            Assert.Throws<StartupException>(() => DataFolderLock.Acquire(folder.In("none"))).Message
+        );
 
     public void Dispose() => folder.Dispose();
 

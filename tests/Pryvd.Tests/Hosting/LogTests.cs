@@ -15,7 +15,15 @@ public sealed class LogTests
     [Fact]
     public void A_JSON_line_has_every_field_and_parses()
     {
-        var line = Json(log => log.Error(new InvalidOperationException("broken \"thing\"\n"), "Node {Node:l} has {Count} {@Where}", "n\"1", 3, new { Rack = 7 }));
+        var line = Json(log =>
+            log.Error(
+                new InvalidOperationException("broken \"thing\"\n"),
+                "Node {Node:l} has {Count} {@Where}",
+                "n\"1",
+                3,
+                new { Rack = 7 }
+            )
+        );
 
         Assert.Equal("error", line.GetProperty("level").GetString());
         Assert.Equal("operation", line.GetProperty("category").GetString());
@@ -30,10 +38,19 @@ public sealed class LogTests
     public void Security_and_audit_entries_have_their_category()
     {
         Assert.Equal("security", Json(log => log.Security("token {Id} refused", "x")).GetProperty("category").GetString());
-        var joined = Json(log => log.Write(new Joined(1000, "n\"2").ToLogEvent(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.AuditProperty)));
+        var joined = Json(log =>
+            log.Write(
+                new Joined(1000, "n\"2").ToLogEvent(
+                    DateTimeOffset.UnixEpoch,
+                    LogEventLevel.Information,
+                    LogCategory.AuditProperty
+                )
+            )
+        );
         Assert.Equal(
             """{"time":"1970-01-01T00:00:00.0000000Z","level":"info","category":"audit","message":"uid 1000 joined n\"2","properties":{"Uid":1000}}""",
-            joined.GetRawText());
+            joined.GetRawText()
+        );
         Assert.False(Json(log => log.Information("nothing else")).TryGetProperty("properties", out _));
     }
 
@@ -42,10 +59,20 @@ public sealed class LogTests
     {
         Assert.Matches(
             """^\d\d:\d\d:\d\d\.\d{3} warning \[security\] uid 1000 joined "n2"\n$""",
-            Render(new TextLineFormatter(colours: false), log => log.Security("uid {Uid} joined {Node}", 1000, "n2")));
+            Render(new TextLineFormatter(colours: false), log => log.Security("uid {Uid} joined {Node}", 1000, "n2"))
+        );
         Assert.Matches(
             """^\d\d:\d\d:\d\d\.\d{3} info    \[audit\] uid 1000 joined n2\n$""",
-            Render(new TextLineFormatter(colours: false), log => log.Write(new Joined(1000, "n2").ToLogEvent(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.AuditProperty))));
+            Render(new TextLineFormatter(colours: false), log =>
+                log.Write(
+                    new Joined(1000, "n2").ToLogEvent(
+                        DateTimeOffset.UnixEpoch,
+                        LogEventLevel.Information,
+                        LogCategory.AuditProperty
+                    )
+                )
+            )
+        );
     }
 
     [Fact]
@@ -60,7 +87,9 @@ public sealed class LogTests
             log.Information("two");
         }
 
-        var messages = Encoding.UTF8.GetString(output.ToArray()).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        var messages = Encoding
+            .UTF8.GetString(output.ToArray())
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(line => JsonDocument.Parse(line).RootElement.GetProperty("message").GetString());
         Assert.Equal(["one", "two"], messages);
     }
@@ -81,7 +110,13 @@ public sealed class LogTests
             for (var number = 0; number < each; number++)
             {
                 log.Information("debug {Number} {Filler:l}", number, filler);
-                log.Write(new Joined(number, filler).ToLogEvent(DateTimeOffset.UnixEpoch, LogEventLevel.Information, LogCategory.AuditProperty));
+                log.Write(
+                    new Joined(number, filler).ToLogEvent(
+                        DateTimeOffset.UnixEpoch,
+                        LogEventLevel.Information,
+                        LogCategory.AuditProperty
+                    )
+                );
             }
 
             output.Release();
@@ -95,8 +130,15 @@ public sealed class LogTests
         var audit = lines.Where(line => line.Contains("[audit]", StringComparison.Ordinal)).ToList();
         Assert.InRange(debug, 1, audit.Count / 2);
         Assert.InRange(audit.Count, 1, each - 1);
-        Assert.Equal(Enumerable.Range(0, audit.Count), audit.Select(line => int.Parse(line.Split("uid ")[1].Split(' ')[0], CultureInfo.InvariantCulture)));
-        Assert.Contains($" warning {(2 * each) - debug - audit.Count} entries of the log are missing here, {each - audit.Count} of them for audit or security", lines[^1], StringComparison.Ordinal);
+        Assert.Equal(
+            Enumerable.Range(0, audit.Count),
+            audit.Select(line => int.Parse(line.Split("uid ")[1].Split(' ')[0], CultureInfo.InvariantCulture))
+        );
+        Assert.Contains(
+            $" warning {(2 * each) - debug - audit.Count} entries of the log are missing here, {each - audit.Count} of them for audit or security",
+            lines[^1],
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -129,15 +171,26 @@ public sealed class LogTests
             log.Error(new InvalidOperationException("three\nfour"), "five");
         });
 
-        Assert.Equal("<6> <4> <3> <3> <3>", string.Join(' ', text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line[..3])));
+        Assert.Equal(
+            "<6> <4> <3> <3> <3>",
+            string.Join(' ', text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line[..3]))
+        );
     }
 
     [Fact]
     public void A_line_for_the_journal_has_no_redundant_fields()
     {
-        Assert.Equal("<4>port 7411 is slow\n", Render(JournalFormatter.Create(LogFormat.Text), log => log.Warning("port {Port} is slow", 7411)));
-        var line = Render(JournalFormatter.Create(LogFormat.Auto), log => log.ForContext("Rack", "r1").Warning("port {Port} is slow", 7411));
-        Assert.Matches("""^<4>{"time":"[^"]+","level":"warning","category":"operation","message":"port 7411 is slow","properties":{"Rack":"r1"}}\n$""", line);
+        Assert.Equal(
+            "<4>port 7411 is slow\n",
+            Render(JournalFormatter.Create(LogFormat.Text), log => log.Warning("port {Port} is slow", 7411))
+        );
+        var line = Render(JournalFormatter.Create(LogFormat.Auto), log =>
+            log.ForContext("Rack", "r1").Warning("port {Port} is slow", 7411)
+        );
+        Assert.Matches(
+            """^<4>{"time":"[^"]+","level":"warning","category":"operation","message":"port 7411 is slow","properties":{"Rack":"r1"}}\n$""",
+            line
+        );
     }
 
     [Fact]
@@ -147,7 +200,10 @@ public sealed class LogTests
 
         Assert.Single(text.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         Assert.DoesNotContain('\u001b', text);
-        Assert.Single(Render(new JsonLineFormatter(), log => log.Information("name {Name}", "x\ny")).Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Single(
+            Render(new JsonLineFormatter(), log => log.Information("name {Name}", "x\ny"))
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        );
     }
 
     [Theory]
@@ -179,7 +235,10 @@ public sealed class LogTests
     private static string Render(ITextFormatter formatter, Action<Serilog.ILogger> write)
     {
         using var output = new StringWriter();
-        using var log = LogSetup.Configure(new(LogEventLevel.Debug)).WriteTo.Sink(new WriterSink(formatter, output)).CreateLogger();
+        using var log = LogSetup
+            .Configure(new(LogEventLevel.Debug))
+            .WriteTo.Sink(new WriterSink(formatter, output))
+            .CreateLogger();
         write(log);
         return output.ToString();
     }

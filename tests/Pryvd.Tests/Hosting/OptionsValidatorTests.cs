@@ -28,12 +28,26 @@ public sealed class OptionsValidatorTests
     public void Every_setting_arrives_where_it_belongs()
     {
         var options = Validate(
-            ("data_dir", ["/d"]), ("identity_dir", ["/i"]), ("socket", ["/s"]), ("socket_group", ["ops"]), ("listen", ["[::1]:7000"]),
-            ("advertise", ["n1.example:7001"]), ("name", ["n1"]), ("datacenter", ["dc2"]), ("group", ["cores"]),
-            ("tags", ["disk=ssd", "note=a=b"]), ("log_level", ["debug"]), ("log_format", ["json"]),
-            ("peers", ["n2", "10.0.0.3:9", "[fd00::1]:8", "fd00::2"]), ("token_file", ["/t"])).Options!;
+            ("data_dir", ["/d"]),
+            ("identity_dir", ["/i"]),
+            ("socket", ["/s"]),
+            ("socket_group", ["ops"]),
+            ("listen", ["[::1]:7000"]),
+            ("advertise", ["n1.example:7001"]),
+            ("name", ["n1"]),
+            ("datacenter", ["dc2"]),
+            ("group", ["cores"]),
+            ("tags", ["disk=ssd", "note=a=b"]),
+            ("log_level", ["debug"]),
+            ("log_format", ["json"]),
+            ("peers", ["n2", "10.0.0.3:9", "[fd00::1]:8", "fd00::2"]),
+            ("token_file", ["/t"])
+        ).Options!;
 
-        Assert.Equal(("/d", "/i", "/s", "ops", "/t"), (options.DataDir, options.IdentityDir, options.Socket, options.SocketGroup, options.TokenFile));
+        Assert.Equal(
+            ("/d", "/i", "/s", "ops", "/t"),
+            (options.DataDir, options.IdentityDir, options.Socket, options.SocketGroup, options.TokenFile)
+        );
         Assert.Equal(new IPEndPoint(IPAddress.IPv6Loopback, 7000), options.Listen);
         Assert.Equal(new HostAndPort("n1.example", 7001), options.Advertise);
         Assert.Equal(("n1", "dc2", "cores"), (options.Name, options.Datacenter, options.Group));
@@ -88,8 +102,15 @@ public sealed class OptionsValidatorTests
     [Fact]
     public void HTTP_for_other_machines_needs_TLS_and_tokens()
     {
-        Assert.Equal("0.0.0.0:7412", Validate(("http", ["0.0.0.0:7412"]), ("http_certificate", ["/c"]), ("http_token_file", ["/t"])).Options!.Http!.ToString());
-        Assert.Contains("must be set together", Assert.Single(Validate(("http", ["on"]), ("http_token_file", ["/t"])).Errors).Message);
+        Assert.Equal(
+            "0.0.0.0:7412",
+            Validate(("http", ["0.0.0.0:7412"]), ("http_certificate", ["/c"]), ("http_token_file", ["/t"]))
+                .Options!.Http!.ToString()
+        );
+        Assert.Contains(
+            "must be set together",
+            Assert.Single(Validate(("http", ["on"]), ("http_token_file", ["/t"])).Errors).Message
+        );
         Assert.Equal(2, Validate(("http", ["0.0.0.0:7412"]), ("http_certificate", ["/c"])).Errors.Count);
     }
 
@@ -100,7 +121,9 @@ public sealed class OptionsValidatorTests
     [InlineData("", "duty.manager=no,duty.worker=no")]
     public void M12_duties_that_differ_from_the_defaults_become_tags(string? duties, string tags)
     {
-        var options = (duties is null ? Validate() : Validate(("duties", duties.Split(',', StringSplitOptions.RemoveEmptyEntries)))).Options!;
+        var options = (
+            duties is null ? Validate() : Validate(("duties", duties.Split(',', StringSplitOptions.RemoveEmptyEntries)))
+        ).Options!;
         Assert.Equal(tags, string.Join(',', options.ReportedTags.Items.Select(tag => $"{tag.Key}={tag.Value}")));
     }
 
@@ -131,7 +154,10 @@ public sealed class OptionsValidatorTests
 
     [Fact]
     public void An_invalid_host_name_requires_an_explicit_node_name() =>
-        Assert.Contains("set 'name'", Assert.Single(OptionsValidator.Validate(new Dictionary<string, Setting>(), [], "-").Errors).Message);
+        Assert.Contains(
+            "set 'name'",
+            Assert.Single(OptionsValidator.Validate(new Dictionary<string, Setting>(), [], "-").Errors).Message
+        );
 
     [Theory]
     [InlineData("kitten", "sitting", 3)]
@@ -149,8 +175,10 @@ public sealed class OptionsValidatorTests
         Assert.Equal(" Did you mean 'node'?", SpellingSuggestion.Hint("ndoe", ["route", "node"]));
     }
 
-    private static ConfigResult Validate(params (string Key, string[] Values)[] settings) => OptionsValidator.Validate(
-        settings.ToDictionary(s => s.Key, s => new Setting(s.Key, s.Values.Select(v => new SettingItem(v, "here")).ToList())),
-        [],
-        "alpha");
+    private static ConfigResult Validate(params (string Key, string[] Values)[] settings) =>
+        OptionsValidator.Validate(
+            settings.ToDictionary(s => s.Key, s => new Setting(s.Key, s.Values.Select(v => new SettingItem(v, "here")).ToList())),
+            [],
+            "alpha"
+        );
 }

@@ -17,7 +17,10 @@ public sealed class PeriodicTaskTests
     [InlineData(true, 0)]
     public async Task The_task_runs_once_per_interval_until_the_session_ends(bool delaysFirstRun, int runsBeforeFirstDelay)
     {
-        var running = (new PeriodicTask("counting", Interval, () => _runs++) with { DelaysFirstRun = delaysFirstRun }).RunAsync(_clock, _ended.Task);
+        var running = (new PeriodicTask("counting", Interval, () => _runs++) with { DelaysFirstRun = delaysFirstRun }).RunAsync(
+            _clock,
+            _ended.Task
+        );
 
         var fire = await _clock.NextTimerAsync();
         Assert.Equal(runsBeforeFirstDelay, _runs);

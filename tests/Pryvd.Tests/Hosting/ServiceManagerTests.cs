@@ -11,7 +11,10 @@ public sealed class ServiceManagerTests : IDisposable
     private const int MaxMessageBytes = 4096;
 
     private readonly TemporaryFolder folder = new();
-    private readonly Socket systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 20_000 };
+    private readonly Socket systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified)
+    {
+        ReceiveTimeout = 20_000,
+    };
 
     [Fact]
     public void Each_state_is_sent_in_the_sd_notify_format()

@@ -11,7 +11,10 @@ public sealed class BannedCallsTests
     [Fact]
     public void The_program_makes_no_banned_calls()
     {
-        var banned = File.ReadLines(Path.Combine(Repository.Root, "src/BannedSymbols.txt")).Where(line => line.StartsWith("M:System.IO.", StringComparison.Ordinal)).Select(line => line.Split(';')[0]).ToHashSet();
+        var banned = File.ReadLines(Path.Combine(Repository.Root, "src/BannedSymbols.txt"))
+            .Where(line => line.StartsWith("M:System.IO.", StringComparison.Ordinal))
+            .Select(line => line.Split(';')[0])
+            .ToHashSet();
         using var assembly = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location);
         var called = assembly.MainModule.GetMemberReferences().OfType<MethodReference>().Select(NameOf).ToHashSet();
 

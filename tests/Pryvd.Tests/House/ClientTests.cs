@@ -12,9 +12,14 @@ namespace Pryvd.Tests.House;
 public sealed partial class ClientTests
 {
     /// <summary>Namespaces of the folders in which the platform analyzer is disabled.</summary>
-    private static readonly HashSet<string> Unanalyzed = [.. File.ReadAllLines(Path.Combine(Repository.Root, ".editorconfig"))
-        .Zip(File.ReadLines(Path.Combine(Repository.Root, ".editorconfig")).Skip(1)).Where(pair => pair.Second.StartsWith("dotnet_diagnostic.CA1416", StringComparison.Ordinal))
-        .SelectMany(pair => Folders().Match(pair.First).Groups[1].Value.Split(',')).Select(folder => $"Pryvd.{folder.Replace('/', '.')}")];
+    private static readonly HashSet<string> Unanalyzed =
+    [
+        .. File.ReadAllLines(Path.Combine(Repository.Root, ".editorconfig"))
+            .Zip(File.ReadLines(Path.Combine(Repository.Root, ".editorconfig")).Skip(1))
+            .Where(pair => pair.Second.StartsWith("dotnet_diagnostic.CA1416", StringComparison.Ordinal))
+            .SelectMany(pair => Folders().Match(pair.First).Groups[1].Value.Split(','))
+            .Select(folder => $"Pryvd.{folder.Replace('/', '.')}"),
+    ];
 
     [Fact]
     public void Commands_reach_Linux_only_code_only_through_platform_checks()
@@ -22,9 +27,19 @@ public sealed partial class ClientTests
         using var resolver = new DefaultAssemblyResolver();
         resolver.AddSearchDirectory(AppContext.BaseDirectory);
         resolver.AddSearchDirectory(Path.GetDirectoryName(typeof(object).Assembly.Location));
-        using var assembly = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location, new ReaderParameters { AssemblyResolver = resolver });
-        var commands = assembly.MainModule.GetTypes().Where(type => Outer(type).Namespace.StartsWith("Pryvd.Cli", StringComparison.Ordinal) && !HasPlatformAttribute(type));
-        var callers = commands.SelectMany(type => type.Methods).Where(method => !method.IsPInvokeImpl).ToDictionary(method => method, _ => (MethodDefinition?)null);
+        using var assembly = AssemblyDefinition.ReadAssembly(
+            typeof(Daemon).Assembly.Location,
+            new ReaderParameters { AssemblyResolver = resolver }
+        );
+        var commands = assembly
+            .MainModule.GetTypes()
+            .Where(type =>
+                Outer(type).Namespace.StartsWith("Pryvd.Cli", StringComparison.Ordinal) && !HasPlatformAttribute(type)
+            );
+        var callers = commands
+            .SelectMany(type => type.Methods)
+            .Where(method => !method.IsPInvokeImpl)
+            .ToDictionary(method => method, _ => (MethodDefinition?)null);
         var (pending, violations) = (new Queue<MethodDefinition>(callers.Keys), new List<string>());
         while (pending.TryDequeue(out var from))
         {
@@ -62,30 +77,58 @@ public sealed partial class ClientTests
     }
 
     private static string CallPathTo(MethodDefinition method, Dictionary<MethodDefinition, MethodDefinition?> callers) =>
-        (callers[method] is { } before ? $"{CallPathTo(before, callers)} > " : "") + $"{Outer(method.DeclaringType).Name}.{method.Name}";
+        (callers[method] is { } before ? $"{CallPathTo(before, callers)} > " : "")
+        + $"{Outer(method.DeclaringType).Name}.{method.Name}";
 
-    private static bool IsUnanalyzed(MethodDefinition method) => Outer(method.DeclaringType).Namespace is var own && Unanalyzed.Any(folder => own == folder || own.StartsWith($"{folder}.", StringComparison.Ordinal));
+    private static bool IsUnanalyzed(MethodDefinition method) =>
+        Outer(method.DeclaringType).Namespace is var own
+        && Unanalyzed.Any(folder => own == folder || own.StartsWith($"{folder}.", StringComparison.Ordinal));
 
     /// <summary>
     /// Returns the methods that a method can reach: those it calls, the virtual methods of objects that it creates, and its async
     /// or iterator state machine.
     /// </summary>
-    private static IEnumerable<MethodDefinition> Reached(MethodDefinition method) => !method.HasBody ? [] :
-    [
-        .. method.Body.Instructions.Select(instruction => instruction.Operand).OfType<MethodReference>().Where(IsOwn).Select(called => called.Resolve()).Where(called => called is not null)
-            .SelectMany(called => called.IsConstructor || called.IsStatic ? called.DeclaringType.Methods.Where(other => other.IsVirtual || (other.IsStatic && other.IsConstructor)).Append(called) : [called]),
-        .. method.Body.Variables.Select(variable => variable.VariableType).Where(type => type.Name.StartsWith('<') && IsOwn(type)).Select(type => type.Resolve()).Where(type => type is not null).SelectMany(type => type.Methods.Where(step => step.IsVirtual)),
-    ];
+    private static IEnumerable<MethodDefinition> Reached(MethodDefinition method) =>
+        !method.HasBody
+            ? []
+            :
+            [
+                .. method
+                    .Body.Instructions.Select(instruction => instruction.Operand)
+                    .OfType<MethodReference>()
+                    .Where(IsOwn)
+                    .Select(called => called.Resolve())
+                    .Where(called => called is not null)
+                    .SelectMany(called =>
+                        called.IsConstructor || called.IsStatic
+                            ? called
+                                .DeclaringType.Methods.Where(other => other.IsVirtual || (other.IsStatic && other.IsConstructor))
+                                .Append(called)
+                            : [called]
+                    ),
+                .. method
+                    .Body.Variables.Select(variable => variable.VariableType)
+                    .Where(type => type.Name.StartsWith('<') && IsOwn(type))
+                    .Select(type => type.Resolve())
+                    .Where(type => type is not null)
+                    .SelectMany(type => type.Methods.Where(step => step.IsVirtual)),
+            ];
 
     private static bool IsOwn(MethodReference method) => IsOwn(method.DeclaringType);
 
-    private static bool IsOwn(TypeReference type) => type.GetElementType().Scope.Name is "pryvd.dll" or "Pryv.Consensus" or "Pryv.Consensus.dll";
+    private static bool IsOwn(TypeReference type) =>
+        type.GetElementType().Scope.Name is "pryvd.dll" or "Pryv.Consensus" or "Pryv.Consensus.dll";
 
-    private static bool HasPlatformAttribute(MethodDefinition method) => HasPlatformAttribute((ICustomAttributeProvider)method) || HasPlatformAttribute(method.DeclaringType);
+    private static bool HasPlatformAttribute(MethodDefinition method) =>
+        HasPlatformAttribute((ICustomAttributeProvider)method) || HasPlatformAttribute(method.DeclaringType);
 
-    private static bool HasPlatformAttribute(TypeDefinition type) => HasPlatformAttribute((ICustomAttributeProvider)type) || (type.DeclaringType is { } outer && HasPlatformAttribute(outer));
+    private static bool HasPlatformAttribute(TypeDefinition type) =>
+        HasPlatformAttribute((ICustomAttributeProvider)type) || (type.DeclaringType is { } outer && HasPlatformAttribute(outer));
 
-    private static bool HasPlatformAttribute(ICustomAttributeProvider code) => code.CustomAttributes.Any(attribute => attribute.AttributeType.Name is "SupportedOSPlatformAttribute" or "UnsupportedOSPlatformAttribute");
+    private static bool HasPlatformAttribute(ICustomAttributeProvider code) =>
+        code.CustomAttributes.Any(attribute =>
+            attribute.AttributeType.Name is "SupportedOSPlatformAttribute" or "UnsupportedOSPlatformAttribute"
+        );
 
     private static TypeDefinition Outer(TypeDefinition type) => type.DeclaringType is { } outer ? Outer(outer) : type;
 

@@ -12,15 +12,25 @@ public sealed partial class ComposeAdviceTests
     public void Every_source_that_advises_a_destructive_command_is_in_the_list()
     {
         var list = File.ReadAllText(Path.Combine(Repository.Root, "src/pryvd/Api/DESIGN.md"));
-        var advising = Repository.Sources("src/pryvd")
-            .Where(file => !file.Contains("/Cli/Verbs/", StringComparison.Ordinal) && !file.Contains("/Cli/Parsing/", StringComparison.Ordinal))
-            .Where(file => File.ReadLines(file).Any(line => !line.TrimStart().StartsWith("//", StringComparison.Ordinal) && Advice().IsMatch(line)))
-            .Select(file => Path.GetFileNameWithoutExtension(file)).ToList();
+        var advising = Repository
+            .Sources("src/pryvd")
+            .Where(file =>
+                !file.Contains("/Cli/Verbs/", StringComparison.Ordinal)
+                && !file.Contains("/Cli/Parsing/", StringComparison.Ordinal)
+            )
+            .Where(file =>
+                File.ReadLines(file)
+                    .Any(line => !line.TrimStart().StartsWith("//", StringComparison.Ordinal) && Advice().IsMatch(line))
+            )
+            .Select(file => Path.GetFileNameWithoutExtension(file))
+            .ToList();
 
         Assert.InRange(advising.Count, 15, 100);
         Assert.DoesNotContain(advising, name => !list.Contains($"`{name}`", StringComparison.Ordinal));
     }
 
-    [GeneratedRegex(@"raft recover|node decommission|decommission (that|this|those|some|it\b)|--accept-loss|component adopt|forget-data|restore --lost|leave --force|local\.db away|StateAnew\.HowTo|HowToRejoin|log and state away")]
+    [GeneratedRegex(
+        @"raft recover|node decommission|decommission (that|this|those|some|it\b)|--accept-loss|component adopt|forget-data|restore --lost|leave --force|local\.db away|StateAnew\.HowTo|HowToRejoin|log and state away"
+    )]
     private static partial Regex Advice();
 }

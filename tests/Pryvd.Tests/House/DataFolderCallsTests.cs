@@ -8,7 +8,11 @@ public sealed class DataFolderCallsTests
     private static readonly string[] DataNamespaces = ["Pryvd.Agent.Data", "Pryvd.Agent.Runner", "Pryvd.Api", "Pryvd.Operations"];
 
     private static readonly string[] BannedCalls =
-        ["System.IO.Directory.Move", "System.IO.DirectoryInfo.MoveTo", "Pryvd.Hosting.WholeFolder.Delete"];
+    [
+        "System.IO.Directory.Move",
+        "System.IO.DirectoryInfo.MoveTo",
+        "Pryvd.Hosting.WholeFolder.Delete",
+    ];
 
     /// <summary>Besides the store: these delete the output of jobs and the lists of a take-over, which are no copies.</summary>
     private static readonly string[] Allowed = ["CopyStore", "TakeOverFolder", "WorkLoop"];
@@ -17,8 +21,8 @@ public sealed class DataFolderCallsTests
     public void Only_the_copy_store_renames_and_deletes_data_folders()
     {
         using var program = AssemblyDefinition.ReadAssembly(typeof(Daemon).Assembly.Location);
-        var callers = program.MainModule.Types
-            .Where(type => DataNamespaces.Any(name => type.Namespace.StartsWith(name, StringComparison.Ordinal)))
+        var callers = program
+            .MainModule.Types.Where(type => DataNamespaces.Any(name => type.Namespace.StartsWith(name, StringComparison.Ordinal)))
             .Where(type => Calls(type).Intersect(BannedCalls).Any())
             .Select(type => type.Name)
             .ToList();
@@ -27,11 +31,12 @@ public sealed class DataFolderCallsTests
         Assert.Empty(callers.Except(Allowed));
     }
 
-    private static IEnumerable<string> Calls(TypeDefinition type) => type.Methods
-        .Where(method => method.HasBody)
-        .SelectMany(method => method.Body.Instructions)
-        .Select(instruction => instruction.Operand)
-        .OfType<MethodReference>()
-        .Select(method => $"{method.DeclaringType.FullName}.{method.Name}")
-        .Concat(type.NestedTypes.SelectMany(Calls));
+    private static IEnumerable<string> Calls(TypeDefinition type) =>
+        type
+            .Methods.Where(method => method.HasBody)
+            .SelectMany(method => method.Body.Instructions)
+            .Select(instruction => instruction.Operand)
+            .OfType<MethodReference>()
+            .Select(method => $"{method.DeclaringType.FullName}.{method.Name}")
+            .Concat(type.NestedTypes.SelectMany(Calls));
 }

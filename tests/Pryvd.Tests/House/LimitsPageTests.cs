@@ -24,7 +24,10 @@ public sealed partial class LimitsPageTests
             ("variables in a cluster, and in a file for `var import`", Number(Limits.Vars)),
             ("all variable values in memory, at 2 bytes per character", Size(Limits.VarBytes)),
             ("a file for `var import`", Size(VarFile.MaxBytes)),
-            ("the output of a template", $"{Number(TemplateRenderer.MaxCharacters)} characters, in {TemplateRenderer.Timeout.TotalSeconds:0} s"),
+            (
+                "the output of a template",
+                $"{Number(TemplateRenderer.MaxCharacters)} characters, in {TemplateRenderer.Timeout.TotalSeconds:0} s"
+            ),
             ("one component as JSON, with its templates", Size(SpecLimits.Bytes)),
             ("nodes", Number(Limits.Nodes)),
             ("components", Number(Limits.Components)),
@@ -38,13 +41,20 @@ public sealed partial class LimitsPageTests
         Assert.Equal(limits, rows);
 
         // The CLI does not reference the daemon's code, so it has its own copies of the limits, which must match.
-        Assert.Equal((Limits.WritesInCommand, Limits.Vars, Limits.VarBytes, VarRequests.MaxSecretBytes), (VarFile.MaxVarsInRequest, VarFile.MaxVars, VarFile.MaxBytes, VarFile.MaxSecretBytes));
+        Assert.Equal(
+            (Limits.WritesInCommand, Limits.Vars, Limits.VarBytes, VarRequests.MaxSecretBytes),
+            (VarFile.MaxVarsInRequest, VarFile.MaxVars, VarFile.MaxBytes, VarFile.MaxSecretBytes)
+        );
     }
 
     [Fact]
-    public void The_limits_of_a_component_are_those_of_the_program() => Assert.Contains(
-        $"{Size(SpecLimits.Bytes)} as JSON ({Size(SpecLimits.BytesWithParts)} if it has parts), {SpecLimits.Parts} parts, {SpecLimits.Ports} ports, {SpecLimits.Checks} checks, {SpecLimits.PrepareSteps} prepare steps, "
-        + $"{Number(SpecLimits.Variables)} variables, {SpecLimits.Routes} routes and {SpecLimits.Files} files.", File.ReadAllText(Path.Combine(Repository.Root, "docs/components.md")), StringComparison.Ordinal);
+    public void The_limits_of_a_component_are_those_of_the_program() =>
+        Assert.Contains(
+            $"{Size(SpecLimits.Bytes)} as JSON ({Size(SpecLimits.BytesWithParts)} if it has parts), {SpecLimits.Parts} parts, {SpecLimits.Ports} ports, {SpecLimits.Checks} checks, {SpecLimits.PrepareSteps} prepare steps, "
+                + $"{Number(SpecLimits.Variables)} variables, {SpecLimits.Routes} routes and {SpecLimits.Files} files.",
+            File.ReadAllText(Path.Combine(Repository.Root, "docs/components.md")),
+            StringComparison.Ordinal
+        );
 
     private static string Size(long bytes) => Quantities.FormatApproximateSize(bytes);
 

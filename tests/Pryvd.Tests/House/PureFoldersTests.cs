@@ -20,7 +20,11 @@ public sealed class PureFoldersTests
 
     [Fact]
     public async Task The_same_call_at_the_edge_builds() =>
-        Assert.Contains("Build succeeded", await BuildWith("Runner", "System.DateTime.UtcNow.ToString()"), StringComparison.Ordinal);
+        Assert.Contains(
+            "Build succeeded",
+            await BuildWith("Runner", "System.DateTime.UtcNow.ToString()"),
+            StringComparison.Ordinal
+        );
 
     /// <summary>Builds a copy of the library with one extra file in the given folder, and returns the compiler output.</summary>
     private static async Task<string> BuildWith(string folder, string call)
@@ -29,14 +33,24 @@ public sealed class PureFoldersTests
         try
         {
             Copy("src/Pryv.Consensus", copy);
-            foreach (var file in new[] { ".editorconfig", "Directory.Build.props", "Directory.Packages.props", "global.json", "src/BannedSymbols.txt" })
+            foreach (
+                var file in new[]
+                {
+                    ".editorconfig",
+                    "Directory.Build.props",
+                    "Directory.Packages.props",
+                    "global.json",
+                    "src/BannedSymbols.txt",
+                }
+            )
             {
                 File.Copy(Path.Combine(Repository.Root, file), Path.Combine(copy, file));
             }
 
             await File.WriteAllTextAsync(
                 Path.Combine(copy, "src/Pryv.Consensus", folder, "Planted.cs"),
-                $"namespace Pryv.Consensus;\n\ninternal static class Planted\n{{\n    public static string Text() => {call};\n}}\n");
+                $"namespace Pryv.Consensus;\n\ninternal static class Planted\n{{\n    public static string Text() => {call};\n}}\n"
+            );
             return await Run(copy);
         }
         finally
@@ -57,7 +71,10 @@ public sealed class PureFoldersTests
 
     private static async Task<string> Run(string folder)
     {
-        var start = new ProcessStartInfo("dotnet", ["build", "src/Pryv.Consensus", "--nologo", "-p:UseSharedCompilation=false", "-nodeReuse:false"])
+        var start = new ProcessStartInfo(
+            "dotnet",
+            ["build", "src/Pryv.Consensus", "--nologo", "-p:UseSharedCompilation=false", "-nodeReuse:false"]
+        )
         {
             WorkingDirectory = folder,
             RedirectStandardOutput = true,

@@ -7,9 +7,12 @@ internal static class Repository
 
     /// <summary>Returns the source files below a folder, without build output.</summary>
     public static IEnumerable<string> Sources(string folder) =>
-        Directory.EnumerateFiles(Path.Combine(Root, folder), "*.cs", SearchOption.AllDirectories)
+        Directory
+            .EnumerateFiles(Path.Combine(Root, folder), "*.cs", SearchOption.AllDirectories)
             .Where(f => !f.Contains("/obj/", StringComparison.Ordinal) && !f.Contains("/bin/", StringComparison.Ordinal));
 
     private static string Find(string from) =>
-        File.Exists(Path.Combine(from, "Pryvd.sln")) ? from : Find(Path.GetDirectoryName(from) ?? throw new DirectoryNotFoundException("no Pryvd.sln above the tests"));
+        File.Exists(Path.Combine(from, "Pryvd.sln"))
+            ? from
+            : Find(Path.GetDirectoryName(from) ?? throw new DirectoryNotFoundException("no Pryvd.sln above the tests"));
 }

@@ -10,7 +10,11 @@ public sealed class ValueSchemaTests
     {
         string[] smells = ["Thread.Sleep(", "#pragma warning disable", "TODO", "FIXME", "NotImplementedException"];
 
-        var found = Repository.Sources("src").SelectMany(f => smells.Where(s => File.ReadAllText(f).Contains(s, StringComparison.Ordinal)).Select(s => $"{Name(f)}: {s}"));
+        var found = Repository
+            .Sources("src")
+            .SelectMany(f =>
+                smells.Where(s => File.ReadAllText(f).Contains(s, StringComparison.Ordinal)).Select(s => $"{Name(f)}: {s}")
+            );
 
         Assert.Empty(found);
     }
@@ -19,8 +23,23 @@ public sealed class ValueSchemaTests
     [Fact]
     public void Compatibility_code_is_removed_in_the_version_that_it_names()
     {
-        var present = Version.Parse(Regex.Match(File.ReadAllText(Path.Combine(Repository.Root, "Directory.Build.props")), "<VersionPrefix>(.*)</VersionPrefix>").Groups[1].Value);
-        var markers = Repository.Sources("src").SelectMany(f => Regex.Matches(File.ReadAllText(f), @"[Uu]ntil (\d+\.\d+):").Select(marker => (File: Name(f), Version: Version.Parse(marker.Groups[1].Value)))).ToList();
+        var present = Version.Parse(
+            Regex
+                .Match(
+                    File.ReadAllText(Path.Combine(Repository.Root, "Directory.Build.props")),
+                    "<VersionPrefix>(.*)</VersionPrefix>"
+                )
+                .Groups[1]
+                .Value
+        );
+        var markers = Repository
+            .Sources("src")
+            .SelectMany(f =>
+                Regex
+                    .Matches(File.ReadAllText(f), @"[Uu]ntil (\d+\.\d+):")
+                    .Select(marker => (File: Name(f), Version: Version.Parse(marker.Groups[1].Value)))
+            )
+            .ToList();
 
         Assert.NotEmpty(markers);
         Assert.DoesNotContain(markers, marker => marker.Version <= present);
@@ -31,8 +50,13 @@ public sealed class ValueSchemaTests
     {
         string[] daemonFolders = ["Sessions", "Peers", "PeerPort", "Leader", "Store", "Commands", "Api"];
 
-        var found = Repository.Sources("src/pryvd/Cli")
-            .SelectMany(f => daemonFolders.Where(r => File.ReadLines(f).Any(l => l.StartsWith($"using Pryvd.{r}", StringComparison.Ordinal))).Select(r => $"{Name(f)} uses {r}"));
+        var found = Repository
+            .Sources("src/pryvd/Cli")
+            .SelectMany(f =>
+                daemonFolders
+                    .Where(r => File.ReadLines(f).Any(l => l.StartsWith($"using Pryvd.{r}", StringComparison.Ordinal)))
+                    .Select(r => $"{Name(f)} uses {r}")
+            );
 
         Assert.Empty(found);
     }

@@ -1,6 +1,6 @@
-using Pryvd.Identity;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Pryvd.Identity;
 
 namespace Pryvd.Tests.Identity;
 
@@ -84,8 +84,9 @@ public sealed class ClusterAuthorityTests
         var request = NodeCertificateRequest.Create(key);
         request[^1] ^= 1;
 
-        var e = Assert.Throws<IdentityException>(
-            () => cluster.Authority.Issue(request, cluster.Name("n1"), Month, cluster.Clock.Now));
+        var e = Assert.Throws<IdentityException>(() =>
+            cluster.Authority.Issue(request, cluster.Name("n1"), Month, cluster.Clock.Now)
+        );
         Assert.Contains("not signed by its own key", e.Message);
     }
 
@@ -118,7 +119,10 @@ public sealed class ClusterAuthorityTests
     {
         Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read([]));
         Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read([1, 2, 3]));
-        Assert.Contains("at most 4096", Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read(new byte[5000])).Message);
+        Assert.Contains(
+            "at most 4096",
+            Assert.Throws<IdentityException>(() => NodeCertificateRequest.Read(new byte[5000])).Message
+        );
     }
 
     [Fact]
@@ -141,7 +145,9 @@ public sealed class ClusterAuthorityTests
         using var ours = new TestCluster();
         using var other = new TestCluster();
 
-        Assert.Throws<IdentityException>(() => ClusterAuthority.Load(ours.Authority.Certificate.RawData, other.Authority.ExportKey()));
+        Assert.Throws<IdentityException>(() =>
+            ClusterAuthority.Load(ours.Authority.Certificate.RawData, other.Authority.ExportKey())
+        );
     }
 
     [Fact]
@@ -151,8 +157,9 @@ public sealed class ClusterAuthorityTests
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = NodeCertificateRequest.Create(key);
 
-        Assert.Throws<ArgumentException>(
-            () => cluster.Authority.Issue(request, new CertifiedName("c2", "n1"), Month, cluster.Clock.Now));
+        Assert.Throws<ArgumentException>(() =>
+            cluster.Authority.Issue(request, new CertifiedName("c2", "n1"), Month, cluster.Clock.Now)
+        );
     }
 
     [Theory]

@@ -12,11 +12,15 @@ public sealed class ClusterSealerTests : IDisposable
 
     [Fact]
     public void A_sealed_value_opens_for_the_same_variable() =>
-        Check.QuickThrowOnFailure(Prop.ForAll<byte[], string, string>((secret, scope, key) =>
-        {
-            var context = SealContext.Variable(scope ?? "", key ?? "");
-            return sealing.Open(sealing.Seal(secret, context), context).SequenceEqual(secret);
-        }));
+        Check.QuickThrowOnFailure(
+            Prop.ForAll<byte[], string, string>(
+                (secret, scope, key) =>
+                {
+                    var context = SealContext.Variable(scope ?? "", key ?? "");
+                    return sealing.Open(sealing.Seal(secret, context), context).SequenceEqual(secret);
+                }
+            )
+        );
 
     [Fact]
     public void A_sealed_value_cannot_be_moved_to_another_variable()

@@ -1,5 +1,5 @@
-using Pryvd.Identity;
 using System.Security.Cryptography;
+using Pryvd.Identity;
 
 namespace Pryvd.Tests.Identity;
 
@@ -219,8 +219,14 @@ public sealed class IdentityFolderTests : IDisposable
     private byte[] Issue(string node)
     {
         using var key = folder.NextKey();
-        return cluster.Authority.Issue(
-            NodeCertificateRequest.Create(key), cluster.Name(node), ClusterAuthority.DefaultValidity, cluster.Clock.Now).Der;
+        return cluster
+            .Authority.Issue(
+                NodeCertificateRequest.Create(key),
+                cluster.Name(node),
+                ClusterAuthority.DefaultValidity,
+                cluster.Clock.Now
+            )
+            .Der;
     }
 
     private void Install() =>

@@ -12,12 +12,14 @@ public sealed class JoinTokenTests
     [Fact]
     public void A_token_survives_a_round_trip()
     {
-        Check.QuickThrowOnFailure(Prop.ForAll<byte[]>(seed =>
-        {
-            var token = JoinToken.Create(AuthorityFingerprint.FromEncoded(seed));
-            var read = JoinToken.Parse($"  {token.Reveal()}\n");
-            return read.Id == token.Id && read.Authority.Equals(token.Authority) && read.Matches(token.Hash());
-        }));
+        Check.QuickThrowOnFailure(
+            Prop.ForAll<byte[]>(seed =>
+            {
+                var token = JoinToken.Create(AuthorityFingerprint.FromEncoded(seed));
+                var read = JoinToken.Parse($"  {token.Reveal()}\n");
+                return read.Id == token.Id && read.Authority.Equals(token.Authority) && read.Matches(token.Hash());
+            })
+        );
     }
 
     [Fact]
@@ -62,7 +64,10 @@ public sealed class JoinTokenTests
 
     [Fact]
     public void A_very_long_text_is_refused_without_parsing() =>
-        Assert.Contains("at most", Assert.Throws<IdentityException>(() => JoinToken.Parse("pryvd1." + new string('a', 100_000))).Message);
+        Assert.Contains(
+            "at most",
+            Assert.Throws<IdentityException>(() => JoinToken.Parse("pryvd1." + new string('a', 100_000))).Message
+        );
 
     [Fact]
     public void Neither_ToString_nor_an_error_shows_the_secret()

@@ -1,6 +1,6 @@
-using Pryvd.Identity;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Pryvd.Identity;
 
 namespace Pryvd.Tests.Identity;
 
@@ -35,8 +35,9 @@ public sealed class PeerCertificatesTests : IDisposable
     [Fact]
     public void A_server_only_certificate_is_refused_for_a_client()
     {
-        using var certificate = cluster.CustomCertificate(request => request.CertificateExtensions.Add(
-            new X509EnhancedKeyUsageExtension([new Oid(CertificateProfile.ServerUse)], false)));
+        using var certificate = cluster.CustomCertificate(request =>
+            request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(CertificateProfile.ServerUse)], false))
+        );
 
         Assert.Equal(PeerVerdict.WrongUse, cluster.Peers.CheckClient(certificate).Verdict);
         Assert.Equal(PeerVerdict.Nameless, cluster.Peers.CheckServer(certificate, null).Verdict);
@@ -66,7 +67,12 @@ public sealed class PeerCertificatesTests : IDisposable
         CertificateProfile.AddForNode(request, cluster.Name("n2"), cluster.Authority.Certificate);
         using var nodeKey = node.GetECDsaPrivateKey()!;
         using var certificate = request.Create(
-            node.SubjectName, X509SignatureGenerator.CreateForECDsa(nodeKey), TestCluster.Start, TestCluster.Start.AddDays(1), [9]);
+            node.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(nodeKey),
+            TestCluster.Start,
+            TestCluster.Start.AddDays(1),
+            [9]
+        );
 
         Assert.Equal(PeerVerdict.UntrustedAuthority, cluster.Peers.CheckClient(certificate).Verdict);
     }

@@ -24,8 +24,9 @@ public sealed class PeerTlsOnKestrelTests : IAsyncLifetime
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, Listen));
         server = builder.Build();
-        server.Run(context => context.Response.WriteAsync(
-            cluster.Peers.CheckClient(context.Connection.ClientCertificate).Name?.NodeId ?? "nobody"));
+        server.Run(context =>
+            context.Response.WriteAsync(cluster.Peers.CheckClient(context.Connection.ClientCertificate).Name?.NodeId ?? "nobody")
+        );
     }
 
     [Fact]
@@ -78,10 +79,12 @@ public sealed class PeerTlsOnKestrelTests : IAsyncLifetime
     {
         X509Certificate2 own = cluster.Node("n1");
         options.Protocols = HttpProtocols.Http2;
-        options.UseHttps(new TlsHandshakeCallbackOptions
-        {
-            OnConnection = _ => ValueTask.FromResult(PeerTls.Server(own, cluster.Peers, _ => { })),
-        });
+        options.UseHttps(
+            new TlsHandshakeCallbackOptions
+            {
+                OnConnection = _ => ValueTask.FromResult(PeerTls.Server(own, cluster.Peers, _ => { })),
+            }
+        );
     }
 
     private static HttpClient Client(System.Net.Security.SslClientAuthenticationOptions tls) =>
@@ -89,8 +92,10 @@ public sealed class PeerTlsOnKestrelTests : IAsyncLifetime
 
     private async Task<string> Get(HttpClient client)
     {
-        var address = server.Services.GetRequiredService<Microsoft.AspNetCore.Hosting.Server.IServer>()
-            .Features.Get<IServerAddressesFeature>()!.Addresses.Single();
+        var address = server
+            .Services.GetRequiredService<Microsoft.AspNetCore.Hosting.Server.IServer>()
+            .Features.Get<IServerAddressesFeature>()!
+            .Addresses.Single();
         using var request = new HttpRequestMessage(HttpMethod.Get, address)
         {
             Version = HttpVersion.Version20,

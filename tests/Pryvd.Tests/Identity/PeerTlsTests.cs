@@ -1,7 +1,7 @@
-using Pryvd.Identity;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Pryvd.Identity;
 
 namespace Pryvd.Tests.Identity;
 
@@ -104,8 +104,9 @@ public sealed class PeerTlsTests : IDisposable
     [Fact]
     public async Task A_certificate_that_names_another_cluster_is_refused_both_ways()
     {
-        using var odd = cluster.CustomCertificate(request => CertificateProfile.AddForNode(
-            request, new CertifiedName("c2", "n1"), cluster.Authority.Certificate));
+        using var odd = cluster.CustomCertificate(request =>
+            CertificateProfile.AddForNode(request, new CertifiedName("c2", "n1"), cluster.Authority.Certificate)
+        );
         using var good = cluster.Node("n2");
 
         await AssertRejected(PeerVerdict.WrongCluster, Server(odd), Client(good, "n1"));
@@ -118,7 +119,9 @@ public sealed class PeerTlsTests : IDisposable
         using var server = cluster.Node("n1");
 
         var outcome = await TlsPair.Connect(
-            Server(server), PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add));
+            Server(server),
+            PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add)
+        );
 
         Assert.Equal(new TlsPair.Outcome(true, SslProtocols.Tls13, false), outcome);
         Assert.False(cluster.Peers.CheckClient(null).IsMember);
@@ -133,20 +136,23 @@ public sealed class PeerTlsTests : IDisposable
         await AssertRejected(
             PeerVerdict.UntrustedAuthority,
             PeerTls.Server(server, other.Peers, _ => { }),
-            PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add));
+            PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add)
+        );
     }
 
     [Fact]
     public async Task A_joiner_is_not_fooled_by_a_stranger_that_carries_the_right_authority()
     {
         using var stranger = new TestCluster(now: DateTimeOffset.UtcNow);
-        using var server = stranger.CustomCertificate(request => CertificateProfile.AddForNode(
-            request, cluster.Name("n1"), cluster.Authority.Certificate));
+        using var server = stranger.CustomCertificate(request =>
+            CertificateProfile.AddForNode(request, cluster.Name("n1"), cluster.Authority.Certificate)
+        );
 
         await AssertRejected(
             PeerVerdict.UntrustedAuthority,
             PeerTls.Server(server, stranger.Peers, _ => { }),
-            PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add));
+            PeerTls.Joiner(cluster.Authority.Fingerprint, cluster.Clock, rejections.Add)
+        );
     }
 
     public void Dispose() => cluster.Dispose();
@@ -156,15 +162,19 @@ public sealed class PeerTlsTests : IDisposable
     private SslClientAuthenticationOptions Client(X509Certificate2 own, string expected) =>
         PeerTls.Client(own, cluster.Peers, expected, rejections.Add);
 
-    private static SslClientAuthenticationOptions ClientThatTrustsAnyServer(X509Certificate2 own) => new()
-    {
-        ClientCertificateContext = SslStreamCertificateContext.Create(own, null, offline: true),
-        ApplicationProtocols = [SslApplicationProtocol.Http2],
-        RemoteCertificateValidationCallback = (_, _, _, _) => true,
-    };
+    private static SslClientAuthenticationOptions ClientThatTrustsAnyServer(X509Certificate2 own) =>
+        new()
+        {
+            ClientCertificateContext = SslStreamCertificateContext.Create(own, null, offline: true),
+            ApplicationProtocols = [SslApplicationProtocol.Http2],
+            RemoteCertificateValidationCallback = (_, _, _, _) => true,
+        };
 
     private async Task AssertRejected(
-        PeerVerdict verdict, SslServerAuthenticationOptions server, SslClientAuthenticationOptions client)
+        PeerVerdict verdict,
+        SslServerAuthenticationOptions server,
+        SslClientAuthenticationOptions client
+    )
     {
         rejections.Clear();
         Assert.False((await TlsPair.Connect(server, client)).Connected);

@@ -15,8 +15,11 @@ public sealed class PublicKeySealerTests : IDisposable
 
     [Fact]
     public void A_value_sealed_for_a_key_opens_with_that_key() =>
-        Check.QuickThrowOnFailure(Prop.ForAll<byte[]>(
-            secret => PublicKeySealer.Open(receiver, PublicKeySealer.SealFor(PublicKey, secret, Context), Context).SequenceEqual(secret)));
+        Check.QuickThrowOnFailure(
+            Prop.ForAll<byte[]>(secret =>
+                PublicKeySealer.Open(receiver, PublicKeySealer.SealFor(PublicKey, secret, Context), Context).SequenceEqual(secret)
+            )
+        );
 
     [Fact]
     public void Sealing_the_same_value_twice_gives_different_envelopes() =>
@@ -52,9 +55,15 @@ public sealed class PublicKeySealerTests : IDisposable
         using var other = ECDiffieHellman.Create(ECCurve.NamedCurves.nistP256);
         var envelope = PublicKeySealer.SealFor(PublicKey, "secret"u8, Context);
 
-        Assert.Equal(SealFault.Tampered, Assert.Throws<SealException>(() => PublicKeySealer.Open(other, envelope, Context)).Fault);
+        Assert.Equal(
+            SealFault.Tampered,
+            Assert.Throws<SealException>(() => PublicKeySealer.Open(other, envelope, Context)).Fault
+        );
         var moved = SealContext.Variable("cluster", "db/passwor");
-        Assert.Equal(SealFault.Tampered, Assert.Throws<SealException>(() => PublicKeySealer.Open(receiver, envelope, moved)).Fault);
+        Assert.Equal(
+            SealFault.Tampered,
+            Assert.Throws<SealException>(() => PublicKeySealer.Open(receiver, envelope, moved)).Fault
+        );
     }
 
     [Fact]
@@ -72,7 +81,10 @@ public sealed class PublicKeySealerTests : IDisposable
         Assert.Equal(limit, PublicKeySealer.Open(receiver, PublicKeySealer.SealFor(PublicKey, limit, Context), Context));
 
         var over = new byte[limit.Length + 1];
-        Assert.Equal(SealFault.TooLarge, Assert.Throws<SealException>(() => PublicKeySealer.SealFor(PublicKey, over, Context)).Fault);
+        Assert.Equal(
+            SealFault.TooLarge,
+            Assert.Throws<SealException>(() => PublicKeySealer.SealFor(PublicKey, over, Context)).Fault
+        );
         var huge = new byte[2 * limit.Length];
         Assert.Equal(SealFault.TooLarge, Assert.Throws<SealException>(() => PublicKeySealer.Open(receiver, huge, Context)).Fault);
     }
@@ -81,10 +93,17 @@ public sealed class PublicKeySealerTests : IDisposable
     public void Sealing_accepts_only_P256_keys()
     {
         using var large = ECDiffieHellman.Create(ECCurve.NamedCurves.nistP384);
-        byte[][] keys = [[], [1, 2, 3], large.ExportSubjectPublicKeyInfo(), [.. PublicKey, 0]];
+        byte[][] keys =
+        [
+            [],
+            [1, 2, 3],
+            large.ExportSubjectPublicKeyInfo(),
+            [.. PublicKey, 0],
+        ];
 
         Assert.All(keys, key =>
-            Assert.Equal(SealFault.BadKey, Assert.Throws<SealException>(() => PublicKeySealer.SealFor(key, "x"u8, Context)).Fault));
+            Assert.Equal(SealFault.BadKey, Assert.Throws<SealException>(() => PublicKeySealer.SealFor(key, "x"u8, Context)).Fault)
+        );
     }
 
     public void Dispose() => receiver.Dispose();

@@ -13,7 +13,9 @@ internal sealed class TemporaryFolder : IDisposable
     {
         if (!SpinWait.SpinUntil(TryDelete, TimeSpan.FromSeconds(10)))
         {
-            throw new IOException($"{Path} still has {string.Join(' ', Directory.GetFiles(Path, "*", SearchOption.AllDirectories))}");
+            throw new IOException(
+                $"{Path} still has {string.Join(' ', Directory.GetFiles(Path, "*", SearchOption.AllDirectories))}"
+            );
         }
     }
 

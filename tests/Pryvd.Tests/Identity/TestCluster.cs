@@ -1,6 +1,6 @@
-using Pryvd.Identity;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Pryvd.Identity;
 
 namespace Pryvd.Tests.Identity;
 
@@ -30,7 +30,11 @@ internal sealed class TestCluster : IDisposable
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var issued = Authority.Issue(
-            NodeCertificateRequest.Create(key), Name(node), validity ?? ClusterAuthority.DefaultValidity, at ?? Clock.Now);
+            NodeCertificateRequest.Create(key),
+            Name(node),
+            validity ?? ClusterAuthority.DefaultValidity,
+            at ?? Clock.Now
+        );
         using var certificate = X509CertificateLoader.LoadCertificate(issued.Der);
         return certificate.CopyWithPrivateKey(key);
     }
@@ -46,8 +50,12 @@ internal sealed class TestCluster : IDisposable
         var request = new CertificateRequest("CN=odd", key, HashAlgorithmName.SHA256);
         extend(request);
         using var certificate = request.Create(
-            Authority.Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(authorityKey),
-            Clock.Now, Clock.Now.AddDays(1), [1, 2, 3]);
+            Authority.Certificate.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(authorityKey),
+            Clock.Now,
+            Clock.Now.AddDays(1),
+            [1, 2, 3]
+        );
         return certificate.CopyWithPrivateKey(key);
     }
 

@@ -26,14 +26,25 @@ internal static class TlsPair
         await using var serverSide = new SslStream(incoming.GetStream());
         await using var clientSide = new SslStream(outgoing.GetStream());
         var both = await Task.WhenAll(
-            ExchangeByte(serverSide, () => serverSide.AuthenticateAsServerAsync(server, deadline.Token), incoming, deadline.Token),
-            ExchangeByte(clientSide, () => clientSide.AuthenticateAsClientAsync(client, deadline.Token), outgoing, deadline.Token));
+            ExchangeByte(
+                serverSide,
+                () => serverSide.AuthenticateAsServerAsync(server, deadline.Token),
+                incoming,
+                deadline.Token
+            ),
+            ExchangeByte(clientSide, () => clientSide.AuthenticateAsClientAsync(client, deadline.Token), outgoing, deadline.Token)
+        );
         return both.All(ok => ok)
             ? new Outcome(true, clientSide.SslProtocol, serverSide.RemoteCertificate is not null)
             : new Outcome(false, SslProtocols.None, false);
     }
 
-    private static async Task<bool> ExchangeByte(SslStream stream, Func<Task> authenticate, TcpClient connection, CancellationToken stop)
+    private static async Task<bool> ExchangeByte(
+        SslStream stream,
+        Func<Task> authenticate,
+        TcpClient connection,
+        CancellationToken stop
+    )
     {
         try
         {

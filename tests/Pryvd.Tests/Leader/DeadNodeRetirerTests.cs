@@ -46,9 +46,16 @@ public sealed class DeadNodeRetirerTests : IAsyncLifetime
 
         Assert.Equal(["n1", "n3"], State.Nodes.Active.Select(node => node.Name));
         var events = (await _node.Events.ListEventsAsync(new ListEventsRequest(), TestCalls.WithDeadline)).Events;
-        Assert.Contains("pryvd.retire_after_minutes (30)", Assert.Single(events, item => item.Kind == "node.dismissed").Cause, StringComparison.Ordinal);
+        Assert.Contains(
+            "pryvd.retire_after_minutes (30)",
+            Assert.Single(events, item => item.Kind == "node.dismissed").Cause,
+            StringComparison.Ordinal
+        );
         var keptEvent = Assert.Single(events, item => item.Kind == "node.kept");
-        Assert.Equal(("node/n3", true), (keptEvent.Subject, keptEvent.Cause.StartsWith("it has the data of core/0", StringComparison.Ordinal)));
+        Assert.Equal(
+            ("node/n3", true),
+            (keptEvent.Subject, keptEvent.Cause.StartsWith("it has the data of core/0", StringComparison.Ordinal))
+        );
     }
 
     private async Task JoinAsync(string name, byte key)
@@ -73,9 +80,23 @@ public sealed class DeadNodeRetirerTests : IAsyncLifetime
     {
         await ProposeAsync(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
         var node = State.Nodes.FindActive(name)!;
-        var decision = new Decision { Component = "core", Action = "place", NodeId = node.Id.Value, NodeChanged = node.Changed.Value, ComponentVersion = 1 };
+        var decision = new Decision
+        {
+            Component = "core",
+            Action = "place",
+            NodeId = node.Id.Value,
+            NodeChanged = node.Changed.Value,
+            ComponentVersion = 1,
+        };
         Assert.Empty((await ProposeAsync(ComponentCommandBuilder.Decide(decision))).Refused);
-        await ProposeAsync(ComponentCommandBuilder.Status(node.Id.Value, State.Running.Assignments.On(node.Id).Single(), "healthy", homeMade: true));
+        await ProposeAsync(
+            ComponentCommandBuilder.Status(
+                node.Id.Value,
+                State.Running.Assignments.On(node.Id).Single(),
+                "healthy",
+                homeMade: true
+            )
+        );
     }
 
     private Task<CommandReply> ProposeAsync(CommandEnvelope envelope) => LeaderCalls.ProposeAsync(_node.Session, envelope);

@@ -120,48 +120,84 @@ public sealed class LeaderLoopLeaseTests
     /// claimed.
     /// </summary>
     [Fact]
-    public void No_order_of_events_answers_a_report_twice_or_grants_an_unclaimed_lease() => Prop.ForAll(
-        Gen.Choose(0, 6).ListOf().ToArbitrary(),
-        actions =>
-        {
-            var run = new LeaderLoopLeaseTests();
-            foreach (var action in actions)
+    public void No_order_of_events_answers_a_report_twice_or_grants_an_unclaimed_lease() =>
+        Prop.ForAll(Gen.Choose(0, 6).ListOf().ToArbitrary(), actions =>
             {
-                run.RunAction(action);
-            }
+                var run = new LeaderLoopLeaseTests();
+                foreach (var action in actions)
+                {
+                    run.RunAction(action);
+                }
 
-            run.Step(new LeaderEvent.LeadershipLost());
-            var tickets = run._effects.Select(effect => effect switch
-            {
-                LeaderEffect.Reply reply => reply.Ticket,
-                LeaderEffect.Refuse refuse => refuse.Ticket,
-                _ => 0,
-            }).Where(ticket => ticket > 0).ToList();
-            Assert.Equal(tickets.Count, tickets.Distinct().Count());
-            Assert.Equal(Enumerable.Range(1, (int)run._sequence).Select(i => (long)i), tickets.Order());
-            Assert.All(run.Replies.SelectMany(reply => reply.Message.Leases), lease => Assert.Equal(run._assignment.Generation, lease.Generation));
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(300));
+                run.Step(new LeaderEvent.LeadershipLost());
+                var tickets = run
+                    ._effects.Select(effect =>
+                        effect switch
+                        {
+                            LeaderEffect.Reply reply => reply.Ticket,
+                            LeaderEffect.Refuse refuse => refuse.Ticket,
+                            _ => 0,
+                        }
+                    )
+                    .Where(ticket => ticket > 0)
+                    .ToList();
+                Assert.Equal(tickets.Count, tickets.Distinct().Count());
+                Assert.Equal(Enumerable.Range(1, (int)run._sequence).Select(i => (long)i), tickets.Order());
+                Assert.All(run.Replies.SelectMany(reply => reply.Message.Leases), lease =>
+                    Assert.Equal(run._assignment.Generation, lease.Generation)
+                );
+            })
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(300));
 
     private List<LeaderEffect.Reply> Replies => [.. _effects.OfType<LeaderEffect.Reply>()];
 
-    private IEnumerable<SetGrace> Graces => _effects.OfType<LeaderEffect.Propose>().Select(propose => propose.Command.SetGrace).OfType<SetGrace>();
+    private IEnumerable<SetGrace> Graces =>
+        _effects.OfType<LeaderEffect.Propose>().Select(propose => propose.Command.SetGrace).OfType<SetGrace>();
 
     private void RunAction(int action)
     {
         _now += TimeSpan.FromMilliseconds(100);
         switch (action)
         {
-            case 0: Report(claim: _assignment.Generation); break;
-            case 1: Report(claim: _assignment.Generation - 1, stopping: true); break;
-            case 2: Report(claim: null, node: new NodeId("id-n0")); break;
-            case 3: ConfirmAll(); break;
-            case 4: Step(new LeaderEvent.Confirmed(_effects.OfType<LeaderEffect.Confirm>().Select(c => c.Round).DefaultIfEmpty().Max(), false, _world.State, new LogIndex(_applied))); break;
-            case 5: Step(new LeaderEvent.LeadershipLost()); break;
-            default: Step(new LeaderEvent.LeadershipGained(_world.State, new LogIndex(_applied), Epoch.First)); break;
+            case 0:
+                Report(claim: _assignment.Generation);
+                break;
+            case 1:
+                Report(claim: _assignment.Generation - 1, stopping: true);
+                break;
+            case 2:
+                Report(claim: null, node: new NodeId("id-n0"));
+                break;
+            case 3:
+                ConfirmAll();
+                break;
+            case 4:
+                Step(
+                    new LeaderEvent.Confirmed(
+                        _effects.OfType<LeaderEffect.Confirm>().Select(c => c.Round).DefaultIfEmpty().Max(),
+                        false,
+                        _world.State,
+                        new LogIndex(_applied)
+                    )
+                );
+                break;
+            case 5:
+                Step(new LeaderEvent.LeadershipLost());
+                break;
+            default:
+                Step(new LeaderEvent.LeadershipGained(_world.State, new LogIndex(_applied), Epoch.First));
+                break;
         }
     }
 
-    private void Report(long? claim, bool stopping = false, string run = "1", long? remainingMs = null, long? applied = null, NodeId? node = null)
+    private void Report(
+        long? claim,
+        bool stopping = false,
+        string run = "1",
+        long? remainingMs = null,
+        long? applied = null,
+        NodeId? node = null
+    )
     {
         var report = new AgentReport
         {
@@ -175,7 +211,14 @@ public sealed class LeaderLoopLeaseTests
         };
         if (claim is { } generation)
         {
-            report.Claims.Add(new LeaseClaim { Component = "core", Ordinal = 0, Generation = generation });
+            report.Claims.Add(
+                new LeaseClaim
+                {
+                    Component = "core",
+                    Ordinal = 0,
+                    Generation = generation,
+                }
+            );
             if (remainingMs is { } remaining)
             {
                 report.Claims[0].HeldMs = remaining;
@@ -185,7 +228,8 @@ public sealed class LeaderLoopLeaseTests
         Step(new LeaderEvent.Reported(_sequence, report));
     }
 
-    private void Confirm(LeaderEffect.Confirm round, bool leads) => Step(new LeaderEvent.Confirmed(round.Round, leads, _world.State, new LogIndex(_applied)));
+    private void Confirm(LeaderEffect.Confirm round, bool leads) =>
+        Step(new LeaderEvent.Confirmed(round.Round, leads, _world.State, new LogIndex(_applied)));
 
     /// <summary>Confirms repeatedly, because a new round starts as long as a report is waiting.</summary>
     private void ConfirmAll()
@@ -201,7 +245,9 @@ public sealed class LeaderLoopLeaseTests
     {
         _world.SetGrace(_assignment.Node, graceMs);
         Step(new LeaderEvent.Changed(_world.State, new LogIndex(++_applied)));
-        foreach (var propose in _effects.OfType<LeaderEffect.Propose>().Where(propose => propose.Command.SetGrace is not null).ToList())
+        foreach (
+            var propose in _effects.OfType<LeaderEffect.Propose>().Where(propose => propose.Command.SetGrace is not null).ToList()
+        )
         {
             Step(new LeaderEvent.Answered(propose.Proposal, ProposalOutcome.Applied, new LogIndex(_applied), ""));
         }

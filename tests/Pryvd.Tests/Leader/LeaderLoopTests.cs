@@ -117,19 +117,36 @@ public sealed class LeaderLoopTests
     [Fact]
     public void A_job_that_throws_does_not_block_other_work()
     {
-        var job = new Job { Id = 7, Kind = "move", Step = "none", State = JobState.Halted, Subjects = default, Values = ImmutableSortedDictionary<string, string>.Empty };
+        var job = new Job
+        {
+            Id = 7,
+            Kind = "move",
+            Step = "none",
+            State = JobState.Halted,
+            Subjects = default,
+            Values = ImmutableSortedDictionary<string, string>.Empty,
+        };
         _world.PutComponent(TestSpec.Create("web", 1));
         Step(new LeaderEvent.Changed(_world.State with { Jobs = _world.State.Jobs.Add(job.Id, job) }, new LogIndex(++_applied)));
 
         var effects = _loop.Step(new LeaderEvent.Tick(), _now);
         Assert.Equal("job 7", Assert.Single(effects.OfType<LeaderEffect.Fault>()).Work);
-        Assert.Equal("web", Assert.Single(Assert.Single(effects.OfType<LeaderEffect.Propose>()).Command.Decide.Decisions).Component);
+        Assert.Equal(
+            "web",
+            Assert.Single(Assert.Single(effects.OfType<LeaderEffect.Propose>()).Command.Decide.Decisions).Component
+        );
     }
 
     [Fact]
     public void The_end_of_a_scheduled_run_triggers_a_plan_immediately()
     {
-        _world.PutComponent(TestSpec.Create("night", 1) with { Schedule = new ScheduleSpec("0 3 * * *", ScheduleSpec.Utc), Checks = [RunOnce.Check] });
+        _world.PutComponent(
+            TestSpec.Create("night", 1) with
+            {
+                Schedule = new ScheduleSpec("0 3 * * *", ScheduleSpec.Utc),
+                Checks = [RunOnce.Check],
+            }
+        );
         _world.Settle();
         Step(new LeaderEvent.Changed(_world.State, new LogIndex(++_applied)));
         RunFor(TimeSpan.FromSeconds(3));
@@ -172,7 +189,10 @@ public sealed class LeaderLoopTests
         Assert.DoesNotContain(_proposed, item => item.Command.ChangeNodeState is not null);
 
         RunFor(TimeSpan.FromSeconds(10), unresponsive: "n99");
-        Assert.Equal("no report for 3.5 s", Assert.Single(_proposed, item => item.Command.ChangeNodeState is not null).Command.Cause);
+        Assert.Equal(
+            "no report for 3.5 s",
+            Assert.Single(_proposed, item => item.Command.ChangeNodeState is not null).Command.Cause
+        );
     }
 
     /// <summary>
@@ -191,12 +211,15 @@ public sealed class LeaderLoopTests
 
         _now += TimeSpan.FromSeconds(3);
         RunFor(TimeSpan.FromSeconds(2), unresponsive: "n07");
-        Assert.Equal("dead", Assert.Single(_proposed, item => item.Command.ChangeNodeState is not null).Command.ChangeNodeState.To);
+        Assert.Equal(
+            "dead",
+            Assert.Single(_proposed, item => item.Command.ChangeNodeState is not null).Command.ChangeNodeState.To
+        );
     }
 
     private void RunFor(TimeSpan time, string unresponsive = "")
     {
-        for (var until = _now + time; _now < until;)
+        for (var until = _now + time; _now < until; )
         {
             _now += TimeSpan.FromMilliseconds(100);
             if (_now.Milliseconds == 0)
@@ -230,10 +253,19 @@ public sealed class LeaderLoopTests
             Score = score,
             Applied = _applied,
         };
-        report.Statuses.Add(_world.State.Running.Assignments.On(node.Id).Where(_ => state is not null).Select(assignment => new StatusRecord
-        {
-            Component = assignment.Instance.Component, Ordinal = assignment.Instance.Ordinal, Generation = assignment.Generation, SpecVersion = assignment.RunVersion, State = state,
-        }));
+        report.Statuses.Add(
+            _world
+                .State.Running.Assignments.On(node.Id)
+                .Where(_ => state is not null)
+                .Select(assignment => new StatusRecord
+                {
+                    Component = assignment.Instance.Component,
+                    Ordinal = assignment.Instance.Ordinal,
+                    Generation = assignment.Generation,
+                    SpecVersion = assignment.RunVersion,
+                    State = state,
+                })
+        );
         Step(new LeaderEvent.Reported(_sequence, report));
     }
 

@@ -29,10 +29,30 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
     {
         _node = await TestNode.InitAsync();
         var hooks = HookNames.All.ToDictionary(hook => hook.Name, hook => new HookSpec(["/bin/hook"], 60_000));
-        await ProposeAsync(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 2) with { Hooks = hooks, Home = HomePolicy.Move }));
+        await ProposeAsync(
+            ComponentCommandBuilder.Put(
+                ComponentCommandBuilder.Spec("core", count: 2) with
+                {
+                    Hooks = hooks,
+                    Home = HomePolicy.Move,
+                }
+            )
+        );
         await JoinAsync("n2", 2, ordinal: 0);
         await JoinAsync("n3", 3, ordinal: 1);
-        await ProposeAsync(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = "ana", Home = 0 }, new UserRecord { Name = "ben", Home = 0 } } }));
+        await ProposeAsync(
+            Make.Envelope(envelope =>
+                envelope.AddUsers = new AddUsers
+                {
+                    Component = "core",
+                    Users =
+                    {
+                        new UserRecord { Name = "ana", Home = 0 },
+                        new UserRecord { Name = "ben", Home = 0 },
+                    },
+                }
+            )
+        );
     }
 
     public async Task DisposeAsync() => await _node.DisposeAsync();
@@ -48,9 +68,18 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
         await rebalancer.RunAsync(State);
         var job = Assert.Single(State.Jobs.Values);
         Assert.Equal("relief: node n2 is short of resources: its score is 10 of 100; node n3 has 80", job.Cause);
-        Assert.Equal((new InstanceId("core", 0), new InstanceId("core", 1)), (UserMoveJob.Read(job)!.From, UserMoveJob.Read(job)!.To));
+        Assert.Equal(
+            (new InstanceId("core", 0), new InstanceId("core", 1)),
+            (UserMoveJob.Read(job)!.From, UserMoveJob.Read(job)!.To)
+        );
 
-        await ProposeAsync(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new Model.Jobs.JobChange(State.Jobs.Values.Single() with { State = Model.Jobs.JobState.Done }, []))));
+        await ProposeAsync(
+            Make.Envelope(envelope =>
+                envelope.PutJob = JobRecords.ToProto(
+                    new Model.Jobs.JobChange(State.Jobs.Values.Single() with { State = Model.Jobs.JobState.Done }, [])
+                )
+            )
+        );
         await rebalancer.RunAsync(State);
         Assert.Single(State.Jobs);
     }
@@ -64,7 +93,10 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
         await new UserRebalancer((MemberSession)_node.Session, () => ScoreOf, TimeSpan.Zero).RunAsync(State);
         Assert.Empty(State.Jobs);
         var proposal = Assert.Single(UserRebalancePlanner.Plan(State, ScoreOf, UserMoveJob.Hooks));
-        Assert.Equal((null, true), (proposal.To, proposal.Reason.EndsWith("no other node with core has 60 or more", StringComparison.Ordinal)));
+        Assert.Equal(
+            (null, true),
+            (proposal.To, proposal.Reason.EndsWith("no other node with core has 60 or more", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -78,7 +110,10 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
         Assert.Empty(State.Jobs);
         await RebalanceInstancesAsync();
         var job = Assert.Single(State.Jobs.Values);
-        Assert.Equal(("move", "relief: node n2 is short of resources: its score is 10 of 100; node n3 has 80"), (job.Kind, job.Cause));
+        Assert.Equal(
+            ("move", "relief: node n2 is short of resources: its score is 10 of 100; node n3 has 80"),
+            (job.Kind, job.Cause)
+        );
         Assert.Equal((new InstanceId("core", 0), "n3"), (MoveJob.InstanceOf(job), job["to"]));
 
         await _node.Vars.SetVarsAsync(TestCalls.Set("cluster", "pryvd.instances.moves_per_hour", "100"), TestCalls.WithDeadline);
@@ -89,18 +124,32 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
         Assert.Single(State.Jobs);
     }
 
-    private Task RebalanceInstancesAsync() => new InstanceRebalanceDuty((MemberSession)_node.Session, () => Input, TimeSpan.Zero).RunAsync(State);
+    private Task RebalanceInstancesAsync() =>
+        new InstanceRebalanceDuty((MemberSession)_node.Session, () => Input, TimeSpan.Zero).RunAsync(State);
 
-    private PlanInput Input => new()
-    {
-        State = State,
-        Leases = LeaseTable.Create(TimeSpan.Zero),
-        Now = Now,
-        FreshAsOf = Now,
-        TimeMs = State.TimeMs,
-        View = State.Nodes.Active.Where(node => _scores.ContainsKey(node.Name)).Aggregate(ClusterView.Create(TimeSpan.Zero), (view, node) => view.Observe(
-            new NodeReport { Node = node.Id, Run = "1", Sequence = 1, Capacity = new NodeCapacity(4_000, 8_000), Score = _scores[node.Name], Applied = long.MaxValue }, Now)),
-    };
+    private PlanInput Input =>
+        new()
+        {
+            State = State,
+            Leases = LeaseTable.Create(TimeSpan.Zero),
+            Now = Now,
+            FreshAsOf = Now,
+            TimeMs = State.TimeMs,
+            View = State
+                .Nodes.Active.Where(node => _scores.ContainsKey(node.Name))
+                .Aggregate(ClusterView.Create(TimeSpan.Zero), (view, node) => view.Observe(
+                        new NodeReport
+                        {
+                            Node = node.Id,
+                            Run = "1",
+                            Sequence = 1,
+                            Capacity = new NodeCapacity(4_000, 8_000),
+                            Score = _scores[node.Name],
+                            Applied = long.MaxValue,
+                        },
+                        Now
+                    )),
+        };
 
     private int? ScoreOf(NodeId node) => _scores.GetValueOrDefault(State.Nodes.Find(node)!.Name);
 
@@ -114,9 +163,24 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
         await ProposeAsync(Make.Admit("t" + name, record));
         await ProposeAsync(Make.State(name, "commissioning", "ready"));
         var node = State.Nodes.FindActive(name)!;
-        var decision = new Pryv.Internal.V1.Decision { Component = "core", Ordinal = ordinal, Action = "place", NodeId = node.Id.Value, NodeChanged = node.Changed.Value, ComponentVersion = 1 };
+        var decision = new Pryv.Internal.V1.Decision
+        {
+            Component = "core",
+            Ordinal = ordinal,
+            Action = "place",
+            NodeId = node.Id.Value,
+            NodeChanged = node.Changed.Value,
+            ComponentVersion = 1,
+        };
         Assert.Empty((await ProposeAsync(ComponentCommandBuilder.Decide(decision))).Refused);
-        await ProposeAsync(ComponentCommandBuilder.Status(node.Id.Value, State.Running.Assignments.On(node.Id).Single(), "healthy", homeMade: true));
+        await ProposeAsync(
+            ComponentCommandBuilder.Status(
+                node.Id.Value,
+                State.Running.Assignments.On(node.Id).Single(),
+                "healthy",
+                homeMade: true
+            )
+        );
     }
 
     private Task<CommandReply> ProposeAsync(CommandEnvelope envelope) => LeaderCalls.ProposeAsync(_node.Session, envelope);

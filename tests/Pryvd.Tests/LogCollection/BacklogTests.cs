@@ -1,6 +1,6 @@
 using System.Text;
-using Pryvd.LogCollection;
 using Pryvd.Guard.Output;
+using Pryvd.LogCollection;
 
 namespace Pryvd.Tests.LogCollection;
 

@@ -1,5 +1,5 @@
-using Pryvd.LogCollection;
 using Pryvd.Health;
+using Pryvd.LogCollection;
 using Pryvd.Model;
 using Pryvd.Tests.Planning;
 
@@ -15,7 +15,16 @@ public sealed class CollectorsTests
 
     public CollectorsTests()
     {
-        foreach (var (name, datacenter, tags) in new[] { ("a1", "a", _collects), ("a2", "a", _collects), ("a3", "a", TagSet.Empty), ("b1", "b", _collects), ("c1", "c", TagSet.Empty) })
+        foreach (
+            var (name, datacenter, tags) in new[]
+            {
+                ("a1", "a", _collects),
+                ("a2", "a", _collects),
+                ("a3", "a", TagSet.Empty),
+                ("b1", "b", _collects),
+                ("c1", "c", TagSet.Empty),
+            }
+        )
         {
             _world.AddNode(name, new NodeCapacity(1_000, 1_000), datacenter, tags: tags);
         }
@@ -34,7 +43,9 @@ public sealed class CollectorsTests
     [Fact]
     public void Nodes_spread_over_the_collectors()
     {
-        var chosen = Enumerable.Range(0, 100).Count(i => Collectors.InPreferredOrder(_world.State, "a", new NodeId($"other{i}"))[0].Name == "a1");
+        var chosen = Enumerable
+            .Range(0, 100)
+            .Count(i => Collectors.InPreferredOrder(_world.State, "a", new NodeId($"other{i}"))[0].Name == "a1");
 
         Assert.InRange(chosen, 30, 70);
     }
@@ -62,7 +73,9 @@ public sealed class CollectorsTests
         Assert.DoesNotContain("a4", For("a", "a1"));
     }
 
-    private IEnumerable<string> WithLines(string datacenter) => Collectors.WithLines(_world.State, datacenter).Select(node => node.Name);
+    private IEnumerable<string> WithLines(string datacenter) =>
+        Collectors.WithLines(_world.State, datacenter).Select(node => node.Name);
 
-    private IEnumerable<string> For(string datacenter, string node) => Collectors.InPreferredOrder(_world.State, datacenter, _world.Node(node).Id).Select(collector => collector.Name);
+    private IEnumerable<string> For(string datacenter, string node) =>
+        Collectors.InPreferredOrder(_world.State, datacenter, _world.Node(node).Id).Select(collector => collector.Name);
 }

@@ -24,7 +24,10 @@ public sealed class LogStoreTests : IDisposable
     [Fact]
     public void Lines_are_found_by_each_filter_and_by_combinations()
     {
-        _store.Append("n1", [Line("core/0", "first"), Line("core/1", "second"), Line("core10/0", "third"), Line("", "who did it", "audit")]);
+        _store.Append(
+            "n1",
+            [Line("core/0", "first"), Line("core/1", "second"), Line("core10/0", "third"), Line("", "who did it", "audit")]
+        );
         _store.Append("n2", [Line("core/0", "fourth")]);
 
         Assert.Equal(["who did it", "first", "second", "third", "fourth"], Found(new()));
@@ -32,7 +35,17 @@ public sealed class LogStoreTests : IDisposable
         Assert.Equal(["first", "second", "fourth"], Found(new() { Subject = "core" }));
         Assert.Equal(["who did it", "first", "second", "third"], Found(new() { Node = "n1" }));
         Assert.Equal(["who did it"], Found(new() { Category = "audit" }));
-        Assert.Equal(["fourth"], Found(new() { Subject = "core", Node = "n2", Text = "our" }));
+        Assert.Equal(
+            ["fourth"],
+            Found(
+                new()
+                {
+                    Subject = "core",
+                    Node = "n2",
+                    Text = "our",
+                }
+            )
+        );
         Assert.Empty(Found(new() { Category = "debug" }));
     }
 
@@ -107,7 +120,10 @@ public sealed class LogStoreTests : IDisposable
         _store.Append("n1", [Line("", "who did it", "audit", minutesAgo: 600), Line("core/0", "old", minutesAgo: 600)]);
         for (var batch = 0; batch < 10; batch++)
         {
-            _store.Append("n1", [.. Enumerable.Range(0, 10).Select(_ => Line("core/0", new string('x', 60_000), minutesAgo: 60 * (10 - batch)))]);
+            _store.Append(
+                "n1",
+                [.. Enumerable.Range(0, 10).Select(_ => Line("core/0", new string('x', 60_000), minutesAgo: 60 * (10 - batch)))]
+            );
         }
 
         Assert.InRange(_store.Others.Files().Sum(file => file.Length), 1, 6 << 20);
@@ -119,7 +135,10 @@ public sealed class LogStoreTests : IDisposable
     public void Lines_are_deleted_when_they_are_too_old()
     {
         _world.Set("pryvd.logs.max_age_hours", 2);
-        _store.Append("n1", [Line("core/0", "old", minutesAgo: 600), Line("", "who did it", "audit", minutesAgo: 600), Line("core/0", "new")]);
+        _store.Append(
+            "n1",
+            [Line("core/0", "old", minutesAgo: 600), Line("", "who did it", "audit", minutesAgo: 600), Line("core/0", "new")]
+        );
 
         Assert.Equal(["new"], Found(new()));
     }
@@ -135,10 +154,16 @@ public sealed class LogStoreTests : IDisposable
 
     private static long Ms(int minutesAgo) => _now.AddMinutes(-minutesAgo).ToUnixTimeMilliseconds();
 
-    private CollectedLine Line(string instance, string text, string category = "", int minutesAgo = 0) => new()
-    {
-        TimeMs = Ms(minutesAgo), Instance = instance, Category = category, Stream = category.Length > 0 ? "" : "stdout", Place = ++_position, Text = ByteString.CopyFromUtf8(text),
-    };
+    private CollectedLine Line(string instance, string text, string category = "", int minutesAgo = 0) =>
+        new()
+        {
+            TimeMs = Ms(minutesAgo),
+            Instance = instance,
+            Category = category,
+            Stream = category.Length > 0 ? "" : "stdout",
+            Place = ++_position,
+            Text = ByteString.CopyFromUtf8(text),
+        };
 
     private IEnumerable<string> Found(FindLogsRequest request) => Find(request).Lines.Select(line => line.Text.ToStringUtf8());
 

@@ -59,7 +59,13 @@ public sealed class CandidateFlowTests : IDisposable
         Assert.True(CandidateFlow.TryCreateLog(Data, Admitted()));
     }
 
-    private static RejoinReply Admitted() => new() { ClusterId = new string('a', 32), Epoch = 1, Member = "00000000000000ff" };
+    private static RejoinReply Admitted() =>
+        new()
+        {
+            ClusterId = new string('a', 32),
+            Epoch = 1,
+            Member = "00000000000000ff",
+        };
 
     private void ExecuteOnReader(string sql)
     {

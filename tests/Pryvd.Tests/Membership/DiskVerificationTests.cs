@@ -2,8 +2,8 @@ using Pryv.Consensus.Core;
 using Pryvd.Api;
 using Pryvd.Membership;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
 using Pryvd.Sessions;
 using Pryvd.Tests.Api;
 using Pryvd.Tests.Commands;
@@ -66,7 +66,10 @@ public sealed class DiskVerificationTests
         var (changed, starts) = (follower.Context.Trust.Changed, follower.Context.Counters.Starts);
 
         var beyond = new Pryv.Consensus.LogIndex(follower.Runner.Status.Last.Index.Value + 1_000);
-        follower.Receive(new Message.Heartbeat(leader.LogIdentity.Member, follower.LogIdentity.Member, leader.Term, beyond, 0), leader.NodeId);
+        follower.Receive(
+            new Message.Heartbeat(leader.LogIdentity.Member, follower.LogIdentity.Member, leader.Term, beyond, 0),
+            leader.NodeId
+        );
         Assert.True(changed.IsCompleted);
         await Within.UntilAsync(() => follower.Context.Trust.IsVerified);
         Assert.Equal(starts, follower.Context.Counters.Starts);
@@ -80,8 +83,14 @@ public sealed class DiskVerificationTests
         ComponentSpec[] specs =
         [
             ComponentCommandBuilder.Spec("plain"),
-            ComponentCommandBuilder.Spec("copied") with { StandbyMs = 60_000 },
-            ComponentCommandBuilder.Spec("stateless") with { Home = HomePolicy.Anywhere },
+            ComponentCommandBuilder.Spec("copied") with
+            {
+                StandbyMs = 60_000,
+            },
+            ComponentCommandBuilder.Spec("stateless") with
+            {
+                Home = HomePolicy.Anywhere,
+            },
         ];
         foreach (var spec in specs)
         {
@@ -101,8 +110,10 @@ public sealed class DiskVerificationTests
         Assert.Empty(trust.Waiting(records.State, self));
     }
 
-    private static Task StartIsRecordedAsync(InProcessCluster land, Machine machine) => Within.UntilAsync(() =>
-        machine.Session.Context.Trust.IsVerified
-        && land[0].Session.Store.Read().State.Nodes.FindActive(machine.Name) is { } node
-        && DiskCopies.StartsOf(node, node.Member) == machine.Session.Context.Counters.Starts);
+    private static Task StartIsRecordedAsync(InProcessCluster land, Machine machine) =>
+        Within.UntilAsync(() =>
+            machine.Session.Context.Trust.IsVerified
+            && land[0].Session.Store.Read().State.Nodes.FindActive(machine.Name) is { } node
+            && DiskCopies.StartsOf(node, node.Member) == machine.Session.Context.Counters.Starts
+        );
 }

@@ -13,11 +13,13 @@ public sealed class InterruptedMembershipChangeTests
     public async Task M8_a_step_that_fails_after_it_stopped_the_session_leaves_a_node_that_runs()
     {
         await using var node = await TestNode.InitAsync();
-        await Assert.ThrowsAsync<IOException>(() => node.Host.ChangeAsync<bool>(async () =>
-        {
-            await node.Host.StopSessionAsync();
-            throw new IOException("no space left on device");
-        }));
+        await Assert.ThrowsAsync<IOException>(() =>
+            node.Host.ChangeAsync<bool>(async () =>
+            {
+                await node.Host.StopSessionAsync();
+                throw new IOException("no space left on device");
+            })
+        );
         Assert.Equal(NodePhase.Running, node.Host.Phase);
         await Within.UntilAsync(() => node.Session.Leads);
         await node.Vars.SetVarsAsync(TestCalls.Set("", "after", "1"), TestCalls.WithDeadline);
@@ -28,12 +30,14 @@ public sealed class InterruptedMembershipChangeTests
     public async Task M8_a_leave_that_fails_after_the_identity_is_gone_leaves_a_new_node()
     {
         await using var node = await TestNode.InitAsync();
-        await Assert.ThrowsAsync<IOException>(() => node.Host.ChangeAsync<bool>(async () =>
-        {
-            await node.Host.StopSessionAsync();
-            node.Host.IdentityFolder.Wipe(null);
-            throw new IOException("no space left on device");
-        }));
+        await Assert.ThrowsAsync<IOException>(() =>
+            node.Host.ChangeAsync<bool>(async () =>
+            {
+                await node.Host.StopSessionAsync();
+                node.Host.IdentityFolder.Wipe(null);
+                throw new IOException("no space left on device");
+            })
+        );
         Assert.Equal(NodePhase.New, node.Host.Phase);
         Assert.Null(node.Host.Identity);
         await node.Host.ChangeAsync(() => InitFlow.RunAsync(node.Host, "again", "", []));
@@ -44,12 +48,14 @@ public sealed class InterruptedMembershipChangeTests
     public async Task M8_a_node_that_cannot_resume_exits_with_the_reason()
     {
         await using var node = await TestNode.InitAsync();
-        await Assert.ThrowsAsync<IOException>(() => node.Host.ChangeAsync<bool>(async () =>
-        {
-            await node.Host.StopSessionAsync();
-            File.Delete(Path.Combine(node.Host.Folder.IdentityPath, "node.crt"));
-            throw new IOException("input/output error");
-        }));
+        await Assert.ThrowsAsync<IOException>(() =>
+            node.Host.ChangeAsync<bool>(async () =>
+            {
+                await node.Host.StopSessionAsync();
+                File.Delete(Path.Combine(node.Host.Folder.IdentityPath, "node.crt"));
+                throw new IOException("input/output error");
+            })
+        );
         Assert.Contains("node.crt", (await node.Host.Fatal.WaitAsync(Within.DefaultTimeout)).Message, StringComparison.Ordinal);
     }
 
@@ -58,7 +64,9 @@ public sealed class InterruptedMembershipChangeTests
     {
         await using var node = await TestNode.InitAsync();
         var session = node.Session;
-        await Assert.ThrowsAsync<InvalidOperationException>(() => node.Host.ChangeAsync<bool>(() => throw new InvalidOperationException("no")));
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            node.Host.ChangeAsync<bool>(() => throw new InvalidOperationException("no"))
+        );
         Assert.Same(session, node.Session);
     }
 }

@@ -42,7 +42,9 @@ public sealed class OfflineSnapshotsTests(OneNode cluster) : IClassFixture<OneNo
         await RestoreAsync(null, Key);
         Assert.True(Directory.Exists(Path.Combine(Data, "lost+found")));
         Assert.Equal("demo", new IdentityFolder(Path.Combine(Data, "identity")).Load().Cluster.ClusterName);
-        Assert.DoesNotContain(Directory.EnumerateFileSystemEntries(Data), e => Path.GetFileName(e).StartsWith(".pryvd-", StringComparison.Ordinal));
+        Assert.DoesNotContain(Directory.EnumerateFileSystemEntries(Data), e =>
+            Path.GetFileName(e).StartsWith(".pryvd-", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -59,14 +61,21 @@ public sealed class OfflineSnapshotsTests(OneNode cluster) : IClassFixture<OneNo
         await RestoreAsync(null, Key);
         var identity = Path.Combine(Data, "identity");
         var before = File.ReadAllBytes(Path.Combine(identity, "node.crt"));
-        var failure = await Assert.ThrowsAsync<OfflineSnapshotException>(() => new OfflineSnapshots(TimeProvider.System)
-            .Restore(new RestoreRequest(Snapshot, _folder.In("other"), identity, Key, "n1", null), CancellationToken.None));
+        var failure = await Assert.ThrowsAsync<OfflineSnapshotException>(() =>
+            new OfflineSnapshots(TimeProvider.System).Restore(
+                new RestoreRequest(Snapshot, _folder.In("other"), identity, Key, "n1", null),
+                CancellationToken.None
+            )
+        );
         Assert.Contains("identity", failure.Message, StringComparison.Ordinal);
         Assert.Equal(before, File.ReadAllBytes(Path.Combine(identity, "node.crt")));
     }
 
     public void Dispose() => _folder.Dispose();
 
-    private Task<RestoredState> RestoreAsync(string? identity, string key) => new OfflineSnapshots(TimeProvider.System)
-        .Restore(new RestoreRequest(Snapshot, Data, identity, key, "n1", null), CancellationToken.None);
+    private Task<RestoredState> RestoreAsync(string? identity, string key) =>
+        new OfflineSnapshots(TimeProvider.System).Restore(
+            new RestoreRequest(Snapshot, Data, identity, key, "n1", null),
+            CancellationToken.None
+        );
 }

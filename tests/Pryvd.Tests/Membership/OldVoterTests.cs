@@ -18,7 +18,10 @@ public sealed class OldVoterTests
         await using var cluster = await InProcessCluster.WithVotersAsync(1, clock);
         var (voter, other) = (cluster[0], await cluster.JoinAsync("auto"));
         var starts = StartCount.Read(voter.Host.Folder).Starts;
-        await Within.UntilAsync(() => other.Session.Store.Read().State.Nodes.FindActive(voter.Name) is { } node && DiskCopies.StartsOf(node, node.Member) == starts);
+        await Within.UntilAsync(() =>
+            other.Session.Store.Read().State.Nodes.FindActive(voter.Name) is { } node
+            && DiskCopies.StartsOf(node, node.Member) == starts
+        );
         await voter.StopAsync();
         StartCount.Write(voter.Host.Folder, starts - 1, 0);
         await voter.StartAsync();
@@ -36,11 +39,18 @@ public sealed class OldVoterTests
             var session = (MemberSession)other.Session;
             Assert.True(await RecoverFlow.IsLeaderlessAsync(session, CancellationToken.None));
             await RecoverFlow.RequireAloneAsync(session, CancellationToken.None);
-            RecoverFlow.RequireKeys(other.Host, session, await File.ReadAllTextAsync(Path.Combine(voter.Host.Folder.Path, "recovery.key")), keep: true);
+            RecoverFlow.RequireKeys(
+                other.Host,
+                session,
+                await File.ReadAllTextAsync(Path.Combine(voter.Host.Folder.Path, "recovery.key")),
+                keep: true
+            );
             await RecoverFlow.RunAsync(other.Host, session);
             return true;
         });
-        await Within.UntilAsync(() => voter.Host is { Phase: NodePhase.Running, Error: "" } && InProcessCluster.StateOf(voter) == NodeState.Ready);
+        await Within.UntilAsync(() =>
+            voter.Host is { Phase: NodePhase.Running, Error: "" } && InProcessCluster.StateOf(voter) == NodeState.Ready
+        );
         await cluster.WaitForSameStateAsync();
     }
 }

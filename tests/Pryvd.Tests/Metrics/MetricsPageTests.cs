@@ -32,7 +32,11 @@ public sealed partial class MetricsPageTests
 
     private static string RenderTable(IReadOnlyList<MetricDefinition> metrics) =>
         "| figure | labels | meaning |\n|---|---|---|\n"
-        + string.Concat(metrics.Select(metric => $"| `{metric.Name}` | {string.Join(", ", metric.Labels.Select(label => $"`{label}`"))} | {metric.Help} |\n"));
+        + string.Concat(
+            metrics.Select(metric =>
+                $"| `{metric.Name}` | {string.Join(", ", metric.Labels.Select(label => $"`{label}`"))} | {metric.Help} |\n"
+            )
+        );
 
     [GeneratedRegex(@"(?<=<!-- (Of\w+) -->\n).*?(?=<!-- end -->)", RegexOptions.Singleline)]
     private static partial Regex Table();

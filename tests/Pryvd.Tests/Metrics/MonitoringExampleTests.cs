@@ -4,9 +4,9 @@ using System.Text.RegularExpressions;
 using Pryvd.Api;
 using Pryvd.Metrics;
 using Pryvd.Model;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
-using Pryvd.Model.Alerts;
 using Pryvd.Tests.House;
 using Pryvd.Tests.Outside;
 using Pryvd.Tests.Web;
@@ -18,7 +18,13 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
 {
     private static readonly string Examples = Path.Combine(Repository.Root, "examples/monitoring");
 
-    private static readonly string[] InstanceStates = [.. Enum.GetValues<InstanceState>().Select(state => state.Word()), ComponentMessages.Scheduled, ComponentMessages.Done, ComponentMessages.Unknown];
+    private static readonly string[] InstanceStates =
+    [
+        .. Enum.GetValues<InstanceState>().Select(state => state.Word()),
+        ComponentMessages.Scheduled,
+        ComponentMessages.Done,
+        ComponentMessages.Unknown,
+    ];
 
     /// <summary>Labels that every metric has after Prometheus has scraped it.</summary>
     private static readonly string[] CommonLabels = ["datacenter=\"dc1\"", "job=\"pryvd\"", "node=\"n1\""];
@@ -30,14 +36,20 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     [InlineData("grafana.json")]
     public void An_example_queries_only_existing_metrics_and_labels(string file)
     {
-        var known = MetricDefinitions.NodeLevel.Concat(MetricDefinitions.ClusterLevel).ToDictionary(metric => metric.Name, metric => metric.Labels);
+        var known = MetricDefinitions
+            .NodeLevel.Concat(MetricDefinitions.ClusterLevel)
+            .ToDictionary(metric => metric.Name, metric => metric.Labels);
         var text = File.ReadAllText(Path.Combine(Examples, file)).Replace("\\\"", "\"", StringComparison.Ordinal);
 
         var selectors = SelectorPattern().Matches(text);
 
         Assert.True(selectors.Count > 10);
-        Assert.All(selectors, metric => Assert.Subset(
-            known[metric.Groups[1].Value].Append("job").ToHashSet(), Label().Matches(metric.Groups[2].Value).Select(label => label.Groups[1].Value).ToHashSet()));
+        Assert.All(selectors, metric =>
+            Assert.Subset(
+                known[metric.Groups[1].Value].Append("job").ToHashSet(),
+                Label().Matches(metric.Groups[2].Value).Select(label => label.Groups[1].Value).ToHashSet()
+            )
+        );
     }
 
     /// <summary>An instance that waits for its schedule or was stopped by an operator does not fire an alert.</summary>
@@ -46,7 +58,10 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     [InlineData("grafana.json")]
     public void An_example_treats_only_the_non_alerting_states_as_healthy(string file)
     {
-        var excluded = Regex.Match(File.ReadAllText(Path.Combine(Examples, file)), @"state!~\\?""([a-z_|]+)").Groups[1].Value.Split('|');
+        var excluded = Regex
+            .Match(File.ReadAllText(Path.Combine(Examples, file)), @"state!~\\?""([a-z_|]+)")
+            .Groups[1]
+            .Value.Split('|');
 
         Assert.Equal(NonAlertingStates, excluded);
         Assert.Subset(InstanceStates.ToHashSet(), excluded.ToHashSet());
@@ -56,32 +71,52 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     [ProgramFact("promtool")]
     public async Task Each_state_fires_the_expected_alert_and_each_alert_has_a_test_case()
     {
-        var healthy = SamplePattern().Matches(await web.Port.GetStringAsync("metrics")).Select(metric => (Series: SeriesOf(metric.Groups[1].Value, metric.Groups[2].Value), Values: double.Parse(metric.Groups[3].Value, CultureInfo.InvariantCulture).ToString("0.###", CultureInfo.InvariantCulture) + "x120"))
-            .Append((Series: SeriesOf("up", ""), Values: "1x120")).ToList();
+        var healthy = SamplePattern()
+            .Matches(await web.Port.GetStringAsync("metrics"))
+            .Select(metric =>
+                (
+                    Series: SeriesOf(metric.Groups[1].Value, metric.Groups[2].Value),
+                    Values: double.Parse(metric.Groups[3].Value, CultureInfo.InvariantCulture)
+                        .ToString("0.###", CultureInfo.InvariantCulture) + "x120"
+                )
+            )
+            .Append((Series: SeriesOf("up", ""), Values: "1x120"))
+            .ToList();
         var cases = Cases().Prepend(new Case("", "", "", null)).ToList();
         var file = Path.GetTempFileName();
         try
         {
-            await File.WriteAllTextAsync(file, JsonSerializer.Serialize(new
-            {
-                rule_files = new[] { Path.Combine(Examples, "alerts.yml") },
-                evaluation_interval = "1m",
-                tests = cases.Select(item => new
-                {
-                    interval = "1m",
-                    name = $"{item.Series} {item.Values}",
-                    input_series = healthy.Where(metric => metric.Series != item.Series).Append((Series: item.Series, Values: item.Values)).Where(metric => metric.Values.Length > 0).Select(metric => new { series = metric.Series, values = metric.Values }),
-                    promql_expr_test = new[]
+            await File.WriteAllTextAsync(
+                file,
+                JsonSerializer.Serialize(
+                    new
                     {
-                        new
+                        rule_files = new[] { Path.Combine(Examples, "alerts.yml") },
+                        evaluation_interval = "1m",
+                        tests = cases.Select(item => new
                         {
-                            expr = "count by (alertname) (ALERTS{alertstate=\"firing\"})",
-                            eval_time = "90m",
-                            exp_samples = item.Alert is null ? [] : new[] { new { labels = $"{{alertname=\"{item.Alert}\"}}", value = 1 } },
-                        },
-                    },
-                }),
-            }));
+                            interval = "1m",
+                            name = $"{item.Series} {item.Values}",
+                            input_series = healthy
+                                .Where(metric => metric.Series != item.Series)
+                                .Append((Series: item.Series, Values: item.Values))
+                                .Where(metric => metric.Values.Length > 0)
+                                .Select(metric => new { series = metric.Series, values = metric.Values }),
+                            promql_expr_test = new[]
+                            {
+                                new
+                                {
+                                    expr = "count by (alertname) (ALERTS{alertstate=\"firing\"})",
+                                    eval_time = "90m",
+                                    exp_samples = item.Alert is null
+                                        ? []
+                                        : new[] { new { labels = $"{{alertname=\"{item.Alert}\"}}", value = 1 } },
+                                },
+                            },
+                        }),
+                    }
+                )
+            );
             await OutsideProgram.RunAsync("promtool", ["test", "rules", file]);
         }
         finally
@@ -89,7 +124,13 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
             File.Delete(file);
         }
 
-        Assert.Equal(Alert().Matches(await File.ReadAllTextAsync(Path.Combine(Examples, "alerts.yml"))).Select(alert => alert.Groups[1].Value).Order(), cases.Select(item => item.Alert).OfType<string>().Distinct().Order());
+        Assert.Equal(
+            Alert()
+                .Matches(await File.ReadAllTextAsync(Path.Combine(Examples, "alerts.yml")))
+                .Select(alert => alert.Groups[1].Value)
+                .Order(),
+            cases.Select(item => item.Alert).OfType<string>().Distinct().Order()
+        );
     }
 
     [ProgramFact("promtool")]
@@ -97,21 +138,45 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     {
         web.Node.Counts.Started("core");
 
-        Assert.Contains("SUCCESS", await OutsideProgram.RunAsync("promtool", ["check", "config", Path.Combine(Examples, "prometheus.yml")]), StringComparison.Ordinal);
+        Assert.Contains(
+            "SUCCESS",
+            await OutsideProgram.RunAsync("promtool", ["check", "config", Path.Combine(Examples, "prometheus.yml")]),
+            StringComparison.Ordinal
+        );
         await OutsideProgram.RunAsync("promtool", ["check", "metrics"], await web.Port.GetStringAsync("metrics"));
     }
 
     [ProgramFact("promtool")]
     public async Task Prometheus_understands_each_query_of_the_dashboard()
     {
-        var queries = JsonDocument.Parse(await File.ReadAllTextAsync(Path.Combine(Examples, "grafana.json"))).RootElement.GetProperty("panels").EnumerateArray()
-            .SelectMany(panel => panel.GetProperty("targets").EnumerateArray()).Select(target => target.GetProperty("expr").GetString()).ToList();
+        var queries = JsonDocument
+            .Parse(await File.ReadAllTextAsync(Path.Combine(Examples, "grafana.json")))
+            .RootElement.GetProperty("panels")
+            .EnumerateArray()
+            .SelectMany(panel => panel.GetProperty("targets").EnumerateArray())
+            .Select(target => target.GetProperty("expr").GetString())
+            .ToList();
         var file = Path.GetTempFileName();
         try
         {
             // Rule files are YAML, and JSON is valid YAML.
-            await File.WriteAllTextAsync(file, JsonSerializer.Serialize(new { groups = new[] { new { name = "panels", rules = queries.Select((expr, at) => new { record = $"panel:{at}", expr }) } } }));
-            Assert.Contains($"SUCCESS: {queries.Count} rules found", await OutsideProgram.RunAsync("promtool", ["check", "rules", file]), StringComparison.Ordinal);
+            await File.WriteAllTextAsync(
+                file,
+                JsonSerializer.Serialize(
+                    new
+                    {
+                        groups = new[]
+                        {
+                            new { name = "panels", rules = queries.Select((expr, at) => new { record = $"panel:{at}", expr }) },
+                        },
+                    }
+                )
+            );
+            Assert.Contains(
+                $"SUCCESS: {queries.Count} rules found",
+                await OutsideProgram.RunAsync("promtool", ["check", "rules", file]),
+                StringComparison.Ordinal
+            );
         }
         finally
         {
@@ -125,16 +190,48 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
         const string always = "1x120";
         return
         [
-            .. InstanceStates.Select(state => new Case("pryvd_instances", $"component=\"web\",state=\"{state}\"", always, NonAlertingStates.Contains(state) ? null : "PryvdInstancesAreUnwell")),
-            .. Enum.GetValues<NodeState>().Select(state => new Case("pryvd_nodes", $"state=\"{state.Word()}\"", always, state == NodeState.Dead ? "PryvdNodesAreDead" : null)),
-            .. Enum.GetValues<UpdatePhase>().Select(state => new Case("pryvd_updates", $"state=\"{state.Word()}\"", always, state is UpdatePhase.Waiting or UpdatePhase.Halted or UpdatePhase.RolledBack ? "PryvdUpdateNeedsAPerson" : null)),
-            .. Enum.GetValues<JobState>().Select(state => new Case("pryvd_jobs", $"state=\"{state.Word()}\"", always, state is JobState.Waiting or JobState.Halted ? "PryvdJobNeedsAPerson" : null)),
-            .. Enum.GetValues<NodeConditionKind>().Skip(1).Select(kind => new Case("pryvd_trouble", $"trouble=\"{kind.Word()}\"", always, kind switch
-            {
-                NodeConditionKind.DiskFilling => "PryvdDiskIsFillingUp",
-                NodeConditionKind.DiskFull => "PryvdDiskIsFull",
-                _ => "PryvdDiskIsSlow",
-            })),
+            .. InstanceStates.Select(state => new Case(
+                "pryvd_instances",
+                $"component=\"web\",state=\"{state}\"",
+                always,
+                NonAlertingStates.Contains(state) ? null : "PryvdInstancesAreUnwell"
+            )),
+            .. Enum.GetValues<NodeState>()
+                .Select(state => new Case(
+                    "pryvd_nodes",
+                    $"state=\"{state.Word()}\"",
+                    always,
+                    state == NodeState.Dead ? "PryvdNodesAreDead" : null
+                )),
+            .. Enum.GetValues<UpdatePhase>()
+                .Select(state => new Case(
+                    "pryvd_updates",
+                    $"state=\"{state.Word()}\"",
+                    always,
+                    state is UpdatePhase.Waiting or UpdatePhase.Halted or UpdatePhase.RolledBack
+                        ? "PryvdUpdateNeedsAPerson"
+                        : null
+                )),
+            .. Enum.GetValues<JobState>()
+                .Select(state => new Case(
+                    "pryvd_jobs",
+                    $"state=\"{state.Word()}\"",
+                    always,
+                    state is JobState.Waiting or JobState.Halted ? "PryvdJobNeedsAPerson" : null
+                )),
+            .. Enum.GetValues<NodeConditionKind>()
+                .Skip(1)
+                .Select(kind => new Case(
+                    "pryvd_trouble",
+                    $"trouble=\"{kind.Word()}\"",
+                    always,
+                    kind switch
+                    {
+                        NodeConditionKind.DiskFilling => "PryvdDiskIsFillingUp",
+                        NodeConditionKind.DiskFull => "PryvdDiskIsFull",
+                        _ => "PryvdDiskIsSlow",
+                    }
+                )),
             .. NoticeKinds.AllNames.Select(kind => new Case("pryvd_notices", $"kind=\"{kind}\"", always, "PryvdNeedsALook")),
             new("pryvd_has_leader", "", "0x120", "PryvdHasNoLeader"),
             new("pryvd_has_leader", "node=\"n2\"", "0x120", "PryvdNodeIsCutOff"),
@@ -151,7 +248,9 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     }
 
     private static string SeriesOf(string name, string labels) =>
-        name.Length == 0 ? "" : $"{name}{{{string.Join(',', labels.Split(',', StringSplitOptions.RemoveEmptyEntries).Concat(CommonLabels).DistinctBy(label => label.Split('=')[0]).Order(StringComparer.Ordinal))}}}";
+        name.Length == 0
+            ? ""
+            : $"{name}{{{string.Join(',', labels.Split(',', StringSplitOptions.RemoveEmptyEntries).Concat(CommonLabels).DistinctBy(label => label.Split('=')[0]).Order(StringComparer.Ordinal))}}}";
 
     /// <summary>A test series and its expected alert, which is null if no alert should fire.</summary>
     private sealed record Case(string Name, string Labels, string Values, string? Alert)

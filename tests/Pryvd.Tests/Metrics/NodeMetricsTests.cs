@@ -24,7 +24,10 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
         Assert.Equal(1, metrics["pryvd_instance_starts_total{node=\"n1\",datacenter=\"dc1\",component=\"core\"}"]);
         Assert.Equal(1, metrics["pryvd_checks_total{node=\"n1\",datacenter=\"dc1\",component=\"core\",result=\"failed\"}"]);
         Assert.True(metrics["pryvd_disk_free_bytes{node=\"n1\",datacenter=\"dc1\"}"] > 0);
-        Assert.Equal(metrics.Keys.Select(Name).ToHashSet(), Read(await web.Socket.GetStringAsync("metrics")).Keys.Select(Name).ToHashSet());
+        Assert.Equal(
+            metrics.Keys.Select(Name).ToHashSet(),
+            Read(await web.Socket.GetStringAsync("metrics")).Keys.Select(Name).ToHashSet()
+        );
     }
 
     [Fact]
@@ -61,17 +64,37 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
     {
         const string hostile = "a\"} 1\nb{c=\"<script>\\ \u202e \t";
 
-        var text = PrometheusText.Format([new MetricFamily("x_total", MetricKind.Counter, "Of\nall.", ["name"], [new MetricSample(double.NaN, hostile), new MetricSample(1e21, "")])], [("node", "n\"1")]);
+        var text = PrometheusText.Format(
+            [
+                new MetricFamily(
+                    "x_total",
+                    MetricKind.Counter,
+                    "Of\nall.",
+                    ["name"],
+                    [new MetricSample(double.NaN, hostile), new MetricSample(1e21, "")]
+                ),
+            ],
+            [("node", "n\"1")]
+        );
 
         Assert.Equal(
-            "# HELP x_total Of\\nall.\n# TYPE x_total counter\nx_total{node=\"n\\\"1\",name=\"a\\\"} 1\\nb{c=\\\"<script>\\\\ \u202e \t\"} NaN\nx_total{node=\"n\\\"1\",name=\"\"} 1E+21\n", text);
+            "# HELP x_total Of\\nall.\n# TYPE x_total counter\nx_total{node=\"n\\\"1\",name=\"a\\\"} 1\\nb{c=\\\"<script>\\\\ \u202e \t\"} NaN\nx_total{node=\"n\\\"1\",name=\"\"} 1E+21\n",
+            text
+        );
     }
 
-    private async Task<double> ReadMetricAsync(string name) => Read(await web.Port.GetStringAsync("metrics")).Single(metric => Name(metric.Key) == name).Value;
+    private async Task<double> ReadMetricAsync(string name) =>
+        Read(await web.Port.GetStringAsync("metrics")).Single(metric => Name(metric.Key) == name).Value;
 
     private static string Name(string series) => series[..series.IndexOf('{', StringComparison.Ordinal)];
 
-    private static Dictionary<string, double> Read(string text) => Line().Matches(text).ToDictionary(match => match.Groups[1].Value, match => double.Parse(match.Groups[2].Value, CultureInfo.InvariantCulture));
+    private static Dictionary<string, double> Read(string text) =>
+        Line()
+            .Matches(text)
+            .ToDictionary(
+                match => match.Groups[1].Value,
+                match => double.Parse(match.Groups[2].Value, CultureInfo.InvariantCulture)
+            );
 
     [GeneratedRegex("^([^#].*}) (.+)$", RegexOptions.Multiline)]
     private static partial Regex Line();

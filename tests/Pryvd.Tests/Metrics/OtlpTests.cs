@@ -31,7 +31,9 @@ public sealed class OtlpTests
             return Results.StatusCode((int)answer);
         });
         await receiver.StartAsync();
-        var address = new Uri(receiver.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single() + "/otel/");
+        var address = new Uri(
+            receiver.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single() + "/otel/"
+        );
         await using var node = await TestNode.InitAsync();
         var metrics = new NodeMetrics(node.Host, node.Counts, node.Statsd);
 
@@ -40,9 +42,27 @@ public sealed class OtlpTests
             await Within.UntilAsync(() => Count(bodies) == 1);
         }
 
-        var figures = bodies[0].GetProperty("resourceMetrics")[0].GetProperty("scopeMetrics")[0].GetProperty("metrics").EnumerateArray().ToDictionary(metric => metric.GetProperty("name").GetString()!);
-        var ready = figures["pryvd_nodes"].GetProperty("gauge").GetProperty("dataPoints").EnumerateArray().Single(point => point.GetProperty("asDouble").GetDouble() == 1);
-        Assert.Equal("node=n1 datacenter=dc1 state=ready", string.Join(' ', ready.GetProperty("attributes").EnumerateArray().Select(label => $"{label.GetProperty("key")}={label.GetProperty("value").GetProperty("stringValue")}")));
+        var figures = bodies[0]
+            .GetProperty("resourceMetrics")[0]
+            .GetProperty("scopeMetrics")[0]
+            .GetProperty("metrics")
+            .EnumerateArray()
+            .ToDictionary(metric => metric.GetProperty("name").GetString()!);
+        var ready = figures["pryvd_nodes"]
+            .GetProperty("gauge")
+            .GetProperty("dataPoints")
+            .EnumerateArray()
+            .Single(point => point.GetProperty("asDouble").GetDouble() == 1);
+        Assert.Equal(
+            "node=n1 datacenter=dc1 state=ready",
+            string.Join(
+                ' ',
+                ready
+                    .GetProperty("attributes")
+                    .EnumerateArray()
+                    .Select(label => $"{label.GetProperty("key")}={label.GetProperty("value").GetProperty("stringValue")}")
+            )
+        );
         Assert.True(figures["process_cpu_seconds_total"].GetProperty("sum").GetProperty("isMonotonic").GetBoolean());
 
         answer = HttpStatusCode.TooManyRequests;

@@ -92,12 +92,23 @@ public sealed class StatsdTests
     [ProgramFact("promtool")]
     public async Task Prometheus_can_read_the_page_whatever_instances_send()
     {
-        Send(Core, "x.total:1|c", "x_total:1|g", "x-total:1|c|#a:\"} 1,b:\\,node:evil,__name__:evil,instance:evil,d-e:\u202e<b>,empty:", "x:1|c|#a:\n", "café:1|g", "a:b:c:1|g");
+        Send(
+            Core,
+            "x.total:1|c",
+            "x_total:1|g",
+            "x-total:1|c|#a:\"} 1,b:\\,node:evil,__name__:evil,instance:evil,d-e:\u202e<b>,empty:",
+            "x:1|c|#a:\n",
+            "café:1|g",
+            "a:b:c:1|g"
+        );
         Send(new InstanceId("core", 1), "x_total:9|g", "x_total:8|g|#zone:b");
 
         var text = PrometheusText.Format(_series.Read(), Common);
 
-        var series = text.Split('\n').Where(line => line.Length > 0 && line[0] != '#').Select(line => line[..line.LastIndexOf(' ')]).ToList();
+        var series = text.Split('\n')
+            .Where(line => line.Length > 0 && line[0] != '#')
+            .Select(line => line[..line.LastIndexOf(' ')])
+            .ToList();
         Assert.Equal(series.Count, series.Distinct().Count());
         Assert.DoesNotContain("evil", text, StringComparison.Ordinal);
         await OutsideProgram.RunAsync("sh", ["-c", "promtool check metrics; test $? != 1"], text);
@@ -129,7 +140,12 @@ public sealed class StatsdTests
     [Fact]
     public void Each_instance_has_an_address_of_its_own()
     {
-        var addresses = Enumerable.Range(0, 100).SelectMany(ordinal => new[] { "core", "registry", "a" }.Select(name => StatsdAddress.For(new InstanceId(name, ordinal)))).ToList();
+        var addresses = Enumerable
+            .Range(0, 100)
+            .SelectMany(ordinal =>
+                new[] { "core", "registry", "a" }.Select(name => StatsdAddress.For(new InstanceId(name, ordinal)))
+            )
+            .ToList();
 
         Assert.Equal(addresses.Count, addresses.Distinct().Count());
         Assert.All(addresses, address => Assert.Matches(@"^127\.[1-9]\d*\.\d+\.\d+$", address));

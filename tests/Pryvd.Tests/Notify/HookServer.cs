@@ -62,7 +62,9 @@ internal sealed class HookServer : IDisposable
             var body = await reader.ReadToEndAsync();
             lock (_requests)
             {
-                _requests.Add((call.Request.Url!.AbsolutePath, call.Request.Headers["Title"], call.Request.Headers["Authorization"], body));
+                _requests.Add(
+                    (call.Request.Url!.AbsolutePath, call.Request.Headers["Title"], call.Request.Headers["Authorization"], body)
+                );
             }
 
             await OnRequest(body);

@@ -13,7 +13,10 @@ public sealed class LeaderChangeTests : IAsyncLifetime, IDisposable
     public async Task InitializeAsync()
     {
         _cluster = await InProcessCluster.WithVotersAsync(3, _clock);
-        await (await _cluster.LeaderAsync()).SetAsync("pryvd.notify.ops", $$"""{"http": "{{_web.Address}}/ops", "kinds": ["machine"]}""");
+        await (await _cluster.LeaderAsync()).SetAsync(
+            "pryvd.notify.ops",
+            $$"""{"http": "{{_web.Address}}/ops", "kinds": ["machine"]}"""
+        );
     }
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
@@ -57,12 +60,20 @@ public sealed class LeaderChangeTests : IAsyncLifetime, IDisposable
     }
 
     /// <summary>Raises an alert by adding a discovery source whose file does not exist.</summary>
-    private async Task AddBrokenSourceAsync(string name) => await (await _cluster.LeaderAsync()).SetAsync($"pryvd.discovery.{name}", """{"file": "/no/such/file", "every": "1s"}""");
+    private async Task AddBrokenSourceAsync(string name) =>
+        await (await _cluster.LeaderAsync()).SetAsync($"pryvd.discovery.{name}", """{"file": "/no/such/file", "every": "1s"}""");
 
-    private int NotificationCount(string name) => _web.Requests.Count(request => request.Body.Contains($"Source {name} of machines", StringComparison.Ordinal));
+    private int NotificationCount(string name) =>
+        _web.Requests.Count(request => request.Body.Contains($"Source {name} of machines", StringComparison.Ordinal));
 
-    private bool IsRecorded(string name) => _cluster.Running.All(machine =>
-        machine.Host.Session?.Store.Read().State.Notifications.GetValueOrDefault("ops")?.Open.GetValueOrDefault($"machine source/{name}").IsNotified == true);
+    private bool IsRecorded(string name) =>
+        _cluster.Running.All(machine =>
+            machine
+                .Host.Session?.Store.Read()
+                .State.Notifications.GetValueOrDefault("ops")
+                ?.Open.GetValueOrDefault($"machine source/{name}")
+                .IsNotified == true
+        );
 
     private async Task KillLeaderAsync()
     {
@@ -80,13 +91,15 @@ public sealed class LeaderChangeTests : IAsyncLifetime, IDisposable
         await _cluster.LeaderAsync();
     }
 
-    private Task AdvanceUntilAsync(Func<bool> condition) => Within.UntilAsync(
-        () =>
-        {
-            // The cluster's time follows the clocks of its nodes.
-            _clock.Passed += TimeSpan.FromSeconds(2);
-            _clock.Ahead += TimeSpan.FromSeconds(2);
-            return condition();
-        },
-        TimeSpan.FromMinutes(1));
+    private Task AdvanceUntilAsync(Func<bool> condition) =>
+        Within.UntilAsync(
+            () =>
+            {
+                // The cluster's time follows the clocks of its nodes.
+                _clock.Passed += TimeSpan.FromSeconds(2);
+                _clock.Ahead += TimeSpan.FromSeconds(2);
+                return condition();
+            },
+            TimeSpan.FromMinutes(1)
+        );
 }

@@ -47,7 +47,13 @@ internal sealed class MailServer : IDisposable
             using var client = await _listener.AcceptTcpClientAsync();
             try
             {
-                if (await RunSessionAsync(client.GetStream(), "220 mail.test", OffersTls ? "250-mail.test\r\n250 STARTTLS" : "250 mail.test"))
+                if (
+                    await RunSessionAsync(
+                        client.GetStream(),
+                        "220 mail.test",
+                        OffersTls ? "250-mail.test\r\n250 STARTTLS" : "250 mail.test"
+                    )
+                )
                 {
                     await using var encrypted = new SslStream(client.GetStream());
                     await encrypted.AuthenticateAsServerAsync(Certificate());
@@ -73,7 +79,9 @@ internal sealed class MailServer : IDisposable
 
         while (await reader.ReadLineAsync() is { } line)
         {
-            await writer.WriteLineAsync(line.StartsWith("EHLO", StringComparison.Ordinal) ? capabilities : await AnswerAsync(line, reader, writer));
+            await writer.WriteLineAsync(
+                line.StartsWith("EHLO", StringComparison.Ordinal) ? capabilities : await AnswerAsync(line, reader, writer)
+            );
             if (line == "STARTTLS")
             {
                 return true;
@@ -86,7 +94,10 @@ internal sealed class MailServer : IDisposable
     private static X509Certificate2 Certificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        return new CertificateRequest("CN=mail.test", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        return new CertificateRequest("CN=mail.test", key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UtcNow.AddDays(-1),
+            DateTimeOffset.UtcNow.AddDays(1)
+        );
     }
 
     private async Task<string> AnswerAsync(string line, StreamReader reader, StreamWriter writer)

@@ -37,10 +37,14 @@ public sealed class NotificationSchedulerTests
     }
 
     [Theory]
-    [InlineData("The last run of nightly/0 failed: it ended by itself with exit code 3. 'pryvd logs nightly/0' shows its output, 'pryvd component trigger nightly' runs it now.",
-        "[prod] The last run of nightly/0 failed: it ended by itself with exit code 3.")]
-    [InlineData("The last backup of nightly/0 failed: restic, which keeps the backups, is not installed on n1.example, and so it has to be installed there first",
-        "[prod] The last backup of nightly/0 failed: restic, which keeps the backups, is not installed on n1.example, and so it has to ...")]
+    [InlineData(
+        "The last run of nightly/0 failed: it ended by itself with exit code 3. 'pryvd logs nightly/0' shows its output, 'pryvd component trigger nightly' runs it now.",
+        "[prod] The last run of nightly/0 failed: it ended by itself with exit code 3."
+    )]
+    [InlineData(
+        "The last backup of nightly/0 failed: restic, which keeps the backups, is not installed on n1.example, and so it has to be installed there first",
+        "[prod] The last backup of nightly/0 failed: restic, which keeps the backups, is not installed on n1.example, and so it has to ..."
+    )]
     public void A_title_is_cut_after_a_sentence_or_a_word_and_the_body_has_the_full_text(string text, string title)
     {
         var notification = new Notification("prod", [new Notice(AlertCode.RunFailed, "instance/nightly/0", text)], [], 0);
@@ -67,7 +71,10 @@ public sealed class NotificationSchedulerTests
         scenario.IsSilenced = false;
         scenario.Advance(TimeSpan.FromMinutes(2));
         Assert.Equal(2, scenario.Notifications.Count);
-        Assert.Equal("web/0 told/0", $"{Notice.NameOf(Assert.Single(scenario.Notifications[1].Firing).Key)} {Notice.NameOf(Assert.Single(scenario.Notifications[1].Resolved).Key)}");
+        Assert.Equal(
+            "web/0 told/0",
+            $"{Notice.NameOf(Assert.Single(scenario.Notifications[1].Firing).Key)} {Notice.NameOf(Assert.Single(scenario.Notifications[1].Resolved).Key)}"
+        );
     }
 
     [Fact]
@@ -128,37 +135,36 @@ public sealed class NotificationSchedulerTests
 
     /// <summary>The model is the set of alerts that a reader of all notifications would consider active.</summary>
     [Fact]
-    public void After_any_sequence_of_failures_the_notifications_match_the_active_alerts() => Check.One(
-        Config.QuickThrowOnFailure.WithMaxTest(60),
-        Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
-        {
-            var (random, scenario) = (new Random(seed), new Scenario());
-            for (var step = 0; step < 1_500; step++)
+    public void After_any_sequence_of_failures_the_notifications_match_the_active_alerts() =>
+        Check.One(Config.QuickThrowOnFailure.WithMaxTest(60), Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
             {
-                var name = $"web/{random.Next(6)}";
-                if (random.Next(20) == 0)
+                var (random, scenario) = (new Random(seed), new Scenario());
+                for (var step = 0; step < 1_500; step++)
                 {
-                    (random.Next(2) == 0 ? scenario.Fail : (Action<string>)scenario.Resolve)(name);
+                    var name = $"web/{random.Next(6)}";
+                    if (random.Next(20) == 0)
+                    {
+                        (random.Next(2) == 0 ? scenario.Fail : (Action<string>)scenario.Resolve)(name);
+                    }
+
+                    scenario.IsServerDown = random.Next(60) == 0 ? !scenario.IsServerDown : scenario.IsServerDown;
+                    if (random.Next(200) == 0)
+                    {
+                        scenario.ChangeLeader();
+                    }
+
+                    scenario.Advance(Step);
                 }
 
-                scenario.IsServerDown = random.Next(60) == 0 ? !scenario.IsServerDown : scenario.IsServerDown;
-                if (random.Next(200) == 0)
-                {
-                    scenario.ChangeLeader();
-                }
+                scenario.IsServerDown = false;
+                scenario.Advance(TimeSpan.FromMinutes(40));
 
-                scenario.Advance(Step);
-            }
-
-            scenario.IsServerDown = false;
-            scenario.Advance(TimeSpan.FromMinutes(40));
-
-            Assert.Equal(scenario.Failing, scenario.ReportedAsFailing);
-            Assert.Equal(scenario.Failing, scenario.Recorded.Open.Keys.Select(Notice.NameOf));
-            Assert.InRange(scenario.MaxPerHour, 0, 9);
-            Assert.InRange(scenario.Records, 0, (int)scenario.Now.TotalMinutes + scenario.Notifications.Count + 10);
-            Assert.Empty(scenario.Unreported());
-        }));
+                Assert.Equal(scenario.Failing, scenario.ReportedAsFailing);
+                Assert.Equal(scenario.Failing, scenario.Recorded.Open.Keys.Select(Notice.NameOf));
+                Assert.InRange(scenario.MaxPerHour, 0, 9);
+                Assert.InRange(scenario.Records, 0, (int)scenario.Now.TotalMinutes + scenario.Notifications.Count + 10);
+                Assert.Empty(scenario.Unreported());
+            }));
 
     /// <summary>A simulated cluster with one receiver, in which time advances in steps.</summary>
     private sealed class Scenario
@@ -188,7 +194,11 @@ public sealed class NotificationSchedulerTests
 
         public SortedSet<string> ReportedAsFailing { get; } = new(StringComparer.Ordinal);
 
-        public int MaxPerHour => _notifications.Select(item => _notifications.Count(other => other.At >= item.At && other.At < item.At + TimeSpan.FromHours(1))).DefaultIfEmpty().Max();
+        public int MaxPerHour =>
+            _notifications
+                .Select(item => _notifications.Count(other => other.At >= item.At && other.At < item.At + TimeSpan.FromHours(1)))
+                .DefaultIfEmpty()
+                .Max();
 
         private long NowMs => (long)Now.TotalMilliseconds;
 
@@ -210,16 +220,39 @@ public sealed class NotificationSchedulerTests
         }
 
         /// <summary>Returns the alerts that lasted long enough under one leader but appear in no notification.</summary>
-        public IEnumerable<(string Name, TimeSpan From, TimeSpan To)> Unreported() => _past
-            .Where(item => item.To - item.From > AlertTracker.Debounce + (2 * Step) && !_leaders.Exists(change => change >= item.From && change <= item.From + RecordedBy))
-            .Where(item => !_notifications.Exists(sent => sent.At >= item.From && sent.Letter.Firing.Select(notice => notice.Key).Concat(sent.Letter.Resolved.Select(ended => ended.Key)).Any(key => Notice.NameOf(key) == item.Name)))
-            .Where(item => !_notifications.Exists(sent => sent.At < item.From && sent.At > item.From - TimeSpan.FromHours(3) && sent.Letter.Firing.Any(notice => Notice.NameOf(notice.Key) == item.Name)));
+        public IEnumerable<(string Name, TimeSpan From, TimeSpan To)> Unreported() =>
+            _past
+                .Where(item =>
+                    item.To - item.From > AlertTracker.Debounce + (2 * Step)
+                    && !_leaders.Exists(change => change >= item.From && change <= item.From + RecordedBy)
+                )
+                .Where(item =>
+                    !_notifications.Exists(sent =>
+                        sent.At >= item.From
+                        && sent.Letter.Firing.Select(notice => notice.Key)
+                            .Concat(sent.Letter.Resolved.Select(ended => ended.Key))
+                            .Any(key => Notice.NameOf(key) == item.Name)
+                    )
+                )
+                .Where(item =>
+                    !_notifications.Exists(sent =>
+                        sent.At < item.From
+                        && sent.At > item.From - TimeSpan.FromHours(3)
+                        && sent.Letter.Firing.Any(notice => Notice.NameOf(notice.Key) == item.Name)
+                    )
+                );
 
         public void Advance(TimeSpan time)
         {
             for (var end = Now + time; Now < end; Now += Step)
             {
-                _alerts.Update(_failing.Keys.Select(name => new Notice(AlertCode.InstanceDown, $"instance/{name}", $"{name} is failed.") { IsOutage = true }), Now);
+                _alerts.Update(
+                    _failing.Keys.Select(name => new Notice(AlertCode.InstanceDown, $"instance/{name}", $"{name} is failed.")
+                    {
+                        IsOutage = true,
+                    }),
+                    Now
+                );
                 Send();
                 if (_scheduler.ToRecord(Now) is { } state)
                 {
@@ -243,7 +276,9 @@ public sealed class NotificationSchedulerTests
             }
 
             Assert.DoesNotContain(notification.Firing, notice => ReportedAsFailing.Contains(Notice.NameOf(notice.Key)));
-            Assert.All(notification.Resolved.Where(ended => ended.WasNotified), ended => Assert.Contains(Notice.NameOf(ended.Key), ReportedAsFailing));
+            Assert.All(notification.Resolved.Where(ended => ended.WasNotified), ended =>
+                Assert.Contains(Notice.NameOf(ended.Key), ReportedAsFailing)
+            );
             notification.Resolved.ToList().ForEach(ended => ReportedAsFailing.Remove(Notice.NameOf(ended.Key)));
             notification.Firing.ToList().ForEach(notice => ReportedAsFailing.Add(Notice.NameOf(notice.Key)));
             _notifications.Add((Now, notification));

@@ -26,12 +26,17 @@ public sealed class ReceiverFilterTests
         world.Settle();
         Notice[] notices =
         [
-            new(AlertCode.NodeDead, "node/n1", ""), new(AlertCode.NodeDead, "node/n2", ""),
-            new(AlertCode.InstanceDown, "instance/web/0", ""), new(AlertCode.InstanceDown, "instance/core/0", ""),
+            new(AlertCode.NodeDead, "node/n1", ""),
+            new(AlertCode.NodeDead, "node/n2", ""),
+            new(AlertCode.InstanceDown, "instance/web/0", ""),
+            new(AlertCode.InstanceDown, "instance/core/0", ""),
         ];
 
         var setting = ReceiverJson.Read("ops", $$"""{"mail": "ops@example.com"{{filter}}}""");
 
-        Assert.Equal(expected, string.Join(' ', notices.Where(notice => setting.Matches(world.State, notice)).Select(notice => notice.Subject)));
+        Assert.Equal(
+            expected,
+            string.Join(' ', notices.Where(notice => setting.Matches(world.State, notice)).Select(notice => notice.Subject))
+        );
     }
 }

@@ -45,16 +45,30 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     [Fact]
     public async Task The_credentials_of_a_receiver_are_never_shown()
     {
-        await SetAsync("hidden", $$"""{"ntfy": "{{_web.Address}}/topic-k7s2", "headers": {"Authorization": "Bearer t0ps3cret"} }""");
+        await SetAsync(
+            "hidden",
+            $$"""{"ntfy": "{{_web.Address}}/topic-k7s2", "headers": {"Authorization": "Bearer t0ps3cret"} }"""
+        );
         _web.Answer = (403, "Bearer t0ps3cret may not write to /topic-k7s2: t0ps3cret is too old");
         var reply = await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "hidden" }, TestCalls.WithDeadline);
 
-        Assert.Equal((false, "127.0.0.1 answered 403 Forbidden: *** may not write to ***: *** is too old"), (reply.Delivered, reply.Answer));
-        Assert.Equal(("/topic-k7s2", "[demo] Test", "Bearer t0ps3cret"), (_web.Requests[0].Path, _web.Requests[0].Title, _web.Requests[0].Authorization));
+        Assert.Equal(
+            (false, "127.0.0.1 answered 403 Forbidden: *** may not write to ***: *** is too old"),
+            (reply.Delivered, reply.Answer)
+        );
+        Assert.Equal(
+            ("/topic-k7s2", "[demo] Test", "Bearer t0ps3cret"),
+            (_web.Requests[0].Path, _web.Requests[0].Title, _web.Requests[0].Authorization)
+        );
         var shown = await Node.Vars.GetVarAsync(new GetVarRequest { Key = "pryvd.notify.hidden" }, TestCalls.WithDeadline);
         Assert.True(shown.Var.Secret);
         Assert.DoesNotContain("ntfy", shown.Var.Json, StringComparison.Ordinal);
-        Assert.Equal(_web.Address, (await Receivers.ListReceiversAsync(new ListReceiversRequest(), TestCalls.WithDeadline)).Receivers.Single(receiver => receiver.Name == "hidden").To);
+        Assert.Equal(
+            _web.Address,
+            (await Receivers.ListReceiversAsync(new ListReceiversRequest(), TestCalls.WithDeadline))
+                .Receivers.Single(receiver => receiver.Name == "hidden")
+                .To
+        );
     }
 
     [Theory]
@@ -62,10 +76,18 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     [InlineData("alive")]
     public async Task All_web_requests_have_the_headers_of_the_setting(string format)
     {
-        await SetAsync("headers", $$"""{"{{format}}": "{{_web.Address}}/hook", "headers": {"Authorization": "Bearer t0ps3cret", "Content-Type": "text/json"} }""");
-        Assert.True((await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "headers" }, TestCalls.WithDeadline)).Delivered);
+        await SetAsync(
+            "headers",
+            $$"""{"{{format}}": "{{_web.Address}}/hook", "headers": {"Authorization": "Bearer t0ps3cret", "Content-Type": "text/json"} }"""
+        );
+        Assert.True(
+            (await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "headers" }, TestCalls.WithDeadline)).Delivered
+        );
         Assert.All(_web.Requests, request => Assert.Equal("Bearer t0ps3cret", request.Authorization));
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.headers" }, TestCalls.WithDeadline);
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.headers" },
+            TestCalls.WithDeadline
+        );
     }
 
     [Fact]
@@ -73,11 +95,19 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     {
         await SetAsync("alerts", $$"""{"alertmanager": "{{_web.Address}}"}""");
 
-        Assert.True((await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "alerts" }, TestCalls.WithDeadline)).Delivered);
+        Assert.True(
+            (await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "alerts" }, TestCalls.WithDeadline)).Delivered
+        );
         using var body = JsonDocument.Parse(Assert.Single(_web.Requests).Body);
-        Assert.Equal(("/api/v2/alerts", "PryvdMessage"), (_web.Requests[0].Path, body.RootElement[0].GetProperty("labels").GetProperty("alertname").GetString()));
+        Assert.Equal(
+            ("/api/v2/alerts", "PryvdMessage"),
+            (_web.Requests[0].Path, body.RootElement[0].GetProperty("labels").GetProperty("alertname").GetString())
+        );
         Assert.True(body.RootElement[0].GetProperty("startsAt").GetDateTimeOffset() <= DateTimeOffset.UtcNow);
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.alerts" }, TestCalls.WithDeadline);
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.alerts" },
+            TestCalls.WithDeadline
+        );
     }
 
     [Fact]
@@ -86,8 +116,13 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         _web.Answer = (200, "OK (not found)");
         await SetAsync("switch", $$"""{"alive": "{{_web.Address}}/ping"}""");
 
-        Assert.False((await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "switch" }, TestCalls.WithDeadline)).Delivered);
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.switch" }, TestCalls.WithDeadline);
+        Assert.False(
+            (await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "switch" }, TestCalls.WithDeadline)).Delivered
+        );
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.switch" },
+            TestCalls.WithDeadline
+        );
     }
 
     [Fact]
@@ -100,14 +135,21 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         Assert.True(reply.Delivered);
         Assert.Contains("unknown@example.com", reply.Answer, StringComparison.Ordinal);
         Assert.Single(_mail.Mails);
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.team" }, TestCalls.WithDeadline);
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.team" },
+            TestCalls.WithDeadline
+        );
     }
 
     [Fact]
     public async Task Mail_is_delivered_and_a_rejection_quotes_the_server()
     {
         await SetAsync("mail", $$"""{"mail": "ops@example.com", "server": "{{_mail.Address}}", "from": "pryvd@example.com"}""");
-        Assert.EndsWith("accepted the mail: queued as 42", (await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "mail" }, TestCalls.WithDeadline)).Answer, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "accepted the mail: queued as 42",
+            (await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "mail" }, TestCalls.WithDeadline)).Answer,
+            StringComparison.Ordinal
+        );
         Assert.Contains("Subject: [demo] Test\n", Assert.Single(_mail.Mails), StringComparison.Ordinal);
 
         _mail.RecipientReply = "550 nobody here is called ops";
@@ -121,7 +163,10 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     public async Task The_mail_server_of_this_machine_needs_no_certificate_from_an_authority()
     {
         _mail.OffersTls = true;
-        await SetAsync("mail", $$"""{"mail": "ops@example.com", "server": "{{_mail.Address}}", "user": "pryvd", "password": "t0ps3cret"}""");
+        await SetAsync(
+            "mail",
+            $$"""{"mail": "ops@example.com", "server": "{{_mail.Address}}", "user": "pryvd", "password": "t0ps3cret"}"""
+        );
 
         var reply = await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "mail" }, TestCalls.WithDeadline);
 
@@ -134,7 +179,10 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     [InlineData(SocketError.TryAgain, "the host name smtp.example cannot be resolved")]
     [InlineData(SocketError.ConnectionRefused, "Connection refused")]
     public void A_host_name_that_cannot_be_resolved_is_named(SocketError error, string expected) =>
-        Assert.Equal(expected, Pryvd.Notify.Sending.DeliveryResult.DescribeFailure(new SocketException((int)error), "smtp.example"));
+        Assert.Equal(
+            expected,
+            Pryvd.Notify.Sending.DeliveryResult.DescribeFailure(new SocketException((int)error), "smtp.example")
+        );
 
     [Theory]
     [InlineData("""{"slack": "hooks.slack.com"}""", "begins with http")]
@@ -145,7 +193,11 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     [InlineData("""{"http": "http://x", "headers": {"Accept": "a", "accept": "b"}}""", "header twice")]
     [InlineData("\"ops@example.com\"", "must be an object")]
     public async Task An_invalid_receiver_is_refused_when_it_is_set(string setting, string reason) =>
-        Assert.Contains(reason, (await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () => SetAsync("wrong", setting))).Status.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            reason,
+            (await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () => SetAsync("wrong", setting))).Status.Detail,
+            StringComparison.Ordinal
+        );
 
     /// <summary>This test advances the clock manually.</summary>
     [Fact]
@@ -155,19 +207,32 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         await SetAsync("night", $$"""{"http": "{{_web.Address}}/night", "kinds": ["machine"]}""");
         await SetAsync("mail", $$"""{"mail": "ops@example.com", "server": "{{_mail.Address}}", "kinds": ["message"]}""");
         await SetAsync("alive", $$"""{"alive": "{{_web.Address}}/alive"}""");
-        await Node.Vars.SetVarsAsync(TestCalls.Set("cluster", "pryvd.discovery.night", """{"file": "/no/such/file", "every": "1s"}"""), TestCalls.WithDeadline);
+        await Node.Vars.SetVarsAsync(
+            TestCalls.Set("cluster", "pryvd.discovery.night", """{"file": "/no/such/file", "every": "1s"}"""),
+            TestCalls.WithDeadline
+        );
 
-        await AdvanceUntilAsync(() => _mail.Mails.Any(mail => mail.Contains("Notifications to night are failing", StringComparison.Ordinal)));
+        await AdvanceUntilAsync(() =>
+            _mail.Mails.Any(mail => mail.Contains("Notifications to night are failing", StringComparison.Ordinal))
+        );
         Assert.Contains((await Status()).Notices, notice => notice.Contains("closed for the night", StringComparison.Ordinal));
 
         _web.Answer = (200, "");
-        await AdvanceUntilAsync(async () => !(await Status()).Notices.Any(notice => notice.Contains("Notifications to night", StringComparison.Ordinal)));
+        await AdvanceUntilAsync(async () =>
+            !(await Status()).Notices.Any(notice => notice.Contains("Notifications to night", StringComparison.Ordinal))
+        );
         Assert.Contains("Source night of machines", LastBody("/night"), StringComparison.Ordinal);
         Assert.Contains(_web.Requests, request => request.Path == "/alive");
 
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.discovery.night" }, TestCalls.WithDeadline);
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.discovery.night" },
+            TestCalls.WithDeadline
+        );
         await AdvanceUntilAsync(() => LastBody("/night").Contains("RESOLVED", StringComparison.Ordinal));
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.night" }, TestCalls.WithDeadline);
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.night" },
+            TestCalls.WithDeadline
+        );
         await Within.UntilAsync(() => !Node.Session.Store.Read().State.Notifications.ContainsKey("night"));
     }
 
@@ -177,44 +242,90 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     {
         await SetAsync("watcher", $$"""{"http": "{{_web.Address}}/watcher", "kinds": ["message"]}""");
         var foreign = Node.Session.Store.Read().State.Vars.Find(new VarName(VarScope.Cluster, "pryvd.notify.watcher"))!.Sealed;
-        await LeaderCalls.ProposeAsync(Node.Session, Make.Envelope(envelope => envelope.SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = "pryvd.notify.blind", Sealed = foreign } } }).At(Node.Session.Time.NowMs));
+        await LeaderCalls.ProposeAsync(
+            Node.Session,
+            Make.Envelope(envelope =>
+                    envelope.SetVars = new SetVars
+                    {
+                        Writes =
+                        {
+                            new VarWrite
+                            {
+                                Scope = "cluster",
+                                Key = "pryvd.notify.blind",
+                                Sealed = foreign,
+                            },
+                        },
+                    }
+                )
+                .At(Node.Session.Time.NowMs)
+        );
 
-        await AdvanceUntilAsync(() => LastBody("/watcher").Contains("blind receives no notifications: its setting cannot be read", StringComparison.Ordinal));
-        Assert.Contains((await Status()).Notices, notice => notice.Contains("pryvd var set pryvd.notify.blind=", StringComparison.Ordinal));
+        await AdvanceUntilAsync(() =>
+            LastBody("/watcher").Contains("blind receives no notifications: its setting cannot be read", StringComparison.Ordinal)
+        );
+        Assert.Contains((await Status()).Notices, notice =>
+            notice.Contains("pryvd var set pryvd.notify.blind=", StringComparison.Ordinal)
+        );
         var listed = (await Receivers.ListReceiversAsync(new ListReceiversRequest(), TestCalls.WithDeadline)).Receivers;
         Assert.Contains("cannot be read", listed.Single(receiver => receiver.Name == "blind").Problem, StringComparison.Ordinal);
         Assert.Equal("http", listed.Single(receiver => receiver.Name == "watcher").Form);
 
         await SetAsync("blind", $$"""{"http": "{{_web.Address}}/blind", "kinds": ["message"]}""");
-        await AdvanceUntilAsync(async () => !(await Status()).Notices.Any(notice => notice.StartsWith("blind ", StringComparison.Ordinal)));
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.blind" }, TestCalls.WithDeadline);
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.watcher" }, TestCalls.WithDeadline);
+        await AdvanceUntilAsync(async () =>
+            !(await Status()).Notices.Any(notice => notice.StartsWith("blind ", StringComparison.Ordinal))
+        );
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.blind" },
+            TestCalls.WithDeadline
+        );
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.watcher" },
+            TestCalls.WithDeadline
+        );
     }
 
     [Fact]
     public async Task A_silenced_alert_that_is_still_active_is_sent_when_the_silence_expires()
     {
         await SetAsync("quiet", $$"""{"http": "{{_web.Address}}/quiet", "kinds": ["machine"]}""");
-        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () => await Receivers.SetSilenceAsync(new SetSilenceRequest { Names = { "machines" }, ForMs = 1 }, TestCalls.WithDeadline));
+        await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
+            await Receivers.SetSilenceAsync(new SetSilenceRequest { Names = { "machines" }, ForMs = 1 }, TestCalls.WithDeadline)
+        );
         await Receivers.SetSilenceAsync(new SetSilenceRequest { ForMs = 700_000 }, TestCalls.WithDeadline);
         await Receivers.SetSilenceAsync(new SetSilenceRequest { Names = { "machine" }, ForMs = 600_000 }, TestCalls.WithDeadline);
-        Assert.NotEqual(0, (await Receivers.SetSilenceAsync(new SetSilenceRequest { Names = { "machine" } }, TestCalls.WithDeadline)).UntilMs);
+        Assert.NotEqual(
+            0,
+            (await Receivers.SetSilenceAsync(new SetSilenceRequest { Names = { "machine" } }, TestCalls.WithDeadline)).UntilMs
+        );
         Assert.Equal(0, (await Receivers.SetSilenceAsync(new SetSilenceRequest(), TestCalls.WithDeadline)).UntilMs);
         await Receivers.SetSilenceAsync(new SetSilenceRequest { Names = { "machine" }, ForMs = 600_000 }, TestCalls.WithDeadline);
-        await Node.Vars.SetVarsAsync(TestCalls.Set("cluster", "pryvd.discovery.repairs", """{"file": "/no/such/file", "every": "1s"}"""), TestCalls.WithDeadline);
+        await Node.Vars.SetVarsAsync(
+            TestCalls.Set("cluster", "pryvd.discovery.repairs", """{"file": "/no/such/file", "every": "1s"}"""),
+            TestCalls.WithDeadline
+        );
 
         var soon = Node.Clock.Passed + TimeSpan.FromMinutes(5);
         await AdvanceUntilAsync(() => Node.Clock.Passed > soon);
         Assert.Equal("", LastBody("/quiet"));
-        Assert.Contains((await Status()).Notices, notice => notice.StartsWith("Notifications about machine are silenced for another ", StringComparison.Ordinal));
+        Assert.Contains((await Status()).Notices, notice =>
+            notice.StartsWith("Notifications about machine are silenced for another ", StringComparison.Ordinal)
+        );
         await AdvanceUntilAsync(() => LastBody("/quiet").Contains("Source repairs of machines", StringComparison.Ordinal));
         Assert.InRange(Node.Clock.Passed - soon, TimeSpan.FromMinutes(4), TimeSpan.FromMinutes(30));
 
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.discovery.repairs" }, TestCalls.WithDeadline);
-        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.quiet" }, TestCalls.WithDeadline);
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.discovery.repairs" },
+            TestCalls.WithDeadline
+        );
+        await Node.Vars.DeleteVarAsync(
+            new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.quiet" },
+            TestCalls.WithDeadline
+        );
     }
 
-    private async Task<StatusReply> Status() => await new Cluster.ClusterClient(Node.Channel).GetStatusAsync(new StatusRequest(), TestCalls.WithDeadline);
+    private async Task<StatusReply> Status() =>
+        await new Cluster.ClusterClient(Node.Channel).GetStatusAsync(new StatusRequest(), TestCalls.WithDeadline);
 
     private string LastBody(string path) => _web.Requests.LastOrDefault(request => request.Path == path).Body ?? "";
 
@@ -232,14 +343,18 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
                     Node.Clock.Ahead += TimeSpan.FromSeconds(1);
                     return condition();
                 },
-                TimeSpan.FromMinutes(1));
+                TimeSpan.FromMinutes(1)
+            );
         }
         catch (OperationCanceledException)
         {
             var logLines = Node.Log.Lines.Where(line => line.Contains("notifi", StringComparison.OrdinalIgnoreCase)).TakeLast(30);
-            Assert.Fail($"{string.Join('\n', logLines)}\n{string.Join('\n', (await Status()).Notices)}\n{Node.Session.Store.Read().State.Notifications.Count} told, {_mail.Mails.Count} mails: {string.Join('\n', _mail.Mails)}");
+            Assert.Fail(
+                $"{string.Join('\n', logLines)}\n{string.Join('\n', (await Status()).Notices)}\n{Node.Session.Store.Read().State.Notifications.Count} told, {_mail.Mails.Count} mails: {string.Join('\n', _mail.Mails)}"
+            );
         }
     }
 
-    private async Task SetAsync(string name, string json) => await Node.Vars.SetVarsAsync(TestCalls.Set("cluster", "pryvd.notify." + name, json), TestCalls.WithDeadline);
+    private async Task SetAsync(string name, string json) =>
+        await Node.Vars.SetVarsAsync(TestCalls.Set("cluster", "pryvd.notify." + name, json), TestCalls.WithDeadline);
 }

@@ -11,7 +11,10 @@ internal sealed record OutsideClient(string Executable, string Script, string[] 
     public static readonly OutsideClient Python = new("/usr/bin/python3", Source("python/client.py"), ["-c", "import grpc"]);
 
     public static readonly OutsideClient Node = new(
-        "node", Source("node/client.js"), ["-e", $"process.chdir('{Source("node")}'); require('@grpc/grpc-js')"]);
+        "node",
+        Source("node/client.js"),
+        ["-e", $"process.chdir('{Source("node")}'); require('@grpc/grpc-js')"]
+    );
 
     /// <summary>Returns why the client cannot run on this machine, or null if it can.</summary>
     public string? MissingReason()
@@ -32,7 +35,10 @@ internal sealed record OutsideClient(string Executable, string Script, string[] 
     {
         var (exitCode, output) = await RunAsync([Script, socket]);
 
-        Assert.True(exitCode == 0 && output.Split('\n').Count(line => line.StartsWith("ok ", StringComparison.Ordinal)) == checks, output);
+        Assert.True(
+            exitCode == 0 && output.Split('\n').Count(line => line.StartsWith("ok ", StringComparison.Ordinal)) == checks,
+            output
+        );
     }
 
     private static string Source(string path, [CallerFilePath] string caller = "") =>

@@ -12,7 +12,10 @@ internal sealed class ProgramFactAttribute : FactAttribute
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':');
         var isInstalled = folders.Any(folder => File.Exists(Path.Combine(folder, program)));
-        Skip = isInstalled || Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" ? null : $"{program} is missing; run tests/install-clients.sh";
+        Skip =
+            isInstalled || Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1"
+                ? null
+                : $"{program} is missing; run tests/install-clients.sh";
         Skip = asRoot && Environment.UserName != "root" ? "only root can do this" : Skip;
     }
 }

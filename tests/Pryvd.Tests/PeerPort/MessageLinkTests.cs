@@ -25,18 +25,19 @@ public sealed class MessageLinkTests
 {
     private static readonly MemberId Other = new(0xABC);
 
-    public static TheoryData<string, int, string> Openings => new()
-    {
-        { "another cluster", (int)StatusCode.FailedPrecondition, "belongs to another cluster" },
-        { "an older epoch", (int)StatusCode.FailedPrecondition, "epoch" },
-        { "an older epoch and version", (int)StatusCode.FailedPrecondition, "epoch" },
-        { "a newer epoch", (int)StatusCode.Unavailable, "still in epoch" },
-        { "an older version", (int)StatusCode.FailedPrecondition, "protocol version 0" },
-        { "a newer version", (int)StatusCode.FailedPrecondition, "protocol version 99" },
-        { "nonsense", (int)StatusCode.Internal, "Malformed message" },
-        { "too long", (int)StatusCode.Internal, "the limit is 1024" },
-        { "a negative length", (int)StatusCode.Internal, "the limit is 1024" },
-    };
+    public static TheoryData<string, int, string> Openings =>
+        new()
+        {
+            { "another cluster", (int)StatusCode.FailedPrecondition, "belongs to another cluster" },
+            { "an older epoch", (int)StatusCode.FailedPrecondition, "epoch" },
+            { "an older epoch and version", (int)StatusCode.FailedPrecondition, "epoch" },
+            { "a newer epoch", (int)StatusCode.Unavailable, "still in epoch" },
+            { "an older version", (int)StatusCode.FailedPrecondition, "protocol version 0" },
+            { "a newer version", (int)StatusCode.FailedPrecondition, "protocol version 99" },
+            { "nonsense", (int)StatusCode.Internal, "Malformed message" },
+            { "too long", (int)StatusCode.Internal, "the limit is 1024" },
+            { "a negative length", (int)StatusCode.Internal, "the limit is 1024" },
+        };
 
     [Theory]
     [MemberData(nameof(Openings))]
@@ -67,14 +68,23 @@ public sealed class MessageLinkTests
         var link = await session.Channels.LinkAsync(session.NodeId, node.Host.Address, PeerProtocol.Messages, deadline.Token);
         await using var stream = link.Stream;
         var own = session.LogIdentity with { Epoch = new Epoch(session.Epoch.Value + difference) };
-        Assert.Equal(isLater ? session.Epoch.Value : 0, (await LinkQuery.QueryAsync(stream, PeerProtocol.QuestionOf(own), deadline.Token)).NewerEpoch);
+        Assert.Equal(
+            isLater ? session.Epoch.Value : 0,
+            (await LinkQuery.QueryAsync(stream, PeerProtocol.QuestionOf(own), deadline.Token)).NewerEpoch
+        );
     }
 
     [Fact]
     public async Task An_epoch_query_throws_when_the_connection_is_closed()
     {
         using var silence = new MemoryStream();
-        await Assert.ThrowsAsync<IOException>(() => LinkQuery.QueryAsync(silence, PeerProtocol.QuestionOf(new LogIdentity(Guid.Empty, new MemberId(1), Epoch.First)), CancellationToken.None));
+        await Assert.ThrowsAsync<IOException>(() =>
+            LinkQuery.QueryAsync(
+                silence,
+                PeerProtocol.QuestionOf(new LogIdentity(Guid.Empty, new MemberId(1), Epoch.First)),
+                CancellationToken.None
+            )
+        );
     }
 
     [Fact]
@@ -82,13 +92,24 @@ public sealed class MessageLinkTests
     {
         await using var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;
-        await session.Runner.ChangeAsync([new MemberChange.Put(new Member(Other, session.NodeId, "127.0.0.1:1", MemberRole.Learner))]);
+        await session.Runner.ChangeAsync([
+            new MemberChange.Put(new Member(Other, session.NodeId, "127.0.0.1:1", MemberRole.Learner)),
+        ]);
         await using var link = await TestLink.DialAsync(session, node.Host.Address);
         var (opening, message) = (LinkRecords.Encode(TestLink.OpeningOf(session)), PreVoteOf(session));
-        await link.WriteAsync([.. opening, .. LengthOf(message.Length), .. message, .. LengthOf(PeerProtocol.MaxMessageBytes + 1)]);
+        await link.WriteAsync([
+            .. opening,
+            .. LengthOf(message.Length),
+            .. message,
+            .. LengthOf(PeerProtocol.MaxMessageBytes + 1),
+        ]);
 
         Assert.Equal((int)StatusCode.OK, (await link.AnswerAsync()).Status);
-        Assert.Contains($"the limit is {PeerProtocol.MaxMessageBytes}", (await link.AnswerAsync()).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"the limit is {PeerProtocol.MaxMessageBytes}",
+            (await link.AnswerAsync()).Message,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -104,9 +125,15 @@ public sealed class MessageLinkTests
         using var answers = new TcpListener(IPAddress.Loopback, 0);
         answers.Start();
         await using var link = await TestLink.DialAsync(session, node.Host.Address);
-        await link.WriteAsync(LinkRecords.Encode(PeerProtocol.OpeningOf(session.LogIdentity with { Member = Other }, answers.LocalEndpoint.ToString()!)));
+        await link.WriteAsync(
+            LinkRecords.Encode(
+                PeerProtocol.OpeningOf(session.LogIdentity with { Member = Other }, answers.LocalEndpoint.ToString()!)
+            )
+        );
         Assert.Equal((int)StatusCode.OK, (await link.AnswerAsync()).Status);
-        await session.Runner.ChangeAsync([new MemberChange.Put(new Member(new MemberId(0xDEF), "another", "127.0.0.1:1", MemberRole.Learner))]);
+        await session.Runner.ChangeAsync([
+            new MemberChange.Put(new Member(new MemberId(0xDEF), "another", "127.0.0.1:1", MemberRole.Learner)),
+        ]);
 
         await link.SendAsync([PreVoteOf(session)]);
 
@@ -124,14 +151,19 @@ public sealed class MessageLinkTests
     {
         await using var node = await TestNode.InitAsync();
         var session = (MemberSession)node.Session;
-        await session.Runner.ChangeAsync([new MemberChange.Put(new Member(Other, session.NodeId, "127.0.0.1:1", MemberRole.Learner))]);
+        await session.Runner.ChangeAsync([
+            new MemberChange.Put(new Member(Other, session.NodeId, "127.0.0.1:1", MemberRole.Learner)),
+        ]);
         using var answers = new TcpListener(IPAddress.Loopback, 0);
         answers.Start();
         var here = answers.LocalEndpoint.ToString()!;
         await using var link = await TestLink.DialAsync(session, node.Host.Address);
         await link.WriteAsync(LinkRecords.Encode(PeerProtocol.OpeningOf(session.LogIdentity with { Member = Other }, here)));
 
-        Assert.Equal((session.NodeId, here), (await link.AnswerAsync()).Moved.Select(moved => (moved.NodeId, moved.Address)).Single());
+        Assert.Equal(
+            (session.NodeId, here),
+            (await link.AnswerAsync()).Moved.Select(moved => (moved.NodeId, moved.Address)).Single()
+        );
         using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
         using var answer = await answers.AcceptTcpClientAsync(deadline.Token);
         Assert.True(answer.Connected);
@@ -148,13 +180,18 @@ public sealed class MessageLinkTests
         await Within.UntilAsync(async () =>
         {
             // Adds the member repeatedly, because the leader removes members whose node is unknown.
-            await session.Runner.ChangeAsync([new MemberChange.Put(new Member(Other, "somebody", "127.0.0.1:1", MemberRole.Learner))]);
+            await session.Runner.ChangeAsync([
+                new MemberChange.Put(new Member(Other, "somebody", "127.0.0.1:1", MemberRole.Learner)),
+            ]);
             await link.SendAsync([PreVoteOf(session)]);
             return answering.IsCompleted;
         });
 
         var refused = await answering;
-        Assert.Equal(((int)StatusCode.PermissionDenied, true), (refused.Status, refused.Message.Contains("only for itself", StringComparison.Ordinal)));
+        Assert.Equal(
+            ((int)StatusCode.PermissionDenied, true),
+            (refused.Status, refused.Message.Contains("only for itself", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -201,15 +238,31 @@ public sealed class MessageLinkTests
     {
         switch (opening)
         {
-            case "another cluster": good.ClusterId = "somewhere"; break;
-            case "an older epoch": good.Epoch--; break;
-            case "an older epoch and version": good.Epoch--; good.ProtocolVersion = 0; break;
-            case "a newer epoch": good.Epoch++; break;
-            case "an older version": good.ProtocolVersion = 0; break;
-            case "a newer version": good.ProtocolVersion = 99; break;
-            case "nonsense": return [3, 0, 0, 0, 0xFF, 0xFF, 0xFF];
-            case "too long": return LengthOf(1025);
-            default: return LengthOf(-1);
+            case "another cluster":
+                good.ClusterId = "somewhere";
+                break;
+            case "an older epoch":
+                good.Epoch--;
+                break;
+            case "an older epoch and version":
+                good.Epoch--;
+                good.ProtocolVersion = 0;
+                break;
+            case "a newer epoch":
+                good.Epoch++;
+                break;
+            case "an older version":
+                good.ProtocolVersion = 0;
+                break;
+            case "a newer version":
+                good.ProtocolVersion = 99;
+                break;
+            case "nonsense":
+                return [3, 0, 0, 0, 0xFF, 0xFF, 0xFF];
+            case "too long":
+                return LengthOf(1025);
+            default:
+                return LengthOf(-1);
         }
 
         return LinkRecords.Encode(good);

@@ -21,7 +21,9 @@ public sealed class PeerAccessTests
         await Task.WhenAll(ours.StartAsync(), moves.StartAsync());
         await ours.Host.ChangeAsync(() => InitFlow.RunAsync(ours.Host, "ours", "", []));
         await moves.Host.ChangeAsync(() => InitFlow.RunAsync(moves.Host, "theirs", "", []));
-        await Within.UntilAsync(() => ours.Session.Leads && ours.Session.Store.Read().State.Cluster is not null && moves.Session.Leads);
+        await Within.UntilAsync(() =>
+            ours.Session.Leads && ours.Session.Store.Read().State.Cluster is not null && moves.Session.Leads
+        );
 
         using var channel = Channel(ours, moves);
         Assert.Equal(StatusCode.PermissionDenied, (await Assert.ThrowsAsync<RpcException>(() => HelloAsync(channel))).StatusCode);
@@ -40,12 +42,19 @@ public sealed class PeerAccessTests
     /// <summary>
     /// Uses a single connection throughout, because the test checks the server's cached result for that connection.
     /// </summary>
-    private static GrpcChannel Channel(Machine from, Machine to) => GrpcChannel.ForAddress($"https://{to.Host.Address}", new GrpcChannelOptions
-    {
-        HttpHandler = GrpcTransport.MutualTls(() => from.Session.Identity.Certificate, (_, _, _, _) => true),
-        DisposeHttpClient = true,
-    });
+    private static GrpcChannel Channel(Machine from, Machine to) =>
+        GrpcChannel.ForAddress(
+            $"https://{to.Host.Address}",
+            new GrpcChannelOptions
+            {
+                HttpHandler = GrpcTransport.MutualTls(() => from.Session.Identity.Certificate, (_, _, _, _) => true),
+                DisposeHttpClient = true,
+            }
+        );
 
     private static async Task<HelloReply> HelloAsync(GrpcChannel channel) =>
-        await new Peer.PeerClient(channel).HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + Within.DefaultTimeout);
+        await new Peer.PeerClient(channel).HelloAsync(
+            new HelloRequest { ProtocolVersion = PeerProtocol.Version },
+            deadline: DateTime.UtcNow + Within.DefaultTimeout
+        );
 }

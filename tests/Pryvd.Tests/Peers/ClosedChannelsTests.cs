@@ -20,7 +20,15 @@ public sealed class ClosedChannelsTests
         });
         var refused = Assert.Throws<RpcException>(() => session.Channels.Client("somebody", "127.0.0.1:1"));
         Assert.Equal(StatusCode.Unavailable, refused.StatusCode);
-        await Assert.ThrowsAsync<RpcException>(() => session.Channels.LinkAsync("somebody", "127.0.0.1:1", PeerProtocol.Messages, CancellationToken.None));
-        await Assert.ThrowsAsync<RpcException>(() => session.Forwarding.CallAsync(new PeerEndpoint("somebody", "127.0.0.1:1"), new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, session.LeaderMoved, CancellationToken.None)));
+        await Assert.ThrowsAsync<RpcException>(() =>
+            session.Channels.LinkAsync("somebody", "127.0.0.1:1", PeerProtocol.Messages, CancellationToken.None)
+        );
+        await Assert.ThrowsAsync<RpcException>(() =>
+            session.Forwarding.CallAsync(
+                new PeerEndpoint("somebody", "127.0.0.1:1"),
+                new ForwardRequest(),
+                CallDeadline.For(Within.DefaultTimeout, session.LeaderMoved, CancellationToken.None)
+            )
+        );
     }
 }

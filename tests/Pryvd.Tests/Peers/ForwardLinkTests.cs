@@ -22,12 +22,18 @@ public sealed class ForwardLinkTests
     public async Task Concurrent_calls_each_get_their_own_answer()
     {
         await using var node = await TestNode.InitAsync();
-        var calls = Enumerable.Range(0, 200).Select(i => ForwardAsync(node, SetCall(node, $"key{i}", i % 2 == 0 ? "1" : "no json"))).ToList();
+        var calls = Enumerable
+            .Range(0, 200)
+            .Select(i => ForwardAsync(node, SetCall(node, $"key{i}", i % 2 == 0 ? "1" : "no json")))
+            .ToList();
         var answers = await Task.WhenAll(calls);
 
         Assert.All(answers.Where((_, i) => i % 2 == 0), answer => Assert.Equal((int)StatusCode.OK, answer.Status));
         Assert.All(answers.Where((_, i) => i % 2 == 1), answer => Assert.Equal((int)StatusCode.InvalidArgument, answer.Status));
-        var written = answers.Where(answer => answer.Status == 0).Select(answer => WriteReply.Parser.ParseFrom(answer.Reply).Index).ToList();
+        var written = answers
+            .Where(answer => answer.Status == 0)
+            .Select(answer => WriteReply.Parser.ParseFrom(answer.Reply).Index)
+            .ToList();
         Assert.Equal(100, written.Distinct().Count());
     }
 
@@ -37,10 +43,16 @@ public sealed class ForwardLinkTests
         await using var node = await TestNode.InitAsync();
         var unknown = await ForwardAsync(node, new ForwardRequest { Method = "/pryv.v1.Vars/Nothing" });
         var other = new AgentReport { NodeId = "another" }.ToByteString();
-        var impersonated = await ForwardAsync(node, new ForwardRequest { Method = "/pryv.internal.v1.Peer/ReportAgent", Request = other });
+        var impersonated = await ForwardAsync(
+            node,
+            new ForwardRequest { Method = "/pryv.internal.v1.Peer/ReportAgent", Request = other }
+        );
 
         Assert.Equal((int)StatusCode.Unimplemented, unknown.Status);
-        Assert.Equal(((int)StatusCode.PermissionDenied, true), (impersonated.Status, impersonated.Message.Contains("for itself", StringComparison.Ordinal)));
+        Assert.Equal(
+            ((int)StatusCode.PermissionDenied, true),
+            (impersonated.Status, impersonated.Message.Contains("for itself", StringComparison.Ordinal))
+        );
     }
 
     [Theory]
@@ -51,11 +63,21 @@ public sealed class ForwardLinkTests
     {
         await using var node = await TestNode.InitAsync();
         using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
-        var link = await node.Session.Channels.LinkAsync(node.Session.NodeId, node.Host.Address, PeerProtocol.Calls, deadline.Token);
+        var link = await node.Session.Channels.LinkAsync(
+            node.Session.NodeId,
+            node.Host.Address,
+            PeerProtocol.Calls,
+            deadline.Token
+        );
         await using var stream = link.Stream;
         await stream.WriteAsync(nonsense, deadline.Token);
         var answer = ForwardAnswer.Parser.ParseFrom(
-            await LinkRecords.ReadFirstAsync(System.IO.Pipelines.PipeReader.Create(stream), LinkRecords.MaxAnswerBytes, deadline.Token));
+            await LinkRecords.ReadFirstAsync(
+                System.IO.Pipelines.PipeReader.Create(stream),
+                LinkRecords.MaxAnswerBytes,
+                deadline.Token
+            )
+        );
 
         Assert.Equal((0, (int)StatusCode.Internal), (answer.Id, answer.Reply.Status));
         Assert.Contains("Malformed message", answer.Reply.Message, StringComparison.Ordinal);
@@ -68,13 +90,22 @@ public sealed class ForwardLinkTests
         using var caller = new CancellationTokenSource();
         var late = link.CallAsync(new ForwardRequest(), CallDeadline.For(TimeSpan.Zero, StaysLeader, CancellationToken.None));
         var cancelled = link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, StaysLeader, caller.Token));
-        var moved = link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, Task.CompletedTask, CancellationToken.None));
-        var waiting = link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None));
+        var moved = link.CallAsync(
+            new ForwardRequest(),
+            CallDeadline.For(Within.DefaultTimeout, Task.CompletedTask, CancellationToken.None)
+        );
+        var waiting = link.CallAsync(
+            new ForwardRequest(),
+            CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None)
+        );
         await caller.CancelAsync();
 
         await Assert.ThrowsAsync<TimeoutException>(() => late.WaitAsync(Within.DefaultTimeout));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.WaitAsync(Within.DefaultTimeout));
-        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => moved.WaitAsync(Within.DefaultTimeout))).StatusCode);
+        Assert.Equal(
+            StatusCode.Unavailable,
+            (await Assert.ThrowsAsync<RpcException>(() => moved.WaitAsync(Within.DefaultTimeout))).StatusCode
+        );
         Assert.False(waiting.IsCompleted);
     }
 
@@ -83,22 +114,36 @@ public sealed class ForwardLinkTests
     {
         using var closed = new CancellationTokenSource();
         using var link = new ForwardLink(_ => Task.FromResult(new OpenLink(new SilentStream(), closed.Token)));
-        var waiting = link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None));
+        var waiting = link.CallAsync(
+            new ForwardRequest(),
+            CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None)
+        );
         await closed.CancelAsync();
 
         await Assert.ThrowsAsync<RpcException>(() => waiting.WaitAsync(Within.DefaultTimeout));
         Assert.True(link.IsBroken);
-        await Assert.ThrowsAsync<RpcException>(() => link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None)));
+        await Assert.ThrowsAsync<RpcException>(() =>
+            link.CallAsync(new ForwardRequest(), CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None))
+        );
     }
 
-    private static Task<ForwardReply> ForwardAsync(TestNode node, ForwardRequest request) => node.Session.Forwarding.CallAsync(
-        new PeerEndpoint(node.Session.NodeId, node.Host.Address), request, CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None));
+    private static Task<ForwardReply> ForwardAsync(TestNode node, ForwardRequest request) =>
+        node.Session.Forwarding.CallAsync(
+            new PeerEndpoint(node.Session.NodeId, node.Host.Address),
+            request,
+            CallDeadline.For(Within.DefaultTimeout, StaysLeader, CancellationToken.None)
+        );
 
     private static ForwardRequest SetCall(TestNode node, string key, string json)
     {
         var request = TestCalls.Set("", key, json);
         RequestIds.Ensure(request, node.Session.Store.Applied);
-        return new ForwardRequest { Method = Set, Request = request.ToByteString(), Actor = ActorMessage.ToProto(new Actor("n1", 0, 1)) };
+        return new ForwardRequest
+        {
+            Method = Set,
+            Request = request.ToByteString(),
+            Actor = ActorMessage.ToProto(new Actor("n1", 0, 1)),
+        };
     }
 
     /// <summary>A connection that accepts all writes and never responds.</summary>

@@ -19,7 +19,11 @@ public sealed class LinkRecordsTests
 
     [Fact]
     public void A_length_over_the_limit_is_refused_before_the_record_arrives() =>
-        Prop.ForAll(Gen.OneOf(Gen.Choose(-2, 2 * MaxBytes), Gen.Choose(int.MinValue, int.MaxValue)).ToArbitrary(), RefusedWhenTooLong).QuickCheckThrowOnFailure();
+        Prop.ForAll(
+                Gen.OneOf(Gen.Choose(-2, 2 * MaxBytes), Gen.Choose(int.MinValue, int.MaxValue)).ToArbitrary(),
+                RefusedWhenTooLong
+            )
+            .QuickCheckThrowOnFailure();
 
     private static void ReadAsWritten(byte[][] records, int seed)
     {
@@ -27,7 +31,7 @@ public sealed class LinkRecordsTests
         Array.ForEach(records, record => LinkRecords.Write(bytes, record));
         var random = new Random(seed);
         var (read, waiting) = (new List<byte[]>(), Array.Empty<byte>());
-        for (var at = 0; at < bytes.WrittenCount;)
+        for (var at = 0; at < bytes.WrittenCount; )
         {
             var arrived = Math.Min(random.Next(1, 8), bytes.WrittenCount - at);
             var received = new ReadOnlySequence<byte>([.. waiting, .. bytes.WrittenSpan.Slice(at, arrived)]);

@@ -17,21 +17,28 @@ public sealed class LinkWriterTests
     public async Task Concurrent_writers_send_every_message_once_and_in_order_even_on_a_slow_connection()
     {
         using var stream = new SlowStream(new Random(7));
-        var writer = new LinkWriter<Message>(stream, _waiting.Reader, (to, message) => LinkRecords.Write(to, MessageCodec.Encode(message).Span));
+        var writer = new LinkWriter<Message>(stream, _waiting.Reader, (to, message) =>
+            LinkRecords.Write(to, MessageCodec.Encode(message).Span)
+        );
         var gate = new Lock();
         var next = 0L;
-        var threads = Enumerable.Range(0, 4).Select(_ => Task.Run(() =>
-        {
-            for (var i = 0; i < 500; i++)
-            {
-                lock (gate)
+        var threads = Enumerable
+            .Range(0, 4)
+            .Select(_ =>
+                Task.Run(() =>
                 {
-                    _waiting.Writer.TryWrite(MessageOf(next++));
-                }
+                    for (var i = 0; i < 500; i++)
+                    {
+                        lock (gate)
+                        {
+                            _waiting.Writer.TryWrite(MessageOf(next++));
+                        }
 
-                writer.Pump();
-            }
-        })).ToArray();
+                        writer.Pump();
+                    }
+                })
+            )
+            .ToArray();
         await Task.WhenAll(threads).WaitAsync(TestTimeout);
         await stream.ReachedAsync(2000, TestTimeout);
 
@@ -42,7 +49,9 @@ public sealed class LinkWriterTests
     public async Task A_broken_connection_is_reported_once_and_gets_no_more_writes()
     {
         using var stream = new SlowStream(new Random(1)) { Breaks = true };
-        var writer = new LinkWriter<Message>(stream, _waiting.Reader, (to, message) => LinkRecords.Write(to, MessageCodec.Encode(message).Span));
+        var writer = new LinkWriter<Message>(stream, _waiting.Reader, (to, message) =>
+            LinkRecords.Write(to, MessageCodec.Encode(message).Span)
+        );
         _waiting.Writer.TryWrite(MessageOf(1));
         writer.Pump();
 

@@ -26,10 +26,13 @@ public sealed class PeerAddressFileTests
     }
 
     [Fact]
-    public void M2_no_file_content_can_keep_a_node_from_starting() => Check.QuickThrowOnFailure(Prop.ForAll<byte[]>(bytes =>
-    {
-        using var folder = new TemporaryFolder();
-        File.WriteAllBytes(folder.In("peers.json"), bytes);
-        return new PeerAddressFile(folder.In("peers.json"), "me").Read().Count == 0;
-    }));
+    public void M2_no_file_content_can_keep_a_node_from_starting() =>
+        Check.QuickThrowOnFailure(
+            Prop.ForAll<byte[]>(bytes =>
+            {
+                using var folder = new TemporaryFolder();
+                File.WriteAllBytes(folder.In("peers.json"), bytes);
+                return new PeerAddressFile(folder.In("peers.json"), "me").Read().Count == 0;
+            })
+        );
 }

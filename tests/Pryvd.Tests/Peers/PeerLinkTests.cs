@@ -29,9 +29,7 @@ public sealed class PeerLinkTests
         await using var link = NewLink(UnavailableAsync, clock);
         link.Send(SomeMessage);
         await clock.LongDelayStarted.Task.WaitAsync(TestTimeout);
-        while (attempts.Wait(0))
-        {
-        }
+        while (attempts.Wait(0)) { }
 
         link.OnPeerConnected();
 

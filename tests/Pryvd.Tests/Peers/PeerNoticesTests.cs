@@ -31,5 +31,7 @@ public sealed class PeerNoticesTests
 
     [Fact]
     public void A_rejection_is_reported_immediately() =>
-        Assert.True(new PeerNotices().Record("n2", new PeerNotice("it was removed", Refused: true, Denied: true), new ShiftedClock()));
+        Assert.True(
+            new PeerNotices().Record("n2", new PeerNotice("it was removed", Refused: true, Denied: true), new ShiftedClock())
+        );
 }

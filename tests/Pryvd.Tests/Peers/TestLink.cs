@@ -14,7 +14,10 @@ internal sealed class TestLink(SslStream stream) : IAsyncDisposable
 
     /// <summary>Connects with the node's own certificate, so that the link is accepted as part of the cluster.</summary>
     public static async Task<TestLink> DialAsync(ClusterSession session, string address) =>
-        new((SslStream)(await session.Channels.LinkAsync(session.NodeId, address, PeerProtocol.Messages, CancellationToken.None)).Stream);
+        new(
+            (SslStream)
+                (await session.Channels.LinkAsync(session.NodeId, address, PeerProtocol.Messages, CancellationToken.None)).Stream
+        );
 
     /// <summary>Connects and sends a valid opening.</summary>
     public static async Task<TestLink> OpenAsync(MemberSession session, string address)

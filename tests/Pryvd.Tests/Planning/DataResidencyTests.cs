@@ -36,8 +36,15 @@ public sealed class DataResidencyTests
         _world.PutComponent(Spec);
         _world.Settle();
         Assert.Equal("a2", Destinations.Choose(_world.Input, DbAssignment, null).Node?.Name);
-        Assert.Contains("--may-leave", Destinations.Choose(_world.Input, DbAssignment, _world.Node("b1").Id).Error, StringComparison.Ordinal);
-        Assert.Equal("b1", Destinations.Choose(_world.Input, DbAssignment with { Spec = Spec with { StaysIn = "" } }, null).Node?.Name);
+        Assert.Contains(
+            "--may-leave",
+            Destinations.Choose(_world.Input, DbAssignment, _world.Node("b1").Id).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Equal(
+            "b1",
+            Destinations.Choose(_world.Input, DbAssignment with { Spec = Spec with { StaysIn = "" } }, null).Node?.Name
+        );
 
         // A node that was removed from the cluster still determines where the data belongs.
         _world.SetState("a1", NodeState.Decommissioned);
@@ -65,7 +72,10 @@ public sealed class DataResidencyTests
         _world.PutComponent(Spec with { Name = "new", Replicas = 2 });
         _world.Settle();
 
-        var datacenters = _world.State.Running.Assignments.ForComponent("new").Select(assignment => _world.State.Nodes.Find(assignment.Node)!.Datacenter).ToList();
+        var datacenters = _world
+            .State.Running.Assignments.ForComponent("new")
+            .Select(assignment => _world.State.Nodes.Find(assignment.Node)!.Datacenter)
+            .ToList();
         Assert.Equal(2, datacenters.Count);
         Assert.Single(datacenters.Distinct());
     }
@@ -74,19 +84,34 @@ public sealed class DataResidencyTests
     [Fact]
     public void S10_new_users_are_added_in_the_requested_location()
     {
-        var request = new AddUsersRequest { Component = "db", Place = "b", Users = { new NewUser { Name = "ana" } } };
+        var request = new AddUsersRequest
+        {
+            Component = "db",
+            Place = "b",
+            Users = { new NewUser { Name = "ana" } },
+        };
         _world.PutComponent(Spec with { StaysIn = "", Count = 4, Constraints = [] });
         _world.Settle();
-        Assert.Contains("stays_in", Assert.Throws<RpcException>(() => UserRequests.Add(_world.State, request)).Status.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            "stays_in",
+            Assert.Throws<RpcException>(() => UserRequests.Add(_world.State, request)).Status.Detail,
+            StringComparison.Ordinal
+        );
 
         _world.PutComponent(Spec with { Count = 4, Constraints = [] });
         _world.Settle();
-        var datacenters = _world.State.Running.Assignments.ForComponent("db").ToLookup(assignment => _world.State.Nodes.Find(assignment.Node)!.Datacenter, assignment => assignment.Instance);
+        var datacenters = _world
+            .State.Running.Assignments.ForComponent("db")
+            .ToLookup(assignment => _world.State.Nodes.Find(assignment.Node)!.Datacenter, assignment => assignment.Instance);
         Assert.Equal(datacenters["b"].Select(instance => instance.Ordinal), UserRequests.Add(_world.State, request).Takers);
         Assert.Empty(UserRequests.Add(_world.State, new AddUsersRequest(request) { Place = "c" }).Takers);
 
         request.Users[0].Instance = datacenters["a"].First().ToString();
-        Assert.Contains("is not in b", Assert.Throws<RpcException>(() => UserRequests.Add(_world.State, request)).Status.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            "is not in b",
+            Assert.Throws<RpcException>(() => UserRequests.Add(_world.State, request)).Status.Detail,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -94,8 +119,14 @@ public sealed class DataResidencyTests
     {
         _world.PutComponent(Spec with { Count = 3, Constraints = [] });
         _world.Settle();
-        var datacenters = _world.State.Running.Assignments.ForComponent("db").ToDictionary(assignment => assignment.Instance, assignment => _world.State.Nodes.Find(assignment.Node)!.Datacenter);
+        var datacenters = _world
+            .State.Running.Assignments.ForComponent("db")
+            .ToDictionary(assignment => assignment.Instance, assignment => _world.State.Nodes.Find(assignment.Node)!.Datacenter);
         Assert.Equal(["a", "b"], datacenters.Values.Distinct().Order());
-        Assert.All(datacenters, from => Assert.All(datacenters, to => Assert.Equal(from.Value == to.Value, DataResidency.Allows(_world.State, from.Key, to.Key))));
+        Assert.All(datacenters, from =>
+            Assert.All(datacenters, to =>
+                Assert.Equal(from.Value == to.Value, DataResidency.Allows(_world.State, from.Key, to.Key))
+            )
+        );
     }
 }

@@ -47,25 +47,60 @@ public sealed class DataRollbackSchedulerTests
         Assert.Equal(JobRules.SubjectOf(Db), Assert.Single(job.Subjects));
 
         // The instance may have moved to its standby node in the meantime.
-        var moved = _world.State with { Running = _world.State.Running with { Assignments = _world.State.Running.Assignments.Put(DbAssignment with { Node = DbAssignment.Standby!.Value, Standby = null }) } };
+        var moved = _world.State with
+        {
+            Running = _world.State.Running with
+            {
+                Assignments = _world.State.Running.Assignments.Put(
+                    DbAssignment with
+                    {
+                        Node = DbAssignment.Standby!.Value,
+                        Standby = null,
+                    }
+                ),
+            },
+        };
         Assert.Single(DataRollbackScheduler.Due(moved, _world.Input.StandbyOf, 0));
 
         // Both nodes may have a pre-update copy, from two different updates.
         foreach (var (onHome, newest) in new[] { (1, 2), (3, 3) })
         {
-            var report = new NodeReport { Node = DbAssignment.Node, Run = "1", Sequence = 1_000, Capacity = new NodeCapacity(8_000, 8_000), Score = 100, Applied = 1, Standbys = ImmutableDictionary<InstanceId, StandbyCopy>.Empty.Add(Db, new StandbyCopy(1, 0, "") { PreUpdate = new PreUpdateSnapshot(onHome, onHome) }) };
-            Assert.Equal(new PreUpdateSnapshot(newest, newest), (_world.Input with { View = _world.View.Observe(report, _world.Now) }).StandbyOf(DbAssignment)!.PreUpdate);
+            var report = new NodeReport
+            {
+                Node = DbAssignment.Node,
+                Run = "1",
+                Sequence = 1_000,
+                Capacity = new NodeCapacity(8_000, 8_000),
+                Score = 100,
+                Applied = 1,
+                Standbys = ImmutableDictionary<InstanceId, StandbyCopy>.Empty.Add(
+                    Db,
+                    new StandbyCopy(1, 0, "") { PreUpdate = new PreUpdateSnapshot(onHome, onHome) }
+                ),
+            };
+            Assert.Equal(
+                new PreUpdateSnapshot(newest, newest),
+                (_world.Input with { View = _world.View.Observe(report, _world.Now) }).StandbyOf(DbAssignment)!.PreUpdate
+            );
         }
 
         // A failed job leaves the newer data in place, so the previous version keeps waiting and the job is retried later.
         var input = After(job with { Id = 7, State = JobState.Failed, Message = "no room" });
-        Assert.Contains("job 7 could not do (no room)", Assert.Single(Planner.Plan(input).Waits).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "job 7 could not do (no room)",
+            Assert.Single(Planner.Plan(input).Waits).Reason,
+            StringComparison.Ordinal
+        );
         Assert.Empty(DataRollbackScheduler.Due(input.State, input.StandbyOf, 0));
         Assert.Single(DataRollbackScheduler.Due(input.State, input.StandbyOf, 600_000));
         Assert.Empty(Planner.Plan(After(job with { Id = 8, State = JobState.Done })).Waits);
     }
 
-    private PlanInput After(Job job) => _world.Input with { State = _world.State with { Jobs = _world.State.Jobs.Add(job.Id, job) } };
+    private PlanInput After(Job job) =>
+        _world.Input with
+        {
+            State = _world.State with { Jobs = _world.State.Jobs.Add(job.Id, job) },
+        };
 
     /// <summary>Copying one instance may take longer than another instance needs to become healthy on the new version.</summary>
     [Fact]
@@ -80,9 +115,20 @@ public sealed class DataRollbackSchedulerTests
         _world.Standbys[Db] = new StandbyCopy(2, 0, "") { PreUpdate = new PreUpdateSnapshot(2, 2) };
         _world.Settle();
 
-        Assert.Equal([2L, 1L], _world.State.Running.Assignments.ForComponent("db").OrderBy(assignment => assignment.Instance).Select(assignment => assignment.SpecVersion));
+        Assert.Equal(
+            [2L, 1L],
+            _world
+                .State.Running.Assignments.ForComponent("db")
+                .OrderBy(assignment => assignment.Instance)
+                .Select(assignment => assignment.SpecVersion)
+        );
         Assert.Equal(UpdateStage.Rolling, _world.State.Running.Components["db"].Update.Stage);
     }
 
-    private static ComponentSpec Spec(string command) => TestSpec.Create("db", 1, HomePolicy.Wait) with { Command = [command], Update = UpdatePolicy.Default with { RollsBackData = true } };
+    private static ComponentSpec Spec(string command) =>
+        TestSpec.Create("db", 1, HomePolicy.Wait) with
+        {
+            Command = [command],
+            Update = UpdatePolicy.Default with { RollsBackData = true },
+        };
 }

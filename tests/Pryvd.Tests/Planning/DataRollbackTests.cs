@@ -77,7 +77,11 @@ public sealed class DataRollbackTests
     [InlineData(false)]
     public void An_update_of_instances_that_were_not_running_keeps_a_copy(bool isScaledToZero)
     {
-        Commit(isScaledToZero ? ComponentCommandBuilder.Put(Spec(Old, count: 0)) : ComponentCommandBuilder.Change("db", stopped: true));
+        Commit(
+            isScaledToZero
+                ? ComponentCommandBuilder.Put(Spec(Old, count: 0))
+                : ComponentCommandBuilder.Change("db", stopped: true)
+        );
         Until(() => State.Running.Assignments.All.All(assignment => !isScaledToZero && !assignment.Wanted));
         Apply("new");
         Commit(ComponentCommandBuilder.Change("db", stopped: false));
@@ -221,12 +225,13 @@ public sealed class DataRollbackTests
         Assert.All(_data, data => Assert.Equal(Enumerable.Repeat(Old, _oldWrites[data.Key]), data.Value));
     }
 
-    private static ComponentSpec Spec(string program, int count) => ComponentCommandBuilder.Spec("db", count) with
-    {
-        Command = [program],
-        Home = HomePolicy.Wait,
-        Update = UpdatePolicy.Default with { RollsBackData = true, HealthyForMs = 3_000, DeadlineMs = 20_000 },
-    };
+    private static ComponentSpec Spec(string program, int count) =>
+        ComponentCommandBuilder.Spec("db", count) with
+        {
+            Command = [program],
+            Home = HomePolicy.Wait,
+            Update = UpdatePolicy.Default with { RollsBackData = true, HealthyForMs = 3_000, DeadlineMs = 20_000 },
+        };
 
     private void Apply(string program, int count = 2) => Commit(ComponentCommandBuilder.Put(Spec(program, count)));
 
@@ -254,11 +259,16 @@ public sealed class DataRollbackTests
         _data[Db] = standby;
     }
 
-    private bool IsSettled() => Component.Update.Stage == UpdateStage.None
+    private bool IsSettled() =>
+        Component.Update.Stage == UpdateStage.None
         && State.Jobs.Values.All(job => !job.IsOpen)
         && State.Running.Assignments.Count == Component.Spec.Count
-        && State.Running.Assignments.All.All(item => item.Standby is not null && item.SpecVersion == Component.Version
-            && State.Running.IsHealthyAndCurrent(item) && NowMs - State.Running.StatusOf(item)!.SinceMs > 3_000);
+        && State.Running.Assignments.All.All(item =>
+            item.Standby is not null
+            && item.SpecVersion == Component.Version
+            && State.Running.IsHealthyAndCurrent(item)
+            && NowMs - State.Running.StatusOf(item)!.SinceMs > 3_000
+        );
 
     private void Settle() => Until(IsSettled);
 
@@ -291,11 +301,15 @@ public sealed class DataRollbackTests
         Assert.Empty(PlanValidator.Validate(Input(), plan));
         if (!plan.IsEmpty)
         {
-            Commit(Make.Envelope(envelope => envelope.Decide = new Decide
-            {
-                Decisions = { plan.Decisions.Select(DecisionMessages.ToProto) },
-                Steps = { plan.Steps.Select(DecisionMessages.ToProto) },
-            }));
+            Commit(
+                Make.Envelope(envelope =>
+                    envelope.Decide = new Decide
+                    {
+                        Decisions = { plan.Decisions.Select(DecisionMessages.ToProto) },
+                        Steps = { plan.Steps.Select(DecisionMessages.ToProto) },
+                    }
+                )
+            );
         }
     }
 
@@ -306,15 +320,21 @@ public sealed class DataRollbackTests
         var status = "stopped";
         if (assignment.Wanted)
         {
-            Assert.True(program != Old || data.TrueForAll(write => write == Old), $"the old version of {instance} met newer data");
+            Assert.True(
+                program != Old || data.TrueForAll(write => write == Old),
+                $"the old version of {instance} met newer data"
+            );
             _data[instance] = data.Add(program);
             _oldWrites[instance] = _oldWrites.GetValueOrDefault(instance) + (program == Old ? 1 : 0);
             status = _crashing.Contains(program) ? "crash_loop" : "healthy";
         }
 
         Commit(ComponentCommandBuilder.Status(assignment.Node.Value, assignment, status, homeMade: true));
-        if (!_copiesFail && assignment.Standby is not null
-            && StandbySchedule.VersionToKeep(State, assignment, _kept.GetValueOrDefault(instance).Copy) is { } version)
+        if (
+            !_copiesFail
+            && assignment.Standby is not null
+            && StandbySchedule.VersionToKeep(State, assignment, _kept.GetValueOrDefault(instance).Copy) is { } version
+        )
         {
             _kept[instance] = (new PreUpdateSnapshot(version, NowMs), _data[instance]);
         }
@@ -326,10 +346,21 @@ public sealed class DataRollbackTests
         var view = ClusterView.Create(TimeSpan.Zero);
         foreach (var node in State.Nodes.Active)
         {
-            var standbys = State.Running.Assignments.All.Where(item => item.Standby == node.Id).ToImmutableDictionary(
-                item => item.Instance,
-                item => new StandbyCopy(NowMs, 0, "") { Lineage = item.History.Lineage, Term = item.History.StandbyTerm, PreUpdate = _kept.GetValueOrDefault(item.Instance).Copy });
-            var homes = State.Running.OrphanedHomes.Values.Where(home => home.Node == node.Id).Select(home => home.Instance).ToList();
+            var standbys = State
+                .Running.Assignments.All.Where(item => item.Standby == node.Id)
+                .ToImmutableDictionary(
+                    item => item.Instance,
+                    item => new StandbyCopy(NowMs, 0, "")
+                    {
+                        Lineage = item.History.Lineage,
+                        Term = item.History.StandbyTerm,
+                        PreUpdate = _kept.GetValueOrDefault(item.Instance).Copy,
+                    }
+                );
+            var homes = State
+                .Running.OrphanedHomes.Values.Where(home => home.Node == node.Id)
+                .Select(home => home.Instance)
+                .ToList();
             var report = new NodeReport
             {
                 Node = node.Id,
@@ -344,33 +375,42 @@ public sealed class DataRollbackTests
             view = view.Observe(report, now);
         }
 
-        return new PlanInput { State = State, View = view, Leases = LeaseTable.Create(TimeSpan.Zero), Now = now, FreshAsOf = now, TimeMs = NowMs };
+        return new PlanInput
+        {
+            State = State,
+            View = view,
+            Leases = LeaseTable.Create(TimeSpan.Zero),
+            Now = now,
+            FreshAsOf = now,
+            TimeMs = NowMs,
+        };
     }
 
-    private StepInput StepInput(Job job) => new()
-    {
-        State = State,
-        NowMs = NowMs,
-        IsResponsive = _ => true,
-        HasReported = _ => true,
-        HasStopped = Input().IsStopped,
-        StandbyOf = Input().StandbyOf,
-        DestinationOf = (assignment, node) => Destinations.Choose(Input(), assignment, node),
-        ResultOf = work =>
+    private StepInput StepInput(Job job) =>
+        new()
         {
-            var instance = MoveJob.InstanceOf(job);
-            if (work.Action == JobWork.Fetch)
+            State = State,
+            NowMs = NowMs,
+            IsResponsive = _ => true,
+            HasReported = _ => true,
+            HasStopped = Input().IsStopped,
+            StandbyOf = Input().StandbyOf,
+            DestinationOf = (assignment, node) => Destinations.Choose(Input(), assignment, node),
+            ResultOf = work =>
             {
-                Assert.Equal(_kept[instance].Copy.SnapshotTimeMs, RestoreJob.SnapshotTimeOf(job));
-            }
-            else if (work.Action == JobWork.Put)
-            {
-                _data[instance] = _kept[instance].Data;
-            }
+                var instance = MoveJob.InstanceOf(job);
+                if (work.Action == JobWork.Fetch)
+                {
+                    Assert.Equal(_kept[instance].Copy.SnapshotTimeMs, RestoreJob.SnapshotTimeOf(job));
+                }
+                else if (work.Action == JobWork.Put)
+                {
+                    _data[instance] = _kept[instance].Data;
+                }
 
-            return new WorkResult(work.Id, WorkState.Done, "");
-        },
-    };
+                return new WorkResult(work.Id, WorkState.Done, "");
+            },
+        };
 
     private void Put(JobChange change) => Commit(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change)));
 

@@ -45,7 +45,12 @@ public sealed class InstanceRebalancerTests
     public void S3_instances_that_were_moved_once_or_are_bound_to_their_home_stay()
     {
         var moved = new List<string>();
-        for (var input = _world.Input; InstanceRebalancer.OverloadedNodes(input).Select(node => InstanceRebalancer.ChooseMove(input, node)).FirstOrDefault() is { } move;)
+        for (
+            var input = _world.Input;
+            InstanceRebalancer.OverloadedNodes(input).Select(node => InstanceRebalancer.ChooseMove(input, node)).FirstOrDefault()
+                is { } move;
+
+        )
         {
             moved.Add($"{move.Instance}");
             var job = MoveJob.Create(move.Instance, "n3") with { Id = moved.Count, State = Model.Jobs.JobState.Failed };
@@ -55,7 +60,11 @@ public sealed class InstanceRebalancerTests
         Assert.Equal(["batch/0", "web/0", "web/1"], moved);
     }
 
-    private InstanceMove? Move() => InstanceRebalancer.OverloadedNodes(_world.Input).Select(node => InstanceRebalancer.ChooseMove(_world.Input, node)).FirstOrDefault();
+    private InstanceMove? Move() =>
+        InstanceRebalancer
+            .OverloadedNodes(_world.Input)
+            .Select(node => InstanceRebalancer.ChooseMove(_world.Input, node))
+            .FirstOrDefault();
 
     private void Scores(params ReadOnlySpan<int> scores)
     {

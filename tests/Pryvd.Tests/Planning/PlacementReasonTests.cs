@@ -38,7 +38,13 @@ public sealed class PlacementReasonTests
     [Fact]
     public void A_scheduled_instance_is_at_its_home_between_runs()
     {
-        _world.PutComponent(TestSpec.Create("core", 1, HomePolicy.Wait) with { Checks = [RunOnce.Check], Schedule = new ScheduleSpec("0 3 * * *", "UTC") });
+        _world.PutComponent(
+            TestSpec.Create("core", 1, HomePolicy.Wait) with
+            {
+                Checks = [RunOnce.Check],
+                Schedule = new ScheduleSpec("0 3 * * *", "UTC"),
+            }
+        );
         _world.Settle();
         _world.SetStatus(Core0, InstanceState.Stopped, StatusReason.Done.Sentence());
         Assert.StartsWith("node n1 is its home", Why, StringComparison.Ordinal);

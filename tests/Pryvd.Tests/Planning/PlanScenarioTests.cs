@@ -23,5 +23,6 @@ public sealed class PlanScenarioTests
         return output.Count == 0 ? ["ok"] : output;
     }
 
-    private static string Folder([CallerFilePath] string source = "") => Path.Combine(Path.GetDirectoryName(source)!, "Scenarios");
+    private static string Folder([CallerFilePath] string source = "") =>
+        Path.Combine(Path.GetDirectoryName(source)!, "Scenarios");
 }

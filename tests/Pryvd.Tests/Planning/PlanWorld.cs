@@ -27,7 +27,8 @@ internal sealed class PlanWorld
     public LeaseTable Leases { get; set; } = LeaseTable.Create(TimeSpan.Zero);
 
     /// <summary>The values that each node reports, by node name. A node without an entry does not report.</summary>
-    public SortedDictionary<string, (NodeCapacity Capacity, int Score, TagSet Tags)> Reporting { get; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, (NodeCapacity Capacity, int Score, TagSet Tags)> Reporting { get; } =
+        new(StringComparer.Ordinal);
 
     /// <summary>The homes that exist on each node, by node name.</summary>
     private readonly HashSet<(string Node, InstanceId Instance)> _homes = [];
@@ -38,31 +39,54 @@ internal sealed class PlanWorld
     /// <summary>The state of each standby, as its node reports it.</summary>
     public Dictionary<InstanceId, StandbyCopy> Standbys { get; } = [];
 
-    public PlanInput Input => new() { State = State, View = View, Leases = Leases, Now = Now, FreshAsOf = Now, TimeMs = (long)Now.TotalMilliseconds };
+    public PlanInput Input =>
+        new()
+        {
+            State = State,
+            View = View,
+            Leases = Leases,
+            Now = Now,
+            FreshAsOf = Now,
+            TimeMs = (long)Now.TotalMilliseconds,
+        };
 
     public HealthTiming Timing => Input.Timing;
 
-    public void AddNode(string name, NodeCapacity capacity, string datacenter = "dc1", NodeState state = NodeState.Ready, TagSet? tags = null, TagSet? reported = null, int score = 100, string group = "", NodeRole role = NodeRole.Auto, string host = "10.0.0.1", uint knows = CommandVersions.Known)
+    public void AddNode(
+        string name,
+        NodeCapacity capacity,
+        string datacenter = "dc1",
+        NodeState state = NodeState.Ready,
+        TagSet? tags = null,
+        TagSet? reported = null,
+        int score = 100,
+        string group = "",
+        NodeRole role = NodeRole.Auto,
+        string host = "10.0.0.1",
+        uint knows = CommandVersions.Known
+    )
     {
-        Put(new Node
-        {
-            Id = new NodeId("id-" + name),
-            Name = name,
-            Address = host + ":7411",
-            Member = MemberId.None,
-            State = state,
-            Role = role,
-            Datacenter = datacenter,
-            Group = group,
-            Tags = tags ?? TagSet.Empty,
-            ReportedTags = TagSet.Empty,
-            Version = "",
-            CommandVersion = knows,
-            Certificate = new Certificate("", ByteString.Empty, ByteString.Empty, 0),
-            SealingKey = ByteString.Empty,
-            Transitions = 2,
-            Changed = Next(),
-        });
+        Put(
+            new Node
+            {
+                Id = new NodeId("id-" + name),
+                Name = name,
+                Address = host + ":7411",
+                Member = MemberId.None,
+                State = state,
+                Role = role,
+                Datacenter = datacenter,
+                Group = group,
+                Tags = tags ?? TagSet.Empty,
+                ReportedTags = TagSet.Empty,
+                Version = "",
+                CommandVersion = knows,
+                Certificate = new Certificate("", ByteString.Empty, ByteString.Empty, 0),
+                SealingKey = ByteString.Empty,
+                Transitions = 2,
+                Changed = Next(),
+            }
+        );
         Reporting[name] = (capacity, score, reported ?? TagSet.Empty);
         Report(name);
     }
@@ -78,7 +102,8 @@ internal sealed class PlanWorld
         }
     }
 
-    public void SetCondition(string name, NodeCondition condition) => Put(Node(name) with { Condition = condition, Changed = Next() });
+    public void SetCondition(string name, NodeCondition condition) =>
+        Put(Node(name) with { Condition = condition, Changed = Next() });
 
     public void AddHome(string node, InstanceId instance)
     {
@@ -97,21 +122,48 @@ internal sealed class PlanWorld
     public void Change(InstanceId instance, Func<Assignment, Assignment> change) =>
         Running(running => running with { Assignments = running.Assignments.Put(change(running.Assignments.Find(instance)!)) });
 
-    public void Remember(OrphanedHome left) => Running(running => running with { OrphanedHomes = running.OrphanedHomes.SetItem(left.Instance, left) });
+    public void Remember(OrphanedHome left) =>
+        Running(running => running with { OrphanedHomes = running.OrphanedHomes.SetItem(left.Instance, left) });
 
-    public void SetUsers(InstanceId instance, int count) => State = State with { UserCounts = State.UserCounts.SetItem(instance, count) };
+    public void SetUsers(InstanceId instance, int count) =>
+        State = State with { UserCounts = State.UserCounts.SetItem(instance, count) };
 
     public void Cordon(string name, bool cordoned) => Put(Node(name) with { Cordoned = cordoned, Changed = Next() });
 
-    public void PutComponent(ComponentSpec spec, bool stopped = false, bool deleting = false) => PutComponent(spec, stopped, deleting, isRollback: false);
+    public void PutComponent(ComponentSpec spec, bool stopped = false, bool deleting = false) =>
+        PutComponent(spec, stopped, deleting, isRollback: false);
 
-    public void SetUpdate(string component, Func<UpdateState, UpdateState> change) => Put(State.Running.Components[component], change);
+    public void SetUpdate(string component, Func<UpdateState, UpdateState> change) =>
+        Put(State.Running.Components[component], change);
 
     public void RequestRollingRestart(string component) =>
-        Running(running => running with { Components = running.Components.SetItem(component, running.Components[component] with { RestartFrom = Next().Value }) });
+        Running(running =>
+            running with
+            {
+                Components = running.Components.SetItem(
+                    component,
+                    running.Components[component] with
+                    {
+                        RestartFrom = Next().Value,
+                    }
+                ),
+            }
+        );
 
     private void Put(Component component, Func<UpdateState, UpdateState> change) =>
-        Running(running => running with { Components = running.Components.SetItem(component.Name, component with { Update = change(component.Update), Changed = Next() }) });
+        Running(running =>
+            running with
+            {
+                Components = running.Components.SetItem(
+                    component.Name,
+                    component with
+                    {
+                        Update = change(component.Update),
+                        Changed = Next(),
+                    }
+                ),
+            }
+        );
 
     private void PutComponent(ComponentSpec spec, bool stopped, bool deleting, bool isRollback)
     {
@@ -127,17 +179,44 @@ internal sealed class PlanWorld
             Deleting = deleting,
             Changed = Next(),
         };
-        var versionRecord = new ComponentVersion { Component = spec.Name, Version = version, SpecJson = component.SpecJson, TimeMs = 0, Actor = new Actor("", -1, 0), Cause = "" };
+        var versionRecord = new ComponentVersion
+        {
+            Component = spec.Name,
+            Version = version,
+            SpecJson = component.SpecJson,
+            TimeMs = 0,
+            Actor = new Actor("", -1, 0),
+            Cause = "",
+        };
         component = component with { Update = UpdateState.Start(old, component, isRollback) };
-        Running(running => running with { Components = running.Components.SetItem(spec.Name, component), Versions = running.Versions.Put(versionRecord) });
-        if (old is not null && old.Version < version && State.Running.Assignments.ForComponent(spec.Name).Any(assignment => assignment.SpecVersion == old.Version && State.Running.StatusOf(assignment)?.State == InstanceState.Healthy))
+        Running(running =>
+            running with
+            {
+                Components = running.Components.SetItem(spec.Name, component),
+                Versions = running.Versions.Put(versionRecord),
+            }
+        );
+        if (
+            old is not null
+            && old.Version < version
+            && State
+                .Running.Assignments.ForComponent(spec.Name)
+                .Any(assignment =>
+                    assignment.SpecVersion == old.Version && State.Running.StatusOf(assignment)?.State == InstanceState.Healthy
+                )
+        )
         {
             SetFate(old, VersionOutcome.Ran);
         }
     }
 
     private void SetFate(Component component, VersionOutcome fate) =>
-        Running(running => running with { Versions = running.Versions.Put(running.Versions.Find(component.Name, component.Version)! with { Fate = fate }) });
+        Running(running =>
+            running with
+            {
+                Versions = running.Versions.Put(running.Versions.Find(component.Name, component.Version)! with { Fate = fate }),
+            }
+        );
 
     public void Set(string setting, int value) => Set(setting, value.ToString(System.Globalization.CultureInfo.InvariantCulture));
 
@@ -163,24 +242,54 @@ internal sealed class PlanWorld
     {
         note = note == StatusReason.None ? LegacyStatusText.Decode(detail) : note;
         var assignment = State.Running.Assignments.Find(instance)!;
-        var sinceMs = State.Running.StatusOf(assignment) is { } previous && previous.State == state && previous.SpecVersion == assignment.RunVersion ? previous.SinceMs : (long)Now.TotalMilliseconds;
+        var sinceMs =
+            State.Running.StatusOf(assignment) is { } previous
+            && previous.State == state
+            && previous.SpecVersion == assignment.RunVersion
+                ? previous.SinceMs
+                : (long)Now.TotalMilliseconds;
         var runs = note is StatusReason.Releasing or StatusReason.GivenUp ? assignment.RunVersion - 1 : assignment.RunVersion;
-        var status = new InstanceStatus(instance, assignment.Node, assignment.Generation, runs, assignment.Restart, state, detail, sinceMs, Next()) { ReportedNote = note };
+        var status = new InstanceStatus(
+            instance,
+            assignment.Node,
+            assignment.Generation,
+            runs,
+            assignment.Restart,
+            state,
+            detail,
+            sinceMs,
+            Next()
+        )
+        {
+            ReportedNote = note,
+        };
         Running(running => running with { Statuses = running.Statuses.SetItem(instance, status) });
         if (state == InstanceState.Healthy && assignment.Release > 0 && note == StatusReason.None)
         {
             var component = State.Running.Components[instance.Component] with { Released = assignment.Release, Changed = Next() };
             assignment = assignment with { Release = 0, Changed = Next() };
-            Running(running => running with { Assignments = running.Assignments.Put(assignment), Components = running.Components.SetItem(instance.Component, component) });
+            Running(running =>
+                running with
+                {
+                    Assignments = running.Assignments.Put(assignment),
+                    Components = running.Components.SetItem(instance.Component, component),
+                }
+            );
         }
 
         if (state == InstanceState.Healthy && !assignment.HomeMade)
         {
-            Running(running => running with { Assignments = running.Assignments.Put(assignment with { HomeMade = true, Changed = Next() }) });
+            Running(running =>
+                running with
+                {
+                    Assignments = running.Assignments.Put(assignment with { HomeMade = true, Changed = Next() }),
+                }
+            );
         }
     }
 
-    public void SetGrace(NodeId node, long graceMs) => State = State with { Running = State.Running with { Graces = State.Running.Graces.SetItem(node, graceMs) } };
+    public void SetGrace(NodeId node, long graceMs) =>
+        State = State with { Running = State.Running with { Graces = State.Running.Graces.SetItem(node, graceMs) } };
 
     /// <summary>Simulates a new leader, which knows only the reports that arrive from now on.</summary>
     public void Elect()
@@ -206,15 +315,41 @@ internal sealed class PlanWorld
         var (capacity, score, tags) = Reporting[name];
         var node = Node(name).Id;
         _sequences[node] = _sequences.GetValueOrDefault(node) + 1;
-        var claims = State.Running.Assignments.On(node).Where(assignment => assignment is { Wanted: true, IsLeased: true }).Select(assignment => new Claim(assignment.Instance, assignment.Generation)).ToList();
+        var claims = State
+            .Running.Assignments.On(node)
+            .Where(assignment => assignment is { Wanted: true, IsLeased: true })
+            .Select(assignment => new Claim(assignment.Instance, assignment.Generation))
+            .ToList();
         var homes = _homes.Where(home => home.Node == name).Select(home => home.Instance).ToList();
         var report = new NodeReport
         {
-            Node = node, Run = "1", Sequence = _sequences[node], Capacity = capacity, Score = score, Tags = tags, Claims = claims, Applied = _index,
+            Node = node,
+            Run = "1",
+            Sequence = _sequences[node],
+            Capacity = capacity,
+            Score = score,
+            Tags = tags,
+            Claims = claims,
+            Applied = _index,
             Homes = new HomeList(homes.Count, homes),
-            Standbys = State.Running.Assignments.All.Where(assignment => assignment.Standby == node && Standbys.ContainsKey(assignment.Instance)).ToImmutableDictionary(assignment => assignment.Instance, assignment => Standbys[assignment.Instance]),
-            Positions = State.Running.Assignments.On(node).Where(assignment => assignment.Role != InstanceRole.Alone && assignment.Spec.Hooks.ContainsKey(HookNames.Position))
-                .ToImmutableDictionary(assignment => assignment.Instance, assignment => new ReplicaPosition(assignment.Generation, _index, Positions.TryGetValue(assignment.Instance, out var position) ? position : null)),
+            Standbys = State
+                .Running.Assignments.All.Where(assignment =>
+                    assignment.Standby == node && Standbys.ContainsKey(assignment.Instance)
+                )
+                .ToImmutableDictionary(assignment => assignment.Instance, assignment => Standbys[assignment.Instance]),
+            Positions = State
+                .Running.Assignments.On(node)
+                .Where(assignment =>
+                    assignment.Role != InstanceRole.Alone && assignment.Spec.Hooks.ContainsKey(HookNames.Position)
+                )
+                .ToImmutableDictionary(
+                    assignment => assignment.Instance,
+                    assignment => new ReplicaPosition(
+                        assignment.Generation,
+                        _index,
+                        Positions.TryGetValue(assignment.Instance, out var position) ? position : null
+                    )
+                ),
         };
         View = View.Observe(report, Now);
         Leases = Leases.Release(report, State.Running.Assignments);
@@ -224,11 +359,20 @@ internal sealed class PlanWorld
     /// <summary>On all reporting nodes, marks wanted instances as healthy and all others as stopped.</summary>
     public void ConvergeInstances()
     {
-        foreach (var assignment in State.Running.Assignments.All.Where(assignment => Reporting.ContainsKey(Input.NameOf(assignment.Node))).ToList())
+        foreach (
+            var assignment in State
+                .Running.Assignments.All.Where(assignment => Reporting.ContainsKey(Input.NameOf(assignment.Node)))
+                .ToList()
+        )
         {
             var wanted = assignment.Wanted ? InstanceState.Healthy : InstanceState.Stopped;
             var isVerified = assignment.Wanted && assignment.Verify == assignment.RunVersion;
-            if (State.Running.StatusOf(assignment) is not { } status || status.State != wanted || (isVerified && status.Reason != StatusReason.Verified) || status.SpecVersion != assignment.RunVersion)
+            if (
+                State.Running.StatusOf(assignment) is not { } status
+                || status.State != wanted
+                || (isVerified && status.Reason != StatusReason.Verified)
+                || status.SpecVersion != assignment.RunVersion
+            )
             {
                 SetStatus(assignment.Instance, wanted, isVerified ? StatusReason.Verified.Sentence() : "");
             }
@@ -263,7 +407,12 @@ internal sealed class PlanWorld
                 Put(component, update => update with { Stage = UpdateStage.None });
                 break;
             default:
-                PutComponent(State.Running.Versions.Find(step.Component, step.RollbackVersion)!.Spec, stopped: false, deleting: false, isRollback: true);
+                PutComponent(
+                    State.Running.Versions.Find(step.Component, step.RollbackVersion)!.Spec,
+                    stopped: false,
+                    deleting: false,
+                    isRollback: true
+                );
                 SetFate(component, VersionOutcome.Failed);
                 SetUpdate(step.Component, update => update with { Failed = component.Version, Reason = step.Reason });
                 break;
@@ -308,7 +457,13 @@ internal sealed class PlanWorld
 
         if (decision.Action == DecisionAction.Await)
         {
-            State = State with { Running = running with { Assignments = running.Assignments.Put(assignment! with { AwaitingMs = (long)Now.TotalMilliseconds }) } };
+            State = State with
+            {
+                Running = running with
+                {
+                    Assignments = running.Assignments.Put(assignment! with { AwaitingMs = (long)Now.TotalMilliseconds }),
+                },
+            };
             return;
         }
 
@@ -321,19 +476,83 @@ internal sealed class PlanWorld
         var assignments = decision.Action switch
         {
             DecisionAction.Remove => running.Assignments.Remove(decision.Instance),
-            DecisionAction.Stop => running.Assignments.Put(assignment! with { Wanted = false, Reason = decision.Reason, Changed = Next() }),
-            DecisionAction.Ports => running.Assignments.Put(assignment! with { Ports = decision.Ports, Restart = Next().Value, Reason = decision.Reason, Changed = Next() }),
-            DecisionAction.Restart => running.Assignments.Put(assignment! with { Restart = Next().Value, Reason = decision.Reason, Changed = Next() }),
-            DecisionAction.Start => running.Assignments.Put(assignment! with { Wanted = true, Reason = decision.Reason, Changed = Next() }),
-            DecisionAction.Update => running.Assignments.Put(assignment! with { Role = Roles.For(running, component.Spec, assignment.Instance, assignment.Node, assignment), Spec = component.Spec, SpecVersion = component.Version, RunVersion = component.RunVersion, VersionAssignedMs = (long)Now.TotalMilliseconds, Verify = 0, Release = component.IsReleasePending ? component.RunVersion : 0, Ports = decision.Ports, Reason = decision.Reason, Changed = Next() }),
-            DecisionAction.Standby => running.Assignments.Put(assignment! with { Standby = decision.Node.Value.Length > 0 ? decision.Node : null }),
-            DecisionAction.Verify => running.Assignments.Put(assignment! with { Verify = assignment.RunVersion, Changed = Next() }),
+            DecisionAction.Stop => running.Assignments.Put(
+                assignment! with
+                {
+                    Wanted = false,
+                    Reason = decision.Reason,
+                    Changed = Next(),
+                }
+            ),
+            DecisionAction.Ports => running.Assignments.Put(
+                assignment! with
+                {
+                    Ports = decision.Ports,
+                    Restart = Next().Value,
+                    Reason = decision.Reason,
+                    Changed = Next(),
+                }
+            ),
+            DecisionAction.Restart => running.Assignments.Put(
+                assignment! with
+                {
+                    Restart = Next().Value,
+                    Reason = decision.Reason,
+                    Changed = Next(),
+                }
+            ),
+            DecisionAction.Start => running.Assignments.Put(
+                assignment! with
+                {
+                    Wanted = true,
+                    Reason = decision.Reason,
+                    Changed = Next(),
+                }
+            ),
+            DecisionAction.Update => running.Assignments.Put(
+                assignment! with
+                {
+                    Role = Roles.For(running, component.Spec, assignment.Instance, assignment.Node, assignment),
+                    Spec = component.Spec,
+                    SpecVersion = component.Version,
+                    RunVersion = component.RunVersion,
+                    VersionAssignedMs = (long)Now.TotalMilliseconds,
+                    Verify = 0,
+                    Release = component.IsReleasePending ? component.RunVersion : 0,
+                    Ports = decision.Ports,
+                    Reason = decision.Reason,
+                    Changed = Next(),
+                }
+            ),
+            DecisionAction.Standby => running.Assignments.Put(
+                assignment! with
+                {
+                    Standby = decision.Node.Value.Length > 0 ? decision.Node : null,
+                }
+            ),
+            DecisionAction.Verify => running.Assignments.Put(
+                assignment! with
+                {
+                    Verify = assignment.RunVersion,
+                    Changed = Next(),
+                }
+            ),
             _ => running.Assignments.Put(Placed(decision, component)),
         };
-        var statuses = decision.Action is DecisionAction.Place or DecisionAction.Remove ? running.Statuses.Remove(decision.Instance) : running.Statuses;
+        var statuses = decision.Action is DecisionAction.Place or DecisionAction.Remove
+            ? running.Statuses.Remove(decision.Instance)
+            : running.Statuses;
         var homes = decision.Action switch
         {
-            DecisionAction.Remove when assignment!.HomeMade => running.OrphanedHomes.SetItem(assignment.Instance, new OrphanedHome(assignment.Instance, assignment.Node, Next(), WasPrimary: assignment.Role == InstanceRole.Primary)),
+            DecisionAction.Remove when assignment!.HomeMade => running.OrphanedHomes.SetItem(
+                assignment.Instance,
+                new OrphanedHome(
+                    assignment.Instance,
+                    assignment.Node,
+                    Next(),
+                    WasPrimary: assignment.Role == InstanceRole.Primary
+                )
+            ),
             DecisionAction.Place => running.OrphanedHomes.Remove(decision.Instance),
             _ => running.OrphanedHomes,
         };
@@ -341,37 +560,85 @@ internal sealed class PlanWorld
     }
 
     private void Sync(Assignment assignment, bool isInSync) =>
-        Running(running => running with { Assignments = running.Assignments.Put(assignment with { InSync = isInSync, SyncMs = (long)Now.TotalMilliseconds }) });
+        Running(running =>
+            running with
+            {
+                Assignments = running.Assignments.Put(
+                    assignment with
+                    {
+                        InSync = isInSync,
+                        SyncMs = (long)Now.TotalMilliseconds,
+                    }
+                ),
+            }
+        );
 
     private void Promote(Assignment successor, Decision decision)
     {
-        foreach (var copy in State.Running.Assignments.CopiesOf(successor.Instance).Where(copy => copy.InSync && copy != successor).ToList())
+        foreach (
+            var copy in State
+                .Running.Assignments.CopiesOf(successor.Instance)
+                .Where(copy => copy.InSync && copy != successor)
+                .ToList()
+        )
         {
             Sync(copy, isInSync: false);
         }
 
         var generation = Next();
-        var table = decision.Primary is { } primary ? State.Running.Assignments.Put(primary.WithRole(InstanceRole.Follower, generation.Value) with { Wanted = true, Changed = generation }) : State.Running.Assignments;
-        State = State with { Running = State.Running with { Assignments = table.Put(successor.WithRole(State.Running.Components[successor.Instance.Component].Spec.IsReplicated ? InstanceRole.Primary : InstanceRole.Alone, generation.Value) with { Reason = decision.Reason, Changed = generation }) } };
+        var table = decision.Primary is { } primary
+            ? State.Running.Assignments.Put(
+                primary.WithRole(InstanceRole.Follower, generation.Value) with
+                {
+                    Wanted = true,
+                    Changed = generation,
+                }
+            )
+            : State.Running.Assignments;
+        State = State with
+        {
+            Running = State.Running with
+            {
+                Assignments = table.Put(
+                    successor.WithRole(
+                        State.Running.Components[successor.Instance.Component].Spec.IsReplicated
+                            ? InstanceRole.Primary
+                            : InstanceRole.Alone,
+                        generation.Value
+                    ) with
+                    {
+                        Reason = decision.Reason,
+                        Changed = generation,
+                    }
+                ),
+            },
+        };
     }
 
-    private Assignment Placed(Decision decision, Component component) => new()
-    {
-        Instance = decision.Instance,
-        Node = decision.Node,
-        Role = Roles.For(State.Running, component.Spec, decision.Instance, decision.Node, State.Running.Assignments.Find(decision.Instance)),
-        Generation = Next().Value,
-        SpecVersion = component.Version,
-        RunVersion = component.RunVersion,
-        Spec = component.Spec,
-        Wanted = true,
-        HomeMade = false,
-        Restart = 0,
-        Release = component.IsReleasePending ? component.RunVersion : 0,
-        Ports = decision.Ports,
-        Reason = decision.Reason,
-        Changed = new LogIndex(_index),
-    };
+    private Assignment Placed(Decision decision, Component component) =>
+        new()
+        {
+            Instance = decision.Instance,
+            Node = decision.Node,
+            Role = Roles.For(
+                State.Running,
+                component.Spec,
+                decision.Instance,
+                decision.Node,
+                State.Running.Assignments.Find(decision.Instance)
+            ),
+            Generation = Next().Value,
+            SpecVersion = component.Version,
+            RunVersion = component.RunVersion,
+            Spec = component.Spec,
+            Wanted = true,
+            HomeMade = false,
+            Restart = 0,
+            Release = component.IsReleasePending ? component.RunVersion : 0,
+            Ports = decision.Ports,
+            Reason = decision.Reason,
+            Changed = new LogIndex(_index),
+        };
 
     private void Running(Func<ComponentTables, ComponentTables> change) => State = State with { Running = change(State.Running) };
 

@@ -41,7 +41,9 @@ public sealed class PlannerScaleTests(ITestOutputHelper output)
             world.SetState($"n{i:D5}", NodeState.Dead);
         }
 
-        var dead = world.State.Running.Assignments.All.Count(assignment => world.State.Nodes.Find(assignment.Node)!.State == NodeState.Dead);
+        var dead = world.State.Running.Assignments.All.Count(assignment =>
+            world.State.Nodes.Find(assignment.Node)!.State == NodeState.Dead
+        );
         world.Advance(TimeSpan.FromSeconds(6));
         var (plan, time) = Timed(world);
 
@@ -63,7 +65,13 @@ public sealed class PlannerScaleTests(ITestOutputHelper output)
 
         for (var i = 0; i < instances / 10; i++)
         {
-            world.PutComponent(TestSpec.Create($"c{i:D5}", 10, resources: new Resources(100, 256)) with { Spread = ["datacenter", "rack"], Ports = [new PortSpec("http", null)] });
+            world.PutComponent(
+                TestSpec.Create($"c{i:D5}", 10, resources: new Resources(100, 256)) with
+                {
+                    Spread = ["datacenter", "rack"],
+                    Ports = [new PortSpec("http", null)],
+                }
+            );
         }
 
         return world;

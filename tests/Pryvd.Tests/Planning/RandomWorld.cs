@@ -9,7 +9,10 @@ internal sealed class RandomWorld
 {
     private static readonly string[] Datacenters = ["dc1", "dc2", "dc3"];
 
-    private static readonly Dictionary<string, HookSpec> PositionHook = new() { [HookNames.Position] = new HookSpec(["position"], 1_000) };
+    private static readonly Dictionary<string, HookSpec> PositionHook = new()
+    {
+        [HookNames.Position] = new HookSpec(["position"], 1_000),
+    };
 
     private readonly Random _random;
     private int _nodes;
@@ -34,15 +37,33 @@ internal sealed class RandomWorld
     {
         switch (_random.Next(10))
         {
-            case 0: AddNode(); break;
-            case 1 or 2: Change(NodeState.Ready, NodeState.Dead); break;
-            case 3: Change(NodeState.Ready, NodeState.Draining); break;
-            case 4: Change(NodeState.Draining, NodeState.Ready); break;
-            case 5: ReviveNode(); break;
-            case 6: PutComponent(); break;
-            case 7: FailInstance(); break;
-            case 8: SetRandomPositions(); break;
-            default: World.Advance(TimeSpan.FromSeconds(_random.Next(8))); break;
+            case 0:
+                AddNode();
+                break;
+            case 1 or 2:
+                Change(NodeState.Ready, NodeState.Dead);
+                break;
+            case 3:
+                Change(NodeState.Ready, NodeState.Draining);
+                break;
+            case 4:
+                Change(NodeState.Draining, NodeState.Ready);
+                break;
+            case 5:
+                ReviveNode();
+                break;
+            case 6:
+                PutComponent();
+                break;
+            case 7:
+                FailInstance();
+                break;
+            case 8:
+                SetRandomPositions();
+                break;
+            default:
+                World.Advance(TimeSpan.FromSeconds(_random.Next(8)));
+                break;
         }
     }
 
@@ -50,43 +71,72 @@ internal sealed class RandomWorld
     /// Returns the spec with a different count, priority, spread, checks, routes, and restart and stop policies. None of these
     /// affect how a process is started.
     /// </summary>
-    public ComponentSpec WithHotReloadableChanges(ComponentSpec spec) => spec with
-    {
-        Count = _random.Next(8),
-        Priority = _random.Next(100),
-        Spread = _random.Next(2) == 0 ? ["group"] : [],
-        Checks = _random.Next(2) == 0 ? [] : [new CheckSpec("alive", CheckKind.Command, "", "", ["true"], 1_000, 500, 3, 1, 0)],
-        Restart = RestartPolicy.Default with { LoopCrashes = _random.Next(1, 9) },
-        Stop = StopPolicy.Default with { GraceMs = _random.Next(1, 9) * 1_000 },
-        Update = null,
-        Routes = spec.Ports.Count > 0 && _random.Next(2) == 0 ? [new RouteSpec("a.example", spec.Ports[0].Name)] : [],
-    };
+    public ComponentSpec WithHotReloadableChanges(ComponentSpec spec) =>
+        spec with
+        {
+            Count = _random.Next(8),
+            Priority = _random.Next(100),
+            Spread = _random.Next(2) == 0 ? ["group"] : [],
+            Checks =
+                _random.Next(2) == 0 ? [] : [new CheckSpec("alive", CheckKind.Command, "", "", ["true"], 1_000, 500, 3, 1, 0)],
+            Restart = RestartPolicy.Default with { LoopCrashes = _random.Next(1, 9) },
+            Stop = StopPolicy.Default with { GraceMs = _random.Next(1, 9) * 1_000 },
+            Update = null,
+            Routes = spec.Ports.Count > 0 && _random.Next(2) == 0 ? [new RouteSpec("a.example", spec.Ports[0].Name)] : [],
+        };
 
-    public static UpdatePolicy Policy(Random random) => new(
-        1 + random.Next(3), random.Next(3), random.Next(2) * 500, 10_000, random.Next(4) > 0,
-        random.Next(2) == 0 ? null : new CheckSpec("verify", CheckKind.Command, "", "", ["true"], 1_000, 500, 1, 1, 0));
+    public static UpdatePolicy Policy(Random random) =>
+        new(
+            1 + random.Next(3),
+            random.Next(3),
+            random.Next(2) * 500,
+            10_000,
+            random.Next(4) > 0,
+            random.Next(2) == 0 ? null : new CheckSpec("verify", CheckKind.Command, "", "", ["true"], 1_000, 500, 1, 1, 0)
+        );
 
     private void AddNode()
     {
         var tags = _random.Next(2) == 0 ? TagSet.Empty : TagSet.From([new("disk", _random.Next(2) == 0 ? "ssd" : "hdd")]);
-        World.AddNode($"n{++_nodes}", new NodeCapacity(_random.Next(1, 9) * 1000, _random.Next(1, 9) * 1000), Datacenters[_random.Next(3)], tags: tags, score: _random.Next(101));
+        World.AddNode(
+            $"n{++_nodes}",
+            new NodeCapacity(_random.Next(1, 9) * 1000, _random.Next(1, 9) * 1000),
+            Datacenters[_random.Next(3)],
+            tags: tags,
+            score: _random.Next(101)
+        );
     }
 
     private void PutComponent()
     {
         var spec = TestSpec.Create(
-            "c" + _random.Next(4), _random.Next(6), _random.Next(2) == 0 ? HomePolicy.Wait : HomePolicy.Anywhere, _random.Next(2) == 0,
-            new Resources(_random.Next(3) * 500, _random.Next(3) * 500)) with
+            "c" + _random.Next(4),
+            _random.Next(6),
+            _random.Next(2) == 0 ? HomePolicy.Wait : HomePolicy.Anywhere,
+            _random.Next(2) == 0,
+            new Resources(_random.Next(3) * 500, _random.Next(3) * 500)
+        ) with
         {
             Priority = _random.Next(3) * 10,
-            Ports = _random.Next(3) switch { 0 => [new PortSpec("http", null), new PortSpec("admin", null)], 1 => [new PortSpec("dns", 53)], _ => [] },
+            Ports = _random.Next(3) switch
+            {
+                0 => [new PortSpec("http", null), new PortSpec("admin", null)],
+                1 => [new PortSpec("dns", 53)],
+                _ => [],
+            },
             Constraints = _random.Next(4) == 0 ? [new TagConstraint("disk", ["ssd"], _random.Next(2) == 0)] : [],
             Spread = _random.Next(2) == 0 ? ["datacenter"] : [],
             Update = _random.Next(2) == 0 ? null : Policy(_random),
         };
         if (_random.Next(3) == 0)
         {
-            spec = spec with { Home = HomePolicy.Wait, Exclusive = true, Replicas = _random.Next(1, 4), Hooks = _random.Next(2) == 0 ? spec.Hooks : PositionHook };
+            spec = spec with
+            {
+                Home = HomePolicy.Wait,
+                Exclusive = true,
+                Replicas = _random.Next(1, 4),
+                Hooks = _random.Next(2) == 0 ? spec.Hooks : PositionHook,
+            };
         }
 
         World.PutComponent(spec, stopped: _random.Next(6) == 0, deleting: _random.Next(10) == 0);

@@ -47,5 +47,11 @@ public sealed class RunOncePlanTests
 
     private string Home => _world.State.Nodes.Find(_world.State.Running.Assignments.Find(Job0)!.Node)!.Name;
 
-    private static ComponentSpec Spec() => TestSpec.Create("job", 1) with { Home = HomePolicy.Anywhere, Exclusive = false, Checks = [RunOnce.Check] };
+    private static ComponentSpec Spec() =>
+        TestSpec.Create("job", 1) with
+        {
+            Home = HomePolicy.Anywhere,
+            Exclusive = false,
+            Checks = [RunOnce.Check],
+        };
 }

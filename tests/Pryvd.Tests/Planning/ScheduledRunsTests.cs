@@ -76,7 +76,11 @@ public sealed class ScheduledRunsTests
         ReportStatus("stopped", StatusReason.Done.Sentence());
         Assert.Equal("stop", PlanAt("2031-01-16 03:10"));
         _now = Time("2027-01-16 12:00");
-        Ok(Make.Envelope(envelope => envelope.SetTimeBack = new Pryv.Internal.V1.SetTimeBack { TimeMs = _now.ToUnixTimeMilliseconds() }));
+        Ok(
+            Make.Envelope(envelope =>
+                envelope.SetTimeBack = new Pryv.Internal.V1.SetTimeBack { TimeMs = _now.ToUnixTimeMilliseconds() }
+            )
+        );
         Assert.Equal("", PlanAt("2027-01-17 02:59"));
         Assert.Equal("start", PlanAt("2027-01-17 03:00"));
     }
@@ -133,17 +137,37 @@ public sealed class ScheduledRunsTests
     [InlineData("61 3 * * *", "UTC", "is not a valid schedule")]
     [InlineData("0 3 31 2 *", "UTC", "is never due")]
     [InlineData("0 3 * * *", "Mars/Olympus", "does not know the time zone")]
-    public void An_invalid_schedule_is_refused(string at, string zone, string error) => Assert.Contains(error, CronSchedule.Validate(new ScheduleSpec(at, zone)), StringComparison.Ordinal);
+    public void An_invalid_schedule_is_refused(string at, string zone, string error) =>
+        Assert.Contains(error, CronSchedule.Validate(new ScheduleSpec(at, zone)), StringComparison.Ordinal);
 
     private Assignment JobAssignment => _records.Assigned("job", 0);
 
-    private static DateTimeOffset Time(string text) => DateTimeOffset.ParseExact(text, "yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+    private static DateTimeOffset Time(string text) =>
+        DateTimeOffset.ParseExact(text, "yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
 
-    private string Runs() => string.Join("; ", JobAssignment.Runs.Select(run => $"{DateTimeOffset.FromUnixTimeMilliseconds(run.StartMs):HH:mm} to {DateTimeOffset.FromUnixTimeMilliseconds(run.EndMs):HH:mm}, {run.Failure}"));
+    private string Runs() =>
+        string.Join(
+            "; ",
+            JobAssignment.Runs.Select(run =>
+                $"{DateTimeOffset.FromUnixTimeMilliseconds(run.StartMs):HH:mm} to {DateTimeOffset.FromUnixTimeMilliseconds(run.EndMs):HH:mm}, {run.Failure}"
+            )
+        );
 
     private void Put(ScheduleSpec schedule, string executable = "/bin/job")
     {
-        Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("job") with { Command = [executable], Home = HomePolicy.Anywhere, Exclusive = false, Checks = [RunOnce.Check], Schedule = schedule, Restart = RestartPolicy.Default with { Retries = 0 } }));
+        Ok(
+            ComponentCommandBuilder.Put(
+                ComponentCommandBuilder.Spec("job") with
+                {
+                    Command = [executable],
+                    Home = HomePolicy.Anywhere,
+                    Exclusive = false,
+                    Checks = [RunOnce.Check],
+                    Schedule = schedule,
+                    Restart = RestartPolicy.Default with { Retries = 0 },
+                }
+            )
+        );
         if (_records.State.Running.Assignments.Count == 0)
         {
             Assert.Equal("place", Plan());
@@ -163,10 +187,32 @@ public sealed class ScheduledRunsTests
         var view = ClusterView.Create(TimeSpan.Zero);
         foreach (var node in _records.State.Nodes.Active.Where(node => _alive.Contains(node.Name)))
         {
-            view = view.Observe(new NodeReport { Node = node.Id, Run = "1", Sequence = 1, Capacity = new NodeCapacity(8_000, 8_000), Score = 100, Tags = TagSet.Empty, Claims = [], Applied = _records.State.Nodes.Active.Max(item => item.Changed.Value) + 1_000, Homes = new HomeList(0, []) }, now);
+            view = view.Observe(
+                new NodeReport
+                {
+                    Node = node.Id,
+                    Run = "1",
+                    Sequence = 1,
+                    Capacity = new NodeCapacity(8_000, 8_000),
+                    Score = 100,
+                    Tags = TagSet.Empty,
+                    Claims = [],
+                    Applied = _records.State.Nodes.Active.Max(item => item.Changed.Value) + 1_000,
+                    Homes = new HomeList(0, []),
+                },
+                now
+            );
         }
 
-        var input = new PlanInput { State = _records.State, View = view, Leases = LeaseTable.Create(TimeSpan.Zero), Now = now, FreshAsOf = now, TimeMs = _now.ToUnixTimeMilliseconds() };
+        var input = new PlanInput
+        {
+            State = _records.State,
+            View = view,
+            Leases = LeaseTable.Create(TimeSpan.Zero),
+            Now = now,
+            FreshAsOf = now,
+            TimeMs = _now.ToUnixTimeMilliseconds(),
+        };
         var plan = Planner.Plan(input);
         Assert.Empty(PlanValidator.Validate(input, plan));
         if (plan.Decisions.Count > 0)
@@ -177,7 +223,8 @@ public sealed class ScheduledRunsTests
         return string.Join(' ', plan.Decisions.Select(decision => DecisionMessages.Word(decision.Action)));
     }
 
-    private void ReportStatus(string state, string detail) => Ok(ComponentCommandBuilder.Status(JobAssignment.Node.Value, JobAssignment, state, detail));
+    private void ReportStatus(string state, string detail) =>
+        Ok(ComponentCommandBuilder.Status(JobAssignment.Node.Value, JobAssignment, state, detail));
 
     private void Ok(Pryv.Internal.V1.CommandEnvelope command)
     {

@@ -24,7 +24,8 @@ public sealed class StandbyPlannerTests
         _world.Settle();
     }
 
-    private string? StandbyNode => _world.State.Running.Assignments.Find(Db)!.Standby is { } standbyNode ? _world.State.Nodes.Find(standbyNode)!.Name : null;
+    private string? StandbyNode =>
+        _world.State.Running.Assignments.Find(Db)!.Standby is { } standbyNode ? _world.State.Nodes.Find(standbyNode)!.Name : null;
 
     [Fact]
     public void S8_a_standby_is_in_another_failure_domain_than_its_home_and_moves_when_its_node_is_drained()

@@ -33,7 +33,14 @@ public sealed class StatusReasonTests
     [InlineData("", StatusReason.None)]
     [InlineData("exit code 1", StatusReason.None)]
     [InlineData("file a.conf could not be made anew, and stays as it was: there is no variable 'x'", StatusReason.FormerFile)]
-    [InlineData("file a.conf could not be made anew, and stays as it was: its template does more than it may: it is too long", StatusReason.TemplateRefused)]
-    [InlineData("file a.conf could not be made: its template does more than it may: it is too long", StatusReason.TemplateRefused)]
-    public void Status_reasons_about_files_are_recognized_with_their_detail(string detail, StatusReason reason) => Assert.Equal(reason, LegacyStatusText.Decode(detail));
+    [InlineData(
+        "file a.conf could not be made anew, and stays as it was: its template does more than it may: it is too long",
+        StatusReason.TemplateRefused
+    )]
+    [InlineData(
+        "file a.conf could not be made: its template does more than it may: it is too long",
+        StatusReason.TemplateRefused
+    )]
+    public void Status_reasons_about_files_are_recognized_with_their_detail(string detail, StatusReason reason) =>
+        Assert.Equal(reason, LegacyStatusText.Decode(detail));
 }

@@ -11,11 +11,13 @@ public sealed class UnsetVariablesTests
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
-        var spec = Files.One("""
+        var spec = Files.One(
+            """
             component: core
             command: [/bin/core, "${var.port}"]
             files: [{ path: a, template: "{{ var.smtp.host }} {{ var.port }}" }]
-            """);
+            """
+        );
         world.PutComponent(spec);
 
         var wait = Assert.Single(UnsetVariables.FindWaits(world.Input, Planner.Plan(world.Input), [spec]));

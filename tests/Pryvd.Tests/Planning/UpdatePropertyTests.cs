@@ -20,7 +20,10 @@ public sealed class UpdatePropertyTests
         var random = new Random(seed);
         var world = new PlanWorld();
         Enumerable.Range(1, 1 + random.Next(5)).ToList().ForEach(i => world.AddNode($"n{i}", new NodeCapacity(64_000, 64_000)));
-        var spec = TestSpec.Create("core", 1 + random.Next(6), random.Next(2) == 0 ? HomePolicy.Wait : HomePolicy.Anywhere) with { Update = random.Next(4) == 0 ? null : RandomWorld.Policy(random) };
+        var spec = TestSpec.Create("core", 1 + random.Next(6), random.Next(2) == 0 ? HomePolicy.Wait : HomePolicy.Anywhere) with
+        {
+            Update = random.Next(4) == 0 ? null : RandomWorld.Policy(random),
+        };
         world.PutComponent(spec);
         world.Settle();
         world.PutComponent(spec with { Command = ["run", "new"] });
@@ -53,12 +56,32 @@ public sealed class UpdatePropertyTests
     {
         foreach (var assignment in world.State.Running.Assignments.All.Where(assignment => random.Next(3) > 0).ToList())
         {
-            outcomes.TryAdd(assignment.Instance.Ordinal, (InstanceState[])[InstanceState.Healthy, InstanceState.Healthy, InstanceState.Healthy, InstanceState.CrashLoop, InstanceState.Starting, InstanceState.Unhealthy] is var all ? all[random.Next(all.Length)] : default);
+            outcomes.TryAdd(
+                assignment.Instance.Ordinal,
+                (InstanceState[])
+                    [
+                        InstanceState.Healthy,
+                        InstanceState.Healthy,
+                        InstanceState.Healthy,
+                        InstanceState.CrashLoop,
+                        InstanceState.Starting,
+                        InstanceState.Unhealthy,
+                    ]
+                    is var all
+                    ? all[random.Next(all.Length)]
+                    : default
+            );
             var isNew = assignment.Spec.Command.Count > 1;
             var runningState = isNew ? outcomes[assignment.Instance.Ordinal] : InstanceState.Healthy;
             var state = assignment.Wanted ? runningState : InstanceState.Stopped;
-            var detail = state == InstanceState.Healthy && assignment.Verify == assignment.RunVersion ? StatusReason.Verified.Sentence() : "";
-            if (world.State.Running.StatusOf(assignment) is not { } status || (status.State, status.Detail, status.SpecVersion) != (state, detail, assignment.RunVersion))
+            var detail =
+                state == InstanceState.Healthy && assignment.Verify == assignment.RunVersion
+                    ? StatusReason.Verified.Sentence()
+                    : "";
+            if (
+                world.State.Running.StatusOf(assignment) is not { } status
+                || (status.State, status.Detail, status.SpecVersion) != (state, detail, assignment.RunVersion)
+            )
             {
                 world.SetStatus(assignment.Instance, state, detail);
             }
@@ -66,8 +89,11 @@ public sealed class UpdatePropertyTests
     }
 
     /// <summary>Counts the instances that are not healthy on their assigned version.</summary>
-    private static int CountUnavailable(PlanWorld world) => world.State.Running.Assignments.All.Count(assignment =>
-        world.State.Running.StatusOf(assignment) is not { State: InstanceState.Healthy } status || status.SpecVersion != assignment.RunVersion);
+    private static int CountUnavailable(PlanWorld world) =>
+        world.State.Running.Assignments.All.Count(assignment =>
+            world.State.Running.StatusOf(assignment) is not { State: InstanceState.Healthy } status
+            || status.SpecVersion != assignment.RunVersion
+        );
 
     private static void AssertFinalState(PlanWorld world, ComponentSpec spec, Dictionary<int, InstanceState> outcomes)
     {
@@ -87,10 +113,19 @@ public sealed class UpdatePropertyTests
         }
 
         // A policy that halts is not rolled back automatically, and a canary without a verify check waits for an operator.
-        var why = string.Join('\n', Planner.Plan(world.Input).Waits.Select(wait => wait.Reason).DefaultIfEmpty(UpdateProgress.From(world.State, component).Detail));
+        var why = string.Join(
+            '\n',
+            Planner
+                .Plan(world.Input)
+                .Waits.Select(wait => wait.Reason)
+                .DefaultIfEmpty(UpdateProgress.From(world.State, component).Detail)
+        );
         var isHalted = spec.Update is not { Rollback: true } && outcomes.Values.Any(outcome => outcome != InstanceState.Healthy);
         var isCanary = spec.Update is { Verify: null, Canary: > 0 };
         Assert.True(isHalted || isCanary, $"{spec.Update}\n{component.Update}\n{why}");
-        Assert.Matches("halted|waiting until core/|component promote|core/. is (in a crash loop|unhealthy)|core/. was not healthy", why);
+        Assert.Matches(
+            "halted|waiting until core/|component promote|core/. is (in a crash loop|unhealthy)|core/. was not healthy",
+            why
+        );
     }
 }

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Pryvd.ServiceDns;
 using Pryvd.Model;
+using Pryvd.ServiceDns;
 using Pryvd.Tests.Fuzz;
 
 namespace Pryvd.Tests.ServiceDns;
@@ -10,9 +10,47 @@ public sealed class DnsQueryTests
 {
     private static readonly byte[] Question =
     [
-        0x12, 0x34, 0x01, 0x00, 0, 1, 0, 0, 0, 0, 0, 1,
-        4, (byte)'C', (byte)'o', (byte)'r', (byte)'e', 7, (byte)'e', (byte)'x', (byte)'a', (byte)'m', (byte)'p', (byte)'l', (byte)'e', 0, 0, 1, 0, 1,
-        0, 0, 41, 0x10, 0, 0, 0, 0, 0, 0, 0,
+        0x12,
+        0x34,
+        0x01,
+        0x00,
+        0,
+        1,
+        0,
+        0,
+        0,
+        0,
+        0,
+        1,
+        4,
+        (byte)'C',
+        (byte)'o',
+        (byte)'r',
+        (byte)'e',
+        7,
+        (byte)'e',
+        (byte)'x',
+        (byte)'a',
+        (byte)'m',
+        (byte)'p',
+        (byte)'l',
+        (byte)'e',
+        0,
+        0,
+        1,
+        0,
+        1,
+        0,
+        0,
+        41,
+        0x10,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
     ];
 
     [Fact]
@@ -20,7 +58,10 @@ public sealed class DnsQueryTests
     {
         var query = DnsQuery.Parse(Question)!;
 
-        Assert.Equal(("core.example", DnsType.A, DnsResult.Ok, 4_096), (query.Name, query.Type, query.Error, query.EdnsSize!.Value));
+        Assert.Equal(
+            ("core.example", DnsType.A, DnsResult.Ok, 4_096),
+            (query.Name, query.Type, query.Error, query.EdnsSize!.Value)
+        );
     }
 
     [Theory]
@@ -55,16 +96,23 @@ public sealed class DnsQueryTests
     [Fact]
     [Trait("Category", "Fuzz")]
     public Task Any_bytes_get_a_well_formed_answer_or_none() => FuzzRuns.EachAsync(20_000, random =>
-    {
-        var bytes = Mutated.From(Question, random);
-        if (DnsQuery.Parse(bytes) is not { } query)
         {
-            return;
-        }
+            var bytes = Mutated.From(Question, random);
+            if (DnsQuery.Parse(bytes) is not { } query)
+            {
+                return;
+            }
 
-        var reply = DnsResponder.Answer(query, new NameTable(ClusterState.Empty, new Dictionary<string, System.Net.IPAddress[]>(), (_, _) => null), 1).Write(query, DnsReply.LimitOf(query)).Span;
+            var reply = DnsResponder
+                .Answer(
+                    query,
+                    new NameTable(ClusterState.Empty, new Dictionary<string, System.Net.IPAddress[]>(), (_, _) => null),
+                    1
+                )
+                .Write(query, DnsReply.LimitOf(query))
+                .Span;
 
-        Assert.Equal(BinaryPrimitives.ReadUInt16BigEndian(bytes), BinaryPrimitives.ReadUInt16BigEndian(reply));
-        Assert.True((reply[2] & 0x80) != 0 && reply.Length <= DnsReply.MaxDatagramBytes);
-    });
+            Assert.Equal(BinaryPrimitives.ReadUInt16BigEndian(bytes), BinaryPrimitives.ReadUInt16BigEndian(reply));
+            Assert.True((reply[2] & 0x80) != 0 && reply.Length <= DnsReply.MaxDatagramBytes);
+        });
 }

@@ -1,7 +1,7 @@
 using System.Net;
-using Pryvd.ServiceDns;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.ServiceDns;
 using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.ServiceDns;
@@ -11,7 +11,10 @@ public sealed class NameTableTests
 {
     private const string Users = "{user}.people.example";
     private static readonly IPAddress Address = IPAddress.Parse("10.0.0.1");
-    private static readonly ComponentSpec Home = ComponentCommandBuilder.Spec("home", 1, new PortSpec("http", null)) with { Routes = [new RouteSpec(Users, "http")] };
+    private static readonly ComponentSpec Home = ComponentCommandBuilder.Spec("home", 1, new PortSpec("http", null)) with
+    {
+        Routes = [new RouteSpec(Users, "http")],
+    };
 
     [Fact]
     public void Users_have_their_names_until_nothing_serves_them_any_more()
@@ -39,11 +42,19 @@ public sealed class NameTableTests
         records.Apply(ComponentCommandBuilder.Put(Home with { Routes = [new RouteSpec("core.example", "http")] }));
         records.Apply(Make.Set("cluster", "dns_txt.a.b.core.example", "\"x\""));
 
-        Assert.Equal((0, 0, 0), Find(records.State, "b.core.example") is { } between ? (between.Addresses.Count, between.Services.Count, between.TxtValues.Count) : (1, 1, 1));
+        Assert.Equal(
+            (0, 0, 0),
+            Find(records.State, "b.core.example") is { } between
+                ? (between.Addresses.Count, between.Services.Count, between.TxtValues.Count)
+                : (1, 1, 1)
+        );
         Assert.Null(Find(records.State, "c.core.example"));
     }
 
     private static NameTable.Entry? Find(ClusterState state, string name = "ana.people.example") =>
-        new NameTable(state, state.Nodes.Active.Select(node => node.Host).Distinct().ToDictionary(host => host, _ => new[] { Address }), (component, key) => (component, key) == ("home", "ana") ? new InstanceId("home", 0) : null)
-            .Find(name);
+        new NameTable(
+            state,
+            state.Nodes.Active.Select(node => node.Host).Distinct().ToDictionary(host => host, _ => new[] { Address }),
+            (component, key) => (component, key) == ("home", "ana") ? new InstanceId("home", 0) : null
+        ).Find(name);
 }

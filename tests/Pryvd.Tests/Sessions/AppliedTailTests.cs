@@ -12,25 +12,32 @@ public sealed class AppliedTailTests
     private const int MaxBytes = 400;
 
     [Fact]
-    public void A_read_returns_exactly_the_following_entries_or_nothing() => Prop.ForAll(
-        Gen.Choose(0, 60).ListOf().ToArbitrary(),
-        Gen.Choose(0, 30).ToArbitrary(),
-        Gen.Choose(0, 200).ToArbitrary(),
-        (sizes, after, budget) =>
-        {
-            var all = sizes.Select((size, i) => new Entry(new(i + 1), new(1), EntryKind.Command, new byte[size])).ToList();
-            var tail = new AppliedTail(LogIndex.Zero, onlyWhileRead: false, MaxEntries, MaxBytes);
-            all.ForEach(e => tail.Add([e]));
+    public void A_read_returns_exactly_the_following_entries_or_nothing() =>
+        Prop.ForAll(
+                Gen.Choose(0, 60).ListOf().ToArbitrary(),
+                Gen.Choose(0, 30).ToArbitrary(),
+                Gen.Choose(0, 200).ToArbitrary(),
+                (sizes, after, budget) =>
+                {
+                    var all = sizes
+                        .Select((size, i) => new Entry(new(i + 1), new(1), EntryKind.Command, new byte[size]))
+                        .ToList();
+                    var tail = new AppliedTail(LogIndex.Zero, onlyWhileRead: false, MaxEntries, MaxBytes);
+                    all.ForEach(e => tail.Add([e]));
 
-            var found = tail.TryRead(new(after), budget);
+                    var found = tail.TryRead(new(after), budget);
 
-            if (after >= all.Count)
-            {
-                return found is [];
-            }
+                    if (after >= all.Count)
+                    {
+                        return found is [];
+                    }
 
-            return found is null ? IsDropped(all, after) : found.SequenceEqual(all.Skip(after).Take(found.Count)) && IsBounded(found, all.Count - after, budget);
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(2000));
+                    return found is null
+                        ? IsDropped(all, after)
+                        : found.SequenceEqual(all.Skip(after).Take(found.Count)) && IsBounded(found, all.Count - after, budget);
+                }
+            )
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(2000));
 
     [Fact]
     public void A_snapshot_clears_the_tail_and_it_continues_from_there()

@@ -22,9 +22,22 @@ public sealed class ClusterVersionRaiserTests
     [InlineData(CommandVersions.Known, "ok")]
     public async Task A_raise_waits_for_a_node_that_is_being_admitted_and_may_be_older(uint knows, string code)
     {
-        _records.Apply(Make.Envelope(envelope => envelope.ReportNode = new ReportNode { NodeId = "id1", Address = "10.0.0.1:7411", CommandVersion = CommandVersions.Known }));
+        _records.Apply(
+            Make.Envelope(envelope =>
+                envelope.ReportNode = new ReportNode
+                {
+                    NodeId = "id1",
+                    Address = "10.0.0.1:7411",
+                    CommandVersion = CommandVersions.Known,
+                }
+            )
+        );
         _records.Apply(Make.Token("t2"));
-        var raise = new ClusterVersionRaiser(() => _records.State, () => Task.FromResult<LogIndex?>(_records.Applied), WriteAsync);
+        var raise = new ClusterVersionRaiser(
+            () => _records.State,
+            () => Task.FromResult<LogIndex?>(_records.Applied),
+            WriteAsync
+        );
         var older = Make.Node("n2", "id2", "2", 2);
         older.CommandVersion = CommandVersions.First;
 
@@ -36,7 +49,16 @@ public sealed class ClusterVersionRaiserTests
         Assert.Equal("conflict", ((CommandReply)(await set.WaitAsync(Within.DefaultTimeout)).Result!).Code);
         Assert.Equal([Case.AdmitNode], _written);
 
-        _records.Apply(Make.Envelope(envelope => envelope.ReportNode = new ReportNode { NodeId = "id2", Address = "10.0.0.1:7411", CommandVersion = knows }));
+        _records.Apply(
+            Make.Envelope(envelope =>
+                envelope.ReportNode = new ReportNode
+                {
+                    NodeId = "id2",
+                    Address = "10.0.0.1:7411",
+                    CommandVersion = knows,
+                }
+            )
+        );
         var again = await raise.ProposeAsync(Make.Set("cluster", "pryvd.retire_after_minutes", "1440"));
         Assert.Equal(code, ((CommandReply)again.Result!).Code);
     }

@@ -16,10 +16,28 @@ public sealed class CommandVersionTests
     {
         await using var cluster = await InProcessCluster.WithVotersAsync(1);
         var session = cluster[0].Session;
-        await AppliedAsync(session, Make.Envelope(envelope => envelope.CreateToken = new CreateToken { Id = "t1", Hash = Make.TokenHash, Role = "observer", ExpiresMs = session.Time.NowMs + 60_000 }));
+        await AppliedAsync(
+            session,
+            Make.Envelope(envelope =>
+                envelope.CreateToken = new CreateToken
+                {
+                    Id = "t1",
+                    Hash = Make.TokenHash,
+                    Role = "observer",
+                    ExpiresMs = session.Time.NowMs + 60_000,
+                }
+            )
+        );
         Assert.Equal("", (await AppliedAsync(session, Make.Admit("t1", Make.Node("old", "id9", "", 9)))).Message);
 
-        var known = SpecJson.Write(new ComponentSpec { Name = "core", Count = 0, Command = ["/bin/true"] });
+        var known = SpecJson.Write(
+            new ComponentSpec
+            {
+                Name = "core",
+                Count = 0,
+                Command = ["/bin/true"],
+            }
+        );
         Assert.Equal("ok", (await AppliedAsync(session, Put(known))).Code);
         var written = session.Commit;
         var refused = await AppliedAsync(session, Put(known.Insert(known.Length - 1, ",\"update\":{}")));
@@ -35,7 +53,15 @@ public sealed class CommandVersionTests
     private static uint Version(ClusterSession session) => session.Store.Read().State.Cluster!.ClusterVersion;
 
     private static CommandEnvelope Put(string specJson) =>
-        Make.Envelope(envelope => envelope.PutComponent = new PutComponent { Writes = { new ComponentWrite { Name = "core", SpecJson = specJson } } });
+        Make.Envelope(envelope =>
+            envelope.PutComponent = new PutComponent
+            {
+                Writes =
+                {
+                    new ComponentWrite { Name = "core", SpecJson = specJson },
+                },
+            }
+        );
 
     private static async Task<CommandReply> AppliedAsync(ClusterSession session, CommandEnvelope envelope)
     {

@@ -20,11 +20,15 @@ public sealed class FaultTrackerTests
     public async Task Work_that_throws_is_restarted_and_reported_in_the_meantime()
     {
         var (ended, failed) = (new TaskCompletionSource(), new TaskCompletionSource());
-        var supervised = _faults.RunWithRestartAsync("counting", () =>
-        {
-            failed.TrySetResult();
-            throw new FormatException("no number");
-        }, ended.Task);
+        var supervised = _faults.RunWithRestartAsync(
+            "counting",
+            () =>
+            {
+                failed.TrySetResult();
+                throw new FormatException("no number");
+            },
+            ended.Task
+        );
 
         await failed.Task;
         await Within.UntilAsync(() => _faults.Active.Count == 1);
@@ -37,7 +41,9 @@ public sealed class FaultTrackerTests
     [Fact]
     public async Task A_store_failure_stops_the_daemon()
     {
-        await Assert.ThrowsAsync<StoreException>(() => _faults.RunWithRestartAsync("storing", () => throw new StoreException("damaged"), new TaskCompletionSource().Task));
+        await Assert.ThrowsAsync<StoreException>(() =>
+            _faults.RunWithRestartAsync("storing", () => throw new StoreException("damaged"), new TaskCompletionSource().Task)
+        );
         Assert.Empty(_faults.Active);
     }
 
@@ -46,7 +52,10 @@ public sealed class FaultTrackerTests
     {
         var records = ComponentCommandBuilder.Cluster(1).WithLatestVersion();
         records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 3)));
-        var command = new EntryCommand(records.Applied.Next(), Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Component = "core", Keys = { "ana" } }));
+        var command = new EntryCommand(
+            records.Applied.Next(),
+            Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Component = "core", Keys = { "ana" } })
+        );
 
         var outcome = new CommandApplier().Apply(records.State, new BrokenRecords(new KeyNotFoundException("ana")), command);
         Assert.IsType<KeyNotFoundException>(outcome.Fault);
@@ -54,7 +63,9 @@ public sealed class FaultTrackerTests
         Assert.Same(records.State.Running, outcome.After.Running);
 
         // An unreadable row affects only this node, which must stop rather than diverge from the others.
-        Assert.Throws<RowDamageException>(() => new CommandApplier().Apply(records.State, new BrokenRecords(new RowDamageException("damaged")), command));
+        Assert.Throws<RowDamageException>(() =>
+            new CommandApplier().Apply(records.State, new BrokenRecords(new RowDamageException("damaged")), command)
+        );
     }
 
     private sealed class BrokenRecords(Exception failure) : IRecords

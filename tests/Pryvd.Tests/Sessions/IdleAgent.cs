@@ -16,7 +16,17 @@ internal sealed class IdleAgent : IAsyncDisposable
     public IdleAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts)
     {
         _driver = new GuardDriver(host.Options.DataDir);
-        Agent = new NodeAgent(host, leader, artifacts, new LazyDriver(_driver, GuardFolder.In(host.Options.DataDir).Path), new NodeImages(host.Options.ContainerEngine)) { Operations = NodeOperations.RunAsync, BackupRepositoryCheck = RepositoryProbe.RunAsync };
+        Agent = new NodeAgent(
+            host,
+            leader,
+            artifacts,
+            new LazyDriver(_driver, GuardFolder.In(host.Options.DataDir).Path),
+            new NodeImages(host.Options.ContainerEngine)
+        )
+        {
+            Operations = NodeOperations.RunAsync,
+            BackupRepositoryCheck = RepositoryProbe.RunAsync,
+        };
     }
 
     public NodeAgent Agent { get; }

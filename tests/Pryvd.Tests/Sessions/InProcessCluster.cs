@@ -32,7 +32,9 @@ internal sealed class InProcessCluster(TimeProvider? clock = null) : IAsyncDispo
             await cluster.JoinAsync("auto");
         }
 
-        await Within.UntilAsync(() => cluster.Running.All(m => m.Session.Configuration is { IsJoint: false } c && c.Voters.Count() == voters));
+        await Within.UntilAsync(() =>
+            cluster.Running.All(m => m.Session.Configuration is { IsJoint: false } c && c.Voters.Count() == voters)
+        );
         return cluster;
     }
 
@@ -44,7 +46,15 @@ internal sealed class InProcessCluster(TimeProvider? clock = null) : IAsyncDispo
         var token = await admitting.TokenAsync(role);
         await machine.Host.ChangeAsync(async () =>
         {
-            await JoinFlow.RunAsync(machine.Host, [HostAndPort.Parse(admitting.Host.Address, 0)!], token, "", [], null, CancellationToken.None);
+            await JoinFlow.RunAsync(
+                machine.Host,
+                [HostAndPort.Parse(admitting.Host.Address, 0)!],
+                token,
+                "",
+                [],
+                null,
+                CancellationToken.None
+            );
             return true;
         });
         await Within.UntilAsync(() => StateOf(machine) == NodeState.Ready);
@@ -72,9 +82,8 @@ internal sealed class InProcessCluster(TimeProvider? clock = null) : IAsyncDispo
         return _machines.First(m => m.Host.Identity?.Cluster.NodeId == node);
     }
 
-    public static NodeState? StateOf(Machine machine) => machine.Host.Session is { } session
-        ? session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId))?.State
-        : null;
+    public static NodeState? StateOf(Machine machine) =>
+        machine.Host.Session is { } session ? session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId))?.State : null;
 
     public async ValueTask DisposeAsync()
     {

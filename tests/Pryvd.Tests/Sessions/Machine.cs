@@ -56,7 +56,15 @@ internal sealed class Machine : IAsyncDisposable
         _agent = new IdleAgent(Host, Leader, artifacts);
         new SessionTasks(Host, Leader, _agent.Agent, () => []).Register();
         new StateServices(Host, Leader, Pryvd.Agent.Artifacts.ArtifactStore.Create(Host), _log.Log).Register();
-        _peers = await PeerListener.StartAsync(_listen, Host, Leader, artifacts, StreamServer.None, new NodeHealth(Host), _log.Log);
+        _peers = await PeerListener.StartAsync(
+            _listen,
+            Host,
+            Leader,
+            artifacts,
+            StreamServer.None,
+            new NodeHealth(Host),
+            _log.Log
+        );
         await Host.StartAsync();
     }
 
@@ -74,7 +82,9 @@ internal sealed class Machine : IAsyncDisposable
 
     public void WipeAllButIdentity()
     {
-        foreach (var item in Directory.EnumerateFileSystemEntries(_folder.In("data")).Where(i => Path.GetFileName(i) != "identity"))
+        foreach (
+            var item in Directory.EnumerateFileSystemEntries(_folder.In("data")).Where(i => Path.GetFileName(i) != "identity")
+        )
         {
             if (Directory.Exists(item))
             {
@@ -88,20 +98,43 @@ internal sealed class Machine : IAsyncDisposable
     }
 
     public async Task SetAsync(string key, string json) =>
-        await Leader.CallAsync<WriteReply>("/pryv.v1.Vars/SetVars", TestCalls.Set("", key, json), Actor, DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
+        await Leader.CallAsync<WriteReply>(
+            "/pryv.v1.Vars/SetVars",
+            TestCalls.Set("", key, json),
+            Actor,
+            DateTime.UtcNow + Within.DefaultTimeout,
+            CancellationToken.None
+        );
 
     public async Task<string> TokenAsync(string role)
     {
         var reply = await Leader.CallAsync<CreateTokenReply>(
-            "/pryv.v1.Tokens/CreateToken", new CreateTokenRequest { Role = role }, Actor, DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
+            "/pryv.v1.Tokens/CreateToken",
+            new CreateTokenRequest { Role = role },
+            Actor,
+            DateTime.UtcNow + Within.DefaultTimeout,
+            CancellationToken.None
+        );
         return reply.Token;
     }
 
-    public Task CommissionAsync(string node, string group) => Leader.CallAsync<WriteReply>(
-        "/pryv.v1.Nodes/CommissionNode", new CommissionNodeRequest { Name = node, Group = group }, Actor, DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
+    public Task CommissionAsync(string node, string group) =>
+        Leader.CallAsync<WriteReply>(
+            "/pryv.v1.Nodes/CommissionNode",
+            new CommissionNodeRequest { Name = node, Group = group },
+            Actor,
+            DateTime.UtcNow + Within.DefaultTimeout,
+            CancellationToken.None
+        );
 
-    public Task DecommissionAsync(string node) => Leader.CallAsync<WriteReply>(
-        "/pryv.v1.Nodes/DecommissionNode", new DecommissionNodeRequest { Node = node }, Actor, DateTime.UtcNow + Within.DefaultTimeout, CancellationToken.None);
+    public Task DecommissionAsync(string node) =>
+        Leader.CallAsync<WriteReply>(
+            "/pryv.v1.Nodes/DecommissionNode",
+            new DecommissionNodeRequest { Node = node },
+            Actor,
+            DateTime.UtcNow + Within.DefaultTimeout,
+            CancellationToken.None
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -112,23 +145,24 @@ internal sealed class Machine : IAsyncDisposable
 
     private Pryvd.Model.Actor Actor => new(Name, 0, 1);
 
-    private DaemonOptions Options() => new()
-    {
-        DataDir = Directory.CreateDirectory(_folder.In("data")).FullName,
-        IdentityDir = _folder.In("data/identity"),
-        Socket = _folder.In("pryvd.sock"),
-        SocketGroup = null,
-        Listen = _listen,
-        Advertise = null,
-        Name = Name,
-        Datacenter = _datacenter,
-        Group = DaemonOptions.DefaultGroup,
-        Tags = new Dictionary<string, string>(),
-        LogLevel = LogEventLevel.Debug,
-        LogFormat = LogFormat.Json,
-        Peers = [],
-        TokenFile = null,
-    };
+    private DaemonOptions Options() =>
+        new()
+        {
+            DataDir = Directory.CreateDirectory(_folder.In("data")).FullName,
+            IdentityDir = _folder.In("data/identity"),
+            Socket = _folder.In("pryvd.sock"),
+            SocketGroup = null,
+            Listen = _listen,
+            Advertise = null,
+            Name = Name,
+            Datacenter = _datacenter,
+            Group = DaemonOptions.DefaultGroup,
+            Tags = new Dictionary<string, string>(),
+            LogLevel = LogEventLevel.Debug,
+            LogFormat = LogFormat.Json,
+            Peers = [],
+            TokenFile = null,
+        };
 
     private static IPEndPoint FreePort()
     {

@@ -86,7 +86,10 @@ public sealed class ObserverTests
 
         // If the local upstream refuses briefly, an observer switches to a remote member and tries the local one again after 20
         // to 40 s.
-        await Within.UntilAsync(async () => (await Task.WhenAll(remote.Skip(2).Select(cluster.UpstreamOfAsync))).All(m => m == remote[1]), TimeSpan.FromSeconds(60));
+        await Within.UntilAsync(
+            async () => (await Task.WhenAll(remote.Skip(2).Select(cluster.UpstreamOfAsync))).All(m => m == remote[1]),
+            TimeSpan.FromSeconds(60)
+        );
     }
 
     [Fact]
@@ -126,7 +129,9 @@ public sealed class ObserverTests
         await leader.DecommissionAsync(voter.Name);
         await voter.StopAsync();
 
-        await Within.UntilAsync(() => spare.Host.Session is MemberSession member && member.Configuration.IsVoter(member.LogIdentity.Member));
+        await Within.UntilAsync(() =>
+            spare.Host.Session is MemberSession member && member.Configuration.IsVoter(member.LogIdentity.Member)
+        );
         await cluster.WaitForSameStateAsync();
         Assert.Equal(NodeState.Ready, InProcessCluster.StateOf(spare));
         Assert.IsType<ObserverSession>(explicitObserver.Session);
@@ -179,7 +184,8 @@ public sealed class ObserverTests
         }
     }
 
-    private static Node Find(Machine machine) => machine.Session.Store.Read().State.Nodes.Find(new NodeId(machine.Session.NodeId))!;
+    private static Node Find(Machine machine) =>
+        machine.Session.Store.Read().State.Nodes.Find(new NodeId(machine.Session.NodeId))!;
 
     /// <summary>Returns the name of the current state file, which changes whenever a snapshot is installed.</summary>
     private static string CurrentOf(Machine machine) => File.ReadAllText(Path.Combine(machine.Host.Folder.Path, "CURRENT"));

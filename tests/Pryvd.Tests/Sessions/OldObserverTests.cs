@@ -16,10 +16,21 @@ public sealed class OldObserverTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task An_observer_that_restarts_with_an_older_disk_reports_it_once()
     {
         await using var observer = await TestNode.StartAsync("far");
-        var token = await cluster.Node.Tokens.CreateTokenAsync(new CreateTokenRequest { Role = "observer" }, TestCalls.WithDeadline);
+        var token = await cluster.Node.Tokens.CreateTokenAsync(
+            new CreateTokenRequest { Role = "observer" },
+            TestCalls.WithDeadline
+        );
         await observer.Host.ChangeAsync(async () =>
         {
-            await JoinFlow.RunAsync(observer.Host, [HostAndPort.Parse(cluster.Node.Host.Address, 0)!], token.Token, "", [], null, CancellationToken.None);
+            await JoinFlow.RunAsync(
+                observer.Host,
+                [HostAndPort.Parse(cluster.Node.Host.Address, 0)!],
+                token.Token,
+                "",
+                [],
+                null,
+                CancellationToken.None
+            );
             return true;
         });
         await StartedAsync(1);
@@ -29,7 +40,10 @@ public sealed class OldObserverTests(OneNode cluster) : IClassFixture<OneNode>
 
         StartCount.Write(observer.Host.Folder, 1, 0);
         await StartAgainAsync(observer);
-        await Within.UntilAsync(() => ObserverNode!.OldDisk is not null && observer.Host is { Phase: NodePhase.Running, Session.Context.Trust.IsVerified: true });
+        await Within.UntilAsync(() =>
+            ObserverNode!.OldDisk is not null
+            && observer.Host is { Phase: NodePhase.Running, Session.Context.Trust.IsVerified: true }
+        );
 
         // The count continues from the value that the cluster knows, so a restart before the next report loses nothing.
         Assert.Equal(3, StartCount.Read(observer.Host.Folder).Starts);
@@ -41,12 +55,14 @@ public sealed class OldObserverTests(OneNode cluster) : IClassFixture<OneNode>
 
     private Node? ObserverNode => cluster.Node.Session.Store.Read().State.Nodes.FindActive("far");
 
-    private Task StartedAsync(long times) => Within.UntilAsync(() => ObserverNode is { } node && DiskCopies.StartsOf(node, MemberId.None) == times);
+    private Task StartedAsync(long times) =>
+        Within.UntilAsync(() => ObserverNode is { } node && DiskCopies.StartsOf(node, MemberId.None) == times);
 
-    private static Task StartAgainAsync(TestNode node) => node.Host.ChangeAsync(async () =>
-    {
-        await node.Host.StopSessionAsync();
-        await node.Host.StartSessionAsync();
-        return true;
-    });
+    private static Task StartAgainAsync(TestNode node) =>
+        node.Host.ChangeAsync(async () =>
+        {
+            await node.Host.StopSessionAsync();
+            await node.Host.StartSessionAsync();
+            return true;
+        });
 }

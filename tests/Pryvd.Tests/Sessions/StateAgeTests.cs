@@ -49,7 +49,8 @@ public sealed class StateAgeTests
     /// Compares with a list of all heartbeats. Because memory is bounded, the age may be overestimated, but never underestimated.
     /// </summary>
     [Fact]
-    public void The_age_is_never_underestimated() => Check.QuickThrowOnFailure(Prop.ForAll<(byte Commit, byte Applied)[]>(IsTrue));
+    public void The_age_is_never_underestimated() =>
+        Check.QuickThrowOnFailure(Prop.ForAll<(byte Commit, byte Applied)[]>(IsTrue));
 
     private static bool IsTrue((byte Commit, byte Applied)[] heartbeats)
     {
@@ -64,7 +65,11 @@ public sealed class StateAgeTests
             var truth = all.Where(t => t.Commit <= applied).Select(t => (long?)t.At).Max();
             var reported = age.GetAge(I(applied), Second(i));
             var exact = truth is { } at ? Stopwatch.GetElapsedTime(at, Second(i)) : (TimeSpan?)null;
-            if (reported < exact || (reported is null != exact is null && heartbeats.Length <= 60) || (heartbeats.Length <= 60 && reported != exact))
+            if (
+                reported < exact
+                || (reported is null != exact is null && heartbeats.Length <= 60)
+                || (heartbeats.Length <= 60 && reported != exact)
+            )
             {
                 return false;
             }

@@ -16,7 +16,10 @@ public sealed class TimingFollowerTests
     public async Task Settings_replayed_before_the_first_poll_are_applied()
     {
         await FollowAsync(initial: Settings.Default, now: Slow);
-        Assert.Equal((20, 200), Assert.Single(_applied) is var options ? (options.Raft.HeartbeatTicks, options.Raft.ElectionTicks) : default);
+        Assert.Equal(
+            (20, 200),
+            Assert.Single(_applied) is var options ? (options.Raft.HeartbeatTicks, options.Raft.ElectionTicks) : default
+        );
     }
 
     [Fact]
@@ -35,6 +38,8 @@ public sealed class TimingFollowerTests
             return now;
         }
 
-        await new TimingFollower(initial, Read, _applied.Add).Periodic.RunAsync(TimeProvider.System, wasRead.Task).WaitAsync(TimeSpan.FromSeconds(10));
+        await new TimingFollower(initial, Read, _applied.Add)
+            .Periodic.RunAsync(TimeProvider.System, wasRead.Task)
+            .WaitAsync(TimeSpan.FromSeconds(10));
     }
 }

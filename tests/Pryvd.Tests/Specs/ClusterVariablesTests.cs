@@ -18,7 +18,10 @@ public sealed class ClusterVariablesTests
         Assert.Equal(["a", "smtp.host", "db/password", "c"], ClusterVariables.KeysOf(Files.One(Core)));
 
     [Theory]
-    [InlineData("{{ var.a }} {{ var.smtp.host }} {{ var['smtp.port'] }} {{ instance.id }} {{ var.a | upcase }}", "a smtp.host smtp.port")]
+    [InlineData(
+        "{{ var.a }} {{ var.smtp.host }} {{ var['smtp.port'] }} {{ instance.id }} {{ var.a | upcase }}",
+        "a smtp.host smtp.port"
+    )]
     [InlineData("{% if var contains 'a.b' %}{{ var.a.b }}{% else %}{{ var.c }}{% endif %}", "c")]
     [InlineData("{% for user in var.users %}{{ user.name }}{% endfor %}{% assign key = 'd' %}{{ var[key] }}", "users")]
     [InlineData("no variable", "")]

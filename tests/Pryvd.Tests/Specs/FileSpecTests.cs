@@ -9,7 +9,8 @@ public sealed class FileSpecTests
     [Fact]
     public void Files_are_read_with_their_defaults_and_come_back_from_json()
     {
-        var spec = Files.One("""
+        var spec = Files.One(
+            """
             component: a
             command: [/bin/a, "${PRYVD_FILES}/a.conf"]
             files:
@@ -17,15 +18,40 @@ public sealed class FileSpecTests
               - { path: d/b, template: x, mode: 0640, owner: www, on_change: restart }
               - { path: d/c, template: x, on_change: { signal: SIGHUP } }
               - { path: d/d, template: x, on_change: { command: [/bin/reload, "${PRYVD_DATA}"] } }
-            """);
+            """
+        );
         Assert.Equal(["0600", "0640", "0600", "0600"], spec.Files.Select(file => file.ModeText));
-        Assert.Equal([FileChange.Nothing, FileChange.Restart, FileChange.Signal, FileChange.Command], spec.Files.Select(file => file.OnChange));
+        Assert.Equal(
+            [FileChange.Nothing, FileChange.Restart, FileChange.Signal, FileChange.Command],
+            spec.Files.Select(file => file.OnChange)
+        );
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
-        Assert.Equal(RuntimeSpec.Fingerprint(spec), RuntimeSpec.Fingerprint(spec with { Files = [spec.Files[0] with { Template = "y" }] }));
+        Assert.Equal(
+            RuntimeSpec.Fingerprint(spec),
+            RuntimeSpec.Fingerprint(spec with { Files = [spec.Files[0] with { Template = "y" }] })
+        );
 
         // A file change that needs a restart is rolled out as an update, so that a bad change is rolled back.
-        Assert.Equal(RuntimeSpec.Fingerprint(spec, withFiles: true), RuntimeSpec.Fingerprint(spec with { Files = [spec.Files[0] with { Template = "y" }, .. spec.Files.Skip(1)] }, withFiles: true));
-        Assert.NotEqual(RuntimeSpec.Fingerprint(spec, withFiles: true), RuntimeSpec.Fingerprint(spec with { Files = [spec.Files[0], spec.Files[1] with { Template = "y" }, .. spec.Files.Skip(2)] }, withFiles: true));
+        Assert.Equal(
+            RuntimeSpec.Fingerprint(spec, withFiles: true),
+            RuntimeSpec.Fingerprint(
+                spec with
+                {
+                    Files = [spec.Files[0] with { Template = "y" }, .. spec.Files.Skip(1)],
+                },
+                withFiles: true
+            )
+        );
+        Assert.NotEqual(
+            RuntimeSpec.Fingerprint(spec, withFiles: true),
+            RuntimeSpec.Fingerprint(
+                spec with
+                {
+                    Files = [spec.Files[0], spec.Files[1] with { Template = "y" }, .. spec.Files.Skip(2)],
+                },
+                withFiles: true
+            )
+        );
     }
 
     [Theory]
@@ -54,7 +80,10 @@ public sealed class FileSpecTests
     {
         const string yaml = "component: a\ncommand: [/bin/a]\nfiles: [{ path: a, template: { file: a.liquid } }]";
         Assert.Equal(["a.liquid"], SpecFiles.TemplatePaths(yaml));
-        var file = new SpecFile("a.yaml", yaml, Files.Artifacts) { Templates = new Dictionary<string, string> { ["a.liquid"] = "text" } };
+        var file = new SpecFile("a.yaml", yaml, Files.Artifacts)
+        {
+            Templates = new Dictionary<string, string> { ["a.liquid"] = "text" },
+        };
         Assert.Equal("text", Assert.Single(SpecFiles.Read([file]).Specs).Files[0].Template);
     }
 }

@@ -8,7 +8,16 @@ public sealed class FileTextTests
 {
     private const string Text = "name: n1\r\ncity: Köln 日本 😀\r\n";
 
-    public static TheoryData<string, bool> Encodings => new() { { "utf-8", true }, { "utf-8", false }, { "utf-16", true }, { "utf-16", false }, { "utf-16BE", true }, { "utf-16BE", false } };
+    public static TheoryData<string, bool> Encodings =>
+        new()
+        {
+            { "utf-8", true },
+            { "utf-8", false },
+            { "utf-16", true },
+            { "utf-16", false },
+            { "utf-16BE", true },
+            { "utf-16BE", false },
+        };
 
     [Theory]
     [MemberData(nameof(Encodings))]

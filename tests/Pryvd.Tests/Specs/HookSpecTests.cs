@@ -8,14 +8,19 @@ public sealed class HookSpecTests
     [Fact]
     public void Hooks_are_read_with_their_defaults_and_come_back_from_json_and_restart_nothing()
     {
-        var spec = Files.One("""
+        var spec = Files.One(
+            """
             component: a
             command: [/bin/a]
             hooks:
               thaw: [/bin/thaw, "${PRYVD_USER}"]
               freeze: { command: [/bin/freeze], timeout: 5s }
-            """);
-        Assert.Equal(["freeze:/bin/freeze:5000", "thaw:/bin/thaw ${PRYVD_USER}:60000"], spec.Hooks.Select(hook => $"{hook.Key}:{string.Join(' ', hook.Value.Command)}:{hook.Value.TimeoutMs}"));
+            """
+        );
+        Assert.Equal(
+            ["freeze:/bin/freeze:5000", "thaw:/bin/thaw ${PRYVD_USER}:60000"],
+            spec.Hooks.Select(hook => $"{hook.Key}:{string.Join(' ', hook.Value.Command)}:{hook.Value.TimeoutMs}")
+        );
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
         Assert.Equal(RuntimeSpec.Fingerprint(spec), RuntimeSpec.Fingerprint(Files.One("component: a\ncommand: [/bin/a]")));
         Assert.Equal(2u, SpecVersions.RequiredVersion(SpecJson.Write(spec), 9));

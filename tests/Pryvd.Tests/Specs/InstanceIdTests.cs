@@ -36,6 +36,9 @@ public sealed class InstanceIdTests
     public void Copies_are_listed_beside_their_instance()
     {
         string[] names = ["core/1", "core/0.1", "core/10", "core/0", "core/1.2"];
-        Assert.Equal(["core/0", "core/0.1", "core/1", "core/1.2", "core/10"], names.Select(name => InstanceId.TryParse(name, out var id) ? id : default).Order().Select(id => id.ToString()));
+        Assert.Equal(
+            ["core/0", "core/0.1", "core/1", "core/1.2", "core/10"],
+            names.Select(name => InstanceId.TryParse(name, out var id) ? id : default).Order().Select(id => id.ToString())
+        );
     }
 }

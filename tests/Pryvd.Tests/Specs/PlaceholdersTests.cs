@@ -13,7 +13,8 @@ public sealed class PlaceholdersTests
     [InlineData("${X", "${X")]
     [InlineData("${}", "<>")]
     [InlineData("${X}${X}$${X}", "<X><X>${X}")]
-    public void Names_are_replaced_and_escapes_kept(string text, string filled) => Assert.Equal(filled, Placeholders.Expand(text, name => $"<{name}>"));
+    public void Names_are_replaced_and_escapes_kept(string text, string filled) =>
+        Assert.Equal(filled, Placeholders.Expand(text, name => $"<{name}>"));
 
     [Fact]
     public void Substituted_text_is_not_expanded_again() => Assert.Equal("${Y}", Placeholders.Expand("${X}", _ => "${Y}"));

@@ -10,7 +10,13 @@ public sealed class ProcessSelectionTests
 
     public ProcessSelectionTests()
     {
-        PlaceAll(ComponentCommandBuilder.Spec("wiki") with { Command = [], Parts = [ComponentCommandBuilder.Spec("db"), ComponentCommandBuilder.Spec("web")] });
+        PlaceAll(
+            ComponentCommandBuilder.Spec("wiki") with
+            {
+                Command = [],
+                Parts = [ComponentCommandBuilder.Spec("db"), ComponentCommandBuilder.Spec("web")],
+            }
+        );
         PlaceAll(ComponentCommandBuilder.Spec("core", 2));
         PlaceAll(ComponentCommandBuilder.Spec("alone"));
     }
@@ -46,7 +52,16 @@ public sealed class ProcessSelectionTests
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(spec)).Code);
         foreach (var ordinal in Enumerable.Range(0, spec.Count))
         {
-            Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", spec.Name, ordinal, "n2"))).Code);
+            Assert.Equal(
+                "ok",
+                _records
+                    .Apply(
+                        ComponentCommandBuilder.Decide(
+                            ComponentCommandBuilder.Decision(_records, "place", spec.Name, ordinal, "n2")
+                        )
+                    )
+                    .Code
+            );
         }
     }
 }

@@ -6,7 +6,10 @@ namespace Pryvd.Tests.Specs;
 /// <summary>T1: the route table lists only instances that are healthy, wanted and on a reachable node.</summary>
 public sealed class RouteTableTests
 {
-    private static readonly ComponentSpec Web = ComponentCommandBuilder.Spec("web", 2, new PortSpec("http", null)) with { Routes = [new RouteSpec("web.example", "http")] };
+    private static readonly ComponentSpec Web = ComponentCommandBuilder.Spec("web", 2, new PortSpec("http", null)) with
+    {
+        Routes = [new RouteSpec("web.example", "http")],
+    };
 
     private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster();
 
@@ -69,7 +72,20 @@ public sealed class RouteTableTests
     public void Paths_patterns_and_numbers_have_routes_of_their_own()
     {
         _records.WithLatestVersion();
-        Ok(ComponentCommandBuilder.Put(Web with { Routes = [new("web.example", "http") { Path = "/api" }, new("web-${PRYVD_ORDINAL}.example", "http"), new("{user}.example", "http"), new("*.all.example", "http")] }));
+        Ok(
+            ComponentCommandBuilder.Put(
+                Web with
+                {
+                    Routes =
+                    [
+                        new("web.example", "http") { Path = "/api" },
+                        new("web-${PRYVD_ORDINAL}.example", "http"),
+                        new("{user}.example", "http"),
+                        new("*.all.example", "http"),
+                    ],
+                }
+            )
+        );
         foreach (var ordinal in new[] { 0, 1 })
         {
             Decide("update", "web", ordinal);
@@ -77,16 +93,36 @@ public sealed class RouteTableTests
         }
 
         Assert.Equal(
-            ["*.all.example: web/0 web/1", "web-0.example: web/0", "web-1.example: web/1", "web.example: /api web/0 web/1", "{user}.example: web/0 web/1"],
-            RouteTable.Build(_records.State).Select(route => $"{route.Host}:{string.Concat(route.Paths.Select(path => $" {path.Path}"))}{string.Concat(route.AllTargets.Select(target => $" {target.Instance}"))}"));
+            [
+                "*.all.example: web/0 web/1",
+                "web-0.example: web/0",
+                "web-1.example: web/1",
+                "web.example: /api web/0 web/1",
+                "{user}.example: web/0 web/1",
+            ],
+            RouteTable
+                .Build(_records.State)
+                .Select(route =>
+                    $"{route.Host}:{string.Concat(route.Paths.Select(path => $" {path.Path}"))}{string.Concat(route.AllTargets.Select(target => $" {target.Instance}"))}"
+                )
+        );
     }
 
-    private string Table() => string.Join('\n', RouteTable.Build(_records.State).Select(route =>
-        $"{route.Host}:{string.Concat(route.Targets.Select(target => $" {target.Instance}@{target.Address}:{target.Port}"))}"));
+    private string Table() =>
+        string.Join(
+            '\n',
+            RouteTable
+                .Build(_records.State)
+                .Select(route =>
+                    $"{route.Host}:{string.Concat(route.Targets.Select(target => $" {target.Instance}@{target.Address}:{target.Port}"))}"
+                )
+        );
 
-    private void Place(string component, int ordinal, string node) => Ok(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", component, ordinal, node)));
+    private void Place(string component, int ordinal, string node) =>
+        Ok(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", component, ordinal, node)));
 
-    private void Decide(string action, string component, int ordinal) => Ok(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, action, component, ordinal)));
+    private void Decide(string action, string component, int ordinal) =>
+        Ok(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, action, component, ordinal)));
 
     private void ReportStatus(string component, int ordinal, string state)
     {

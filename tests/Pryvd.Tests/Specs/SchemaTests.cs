@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Pryvd.Specs;
 using Pryvd.Model.Schema;
+using Pryvd.Specs;
 using Pryvd.Specs.Yaml;
 using Pryvd.Tests.House;
 
@@ -32,7 +32,14 @@ public sealed class SchemaTests
         string[] expected = [Rows(KeyScope.Component), Rows(KeyScope.Part)];
         if (Environment.GetEnvironmentVariable("PRYVD_WRITE_SCHEMA") == "1")
         {
-            File.WriteAllText(Manual, expected.Zip(Tables()).Aggregate(File.ReadAllText(Manual), (text, table) => text.Replace(table.Second, table.First, StringComparison.Ordinal)));
+            File.WriteAllText(
+                Manual,
+                expected
+                    .Zip(Tables())
+                    .Aggregate(File.ReadAllText(Manual), (text, table) =>
+                        text.Replace(table.Second, table.First, StringComparison.Ordinal)
+                    )
+            );
         }
 
         Assert.Equal(expected, Tables());
@@ -45,8 +52,15 @@ public sealed class SchemaTests
         Assert.NotEmpty(examples);
         Assert.All(examples, example =>
         {
-            var artifacts = SpecFiles.Contents(example.Yaml).ToDictionary(content => content.Name, _ => new ArtifactInfo(new string('a', 64), 1, $"sha256:{new string('a', 64)}"));
-            var templates = SpecFiles.TemplatePaths(example.Yaml).ToDictionary(path => path, path => File.ReadAllText(Path.Combine(Path.GetDirectoryName(example.Name)!, path)));
+            var artifacts = SpecFiles
+                .Contents(example.Yaml)
+                .ToDictionary(
+                    content => content.Name,
+                    _ => new ArtifactInfo(new string('a', 64), 1, $"sha256:{new string('a', 64)}")
+                );
+            var templates = SpecFiles
+                .TemplatePaths(example.Yaml)
+                .ToDictionary(path => path, path => File.ReadAllText(Path.Combine(Path.GetDirectoryName(example.Name)!, path)));
             Assert.Empty(SpecFiles.Read([new SpecFile(example.Name, example.Yaml, artifacts) { Templates = templates }]).Faults);
             Assert.All(Documents(example.Yaml), document => Assert.Empty(TinySchema.Validate(Schema, document)));
         });
@@ -74,11 +88,23 @@ public sealed class SchemaTests
     }
 
     private static string[] Tables() =>
-        [.. Regex.Matches(File.ReadAllText(Manual), @"(?<=\| key \| meaning \| default \|\n\|---\|---\|---\|\n)(\| `.*\n)+").Take(2).Select(table => table.Value)];
+        [
+            .. Regex
+                .Matches(File.ReadAllText(Manual), @"(?<=\| key \| meaning \| default \|\n\|---\|---\|---\|\n)(\| `.*\n)+")
+                .Take(2)
+                .Select(table => table.Value),
+        ];
 
     /// <summary>Renders the table rows. For parts, only the keys that are specific to parts are listed.</summary>
-    private static string Rows(KeyScope kind) => string.Concat(SpecFields.Keys(kind).Where(field => kind == KeyScope.Component || field.Scope == kind)
-        .Select(field => $"| `{field.Key!.Name}` | {field.Meaning} | {(field.DefaultText.Length > 0 ? field.DefaultText : "none")} |\n"));
+    private static string Rows(KeyScope kind) =>
+        string.Concat(
+            SpecFields
+                .Keys(kind)
+                .Where(field => kind == KeyScope.Component || field.Scope == kind)
+                .Select(field =>
+                    $"| `{field.Key!.Name}` | {field.Meaning} | {(field.DefaultText.Length > 0 ? field.DefaultText : "none")} |\n"
+                )
+        );
 
     private static JsonObject Schema => JsonNode.Parse(ComponentSchema.Text())!.AsObject();
 
@@ -96,7 +122,11 @@ public sealed class SchemaTests
 
         // The examples folder also contains YAML files for other tools.
         var files = Directory.EnumerateFiles(Path.Combine(Repository.Root, "examples"), "*.y*ml", SearchOption.AllDirectories);
-        foreach (var file in files.Where(file => File.ReadLines(file).Any(line => line.StartsWith("component:", StringComparison.Ordinal))))
+        foreach (
+            var file in files.Where(file =>
+                File.ReadLines(file).Any(line => line.StartsWith("component:", StringComparison.Ordinal))
+            )
+        )
         {
             yield return (file, File.ReadAllText(file));
         }
@@ -104,14 +134,17 @@ public sealed class SchemaTests
 
     private static IEnumerable<JsonNode?> Documents(string yaml) => YamlTreeReader.Read("", yaml).Documents.Select(Json);
 
-    private static JsonNode? Json(YamlNode node) => node switch
-    {
-        YamlMap map => new JsonObject(map.Entries.Select(entry => KeyValuePair.Create(entry.Key.Value, Json(entry.Value)))),
-        YamlList list => new JsonArray([.. list.Items.Select(Json)]),
-        YamlText { IsNull: true } => null,
-        YamlText { IsPlain: true, Value: "true" or "false" } text => JsonValue.Create(text.Value == "true"),
-        YamlText { IsPlain: true } text when decimal.TryParse(text.Value, System.Globalization.NumberStyles.AllowDecimalPoint, null, out var number) => JsonValue.Create(number),
-        YamlText text => JsonValue.Create(text.Value),
-        _ => throw new InvalidOperationException(),
-    };
+    private static JsonNode? Json(YamlNode node) =>
+        node switch
+        {
+            YamlMap map => new JsonObject(map.Entries.Select(entry => KeyValuePair.Create(entry.Key.Value, Json(entry.Value)))),
+            YamlList list => new JsonArray([.. list.Items.Select(Json)]),
+            YamlText { IsNull: true } => null,
+            YamlText { IsPlain: true, Value: "true" or "false" } text => JsonValue.Create(text.Value == "true"),
+            YamlText { IsPlain: true } text
+                when decimal.TryParse(text.Value, System.Globalization.NumberStyles.AllowDecimalPoint, null, out var number) =>
+                JsonValue.Create(number),
+            YamlText text => JsonValue.Create(text.Value),
+            _ => throw new InvalidOperationException(),
+        };
 }

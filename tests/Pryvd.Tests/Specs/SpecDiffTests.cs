@@ -13,7 +13,10 @@ public sealed class SpecDiffTests
     public void A_new_component_shows_what_is_not_the_default()
     {
         var diff = SpecDiff.Create(null, Files.One("component: a\ncommand: [x]\ncount: 3\nports: { http: auto }"));
-        Assert.Equal((SpecDiff.New, "command=[\"x\"] count=3 ports.http.fixed=null ports.http.name=\"http\""), (diff.Change, Fields(diff)));
+        Assert.Equal(
+            (SpecDiff.New, "command=[\"x\"] count=3 ports.http.fixed=null ports.http.name=\"http\""),
+            (diff.Change, Fields(diff))
+        );
     }
 
     [Fact]
@@ -22,11 +25,24 @@ public sealed class SpecDiffTests
     [Fact]
     public void A_changed_one_shows_old_and_new_of_each_field()
     {
-        var diff = SpecDiff.Create(Component(Spec), Spec with { Count = 5, Ports = [new PortSpec("http", 80), Spec.Ports[1]], Spread = [] });
+        var diff = SpecDiff.Create(
+            Component(Spec),
+            Spec with
+            {
+                Count = 5,
+                Ports = [new PortSpec("http", 80), Spec.Ports[1]],
+                Spread = [],
+            }
+        );
         Assert.Equal(SpecDiff.Changed, diff.Change);
         Assert.Equal(
-            [new FieldChange("count", "2", "5"), new FieldChange("ports.http.fixed", "null", "80"), new FieldChange("spread", "[\"datacenter\",\"rack\"]", "[]")],
-            diff.Fields);
+            [
+                new FieldChange("count", "2", "5"),
+                new FieldChange("ports.http.fixed", "null", "80"),
+                new FieldChange("spread", "[\"datacenter\",\"rack\"]", "[]"),
+            ],
+            diff.Fields
+        );
     }
 
     [Fact]
@@ -46,14 +62,15 @@ public sealed class SpecDiffTests
 
     private static string Fields(SpecDiff diff) => string.Join(' ', diff.Fields.Select(field => $"{field.Path}={field.New}"));
 
-    private static Component Component(ComponentSpec spec) => new()
-    {
-        Spec = spec,
-        SpecJson = SpecJson.Write(spec),
-        Version = 1,
-        RunVersion = 1,
-        Stopped = false,
-        Deleting = false,
-        Changed = new LogIndex(1),
-    };
+    private static Component Component(ComponentSpec spec) =>
+        new()
+        {
+            Spec = spec,
+            SpecJson = SpecJson.Write(spec),
+            Version = 1,
+            RunVersion = 1,
+            Stopped = false,
+            Deleting = false,
+            Changed = new LogIndex(1),
+        };
 }

@@ -48,7 +48,11 @@ public sealed class YamlParserTests
 
     [Fact]
     public void An_error_after_a_tab_in_a_block_scalar_keeps_its_own_reason() =>
-        Assert.DoesNotContain("a tab", Assert.Throws<YamlException>(() => ReadAll("a: |\n  x\n  \ty\nb: 1\nc: [\n")).Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "a tab",
+            Assert.Throws<YamlException>(() => ReadAll("a: |\n  x\n  \ty\nb: 1\nc: [\n")).Message,
+            StringComparison.Ordinal
+        );
 
     private static void ReadAll(string yaml)
     {

@@ -1,5 +1,5 @@
-using Pryv.Consensus;
 using Microsoft.Data.Sqlite;
+using Pryv.Consensus;
 using Pryvd.Model;
 using Pryvd.Store;
 using Pryvd.Tests.Commands;
@@ -94,14 +94,19 @@ public sealed class DamageTests : IDisposable
         const int Many = 5_000;
         using (var store = StateStore.Open(folder.Path))
         {
-            store.ApplyBatch([Make.Entry(1, Make.Bootstrap()), .. Enumerable.Range(0, Many).Select(i => Make.Entry(i + 2, Make.Set("cluster", $"k{i}", Value(i))))]);
+            store.ApplyBatch([
+                Make.Entry(1, Make.Bootstrap()),
+                .. Enumerable.Range(0, Many).Select(i => Make.Entry(i + 2, Make.Set("cluster", $"k{i}", Value(i)))),
+            ]);
         }
 
         using (var again = StateStore.Open(folder.Path))
         {
             var vars = again.Read().State.Vars;
             Assert.Equal(Many, vars.Count);
-            Assert.All(Enumerable.Range(0, Many), i => Assert.Equal(Value(i), vars.Find(new VarName(VarScope.Cluster, $"k{i}"))!.Json));
+            Assert.All(Enumerable.Range(0, Many), i =>
+                Assert.Equal(Value(i), vars.Find(new VarName(VarScope.Cluster, $"k{i}"))!.Json)
+            );
         }
 
         Change($"UPDATE vars SET value = substr(value, 1, length(value) - 1) WHERE key = '{key}'");
@@ -115,7 +120,11 @@ public sealed class DamageTests : IDisposable
     {
         using (var store = StateStore.Open(folder.Path))
         {
-            store.ApplyBatch([Make.Entry(1, Make.Bootstrap()), Make.Entry(2, Make.Set("cluster", "k", "1")), Make.Entry(3, Make.Set("cluster", "l", "1"))]);
+            store.ApplyBatch([
+                Make.Entry(1, Make.Bootstrap()),
+                Make.Entry(2, Make.Set("cluster", "k", "1")),
+                Make.Entry(3, Make.Set("cluster", "l", "1")),
+            ]);
         }
 
         Change("UPDATE vars SET key = 'nowhere:k' WHERE key = 'cluster:k'");

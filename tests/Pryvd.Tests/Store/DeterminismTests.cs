@@ -26,7 +26,7 @@ public sealed class DeterminismTests
 
         Assert.InRange(replies.Count(reply => reply?.Code == "ok"), log.Count / 4, log.Count * 3 / 4);
         var random = new Random(seed);
-        for (var done = 0; done < log.Count;)
+        for (var done = 0; done < log.Count; )
         {
             using var other = StateStore.Open(batched.Path, FewRequests);
             for (var batch = 0; batch < 5 && done < log.Count; batch++)
@@ -55,17 +55,28 @@ public sealed class DeterminismTests
         for (var index = 3; index <= 20_000; index++)
         {
             var late = random.Next(10) == 0 ? random.Next(RetainedRequests) : random.Next(50);
-            log.Add(Make.Entry(index, Make.Set("cluster", $"k{random.Next(9)}", $"{index}").With(Make.RequestId(index), Math.Max(0, index - late))));
+            log.Add(
+                Make.Entry(
+                    index,
+                    Make.Set("cluster", $"k{random.Next(9)}", $"{index}").With(Make.RequestId(index), Math.Max(0, index - late))
+                )
+            );
         }
 
-        StateDigest[] digests = [.. new[] { TimeSpan.Zero, TimeSpan.FromMilliseconds(20), TimeSpan.FromDays(1) }.Select(DigestOf)];
+        StateDigest[] digests =
+        [
+            .. new[] { TimeSpan.Zero, TimeSpan.FromMilliseconds(20), TimeSpan.FromDays(1) }.Select(DigestOf),
+        ];
         Assert.Equal(digests[0], digests[1]);
         Assert.Equal(digests[0], digests[2]);
 
         StateDigest DigestOf(TimeSpan pending)
         {
             using var folder = new Folder();
-            using var store = StateStore.Open(folder.Path, new StoreOptions { ReplyRetentionEntries = RetainedRequests, MaxWriteDelay = pending });
+            using var store = StateStore.Open(
+                folder.Path,
+                new StoreOptions { ReplyRetentionEntries = RetainedRequests, MaxWriteDelay = pending }
+            );
             foreach (var batch in log.Chunk(100))
             {
                 store.ApplyBatch(batch);
@@ -87,7 +98,10 @@ public sealed class DeterminismTests
         string[] scopes = ["cluster", "node/a", "node/a-b", "group/a", "component/z"];
         using var folder = new Folder();
         var store = StateStore.Open(folder.Path);
-        store.ApplyBatch([Make.Entry(1, Make.Bootstrap()), .. Enumerable.Range(2, 4_000).Select(index => Make.Entry(index, Next()))]);
+        store.ApplyBatch([
+            Make.Entry(1, Make.Bootstrap()),
+            .. Enumerable.Range(2, 4_000).Select(index => Make.Entry(index, Next())),
+        ]);
         var before = store.Read().State.Vars;
         store.Dispose();
         using var again = StateStore.Open(folder.Path);
@@ -104,10 +118,20 @@ public sealed class DeterminismTests
             return random.Next(4) switch
             {
                 0 => Make.Delete(scope, key),
-                1 => Make.Envelope(envelope => envelope.SetVars = new SetVars
-                {
-                    Writes = { new VarWrite { Scope = scope, Key = key, Sealed = ByteString.CopyFrom(new byte[random.Next(1, 50)]) } },
-                }),
+                1 => Make.Envelope(envelope =>
+                    envelope.SetVars = new SetVars
+                    {
+                        Writes =
+                        {
+                            new VarWrite
+                            {
+                                Scope = scope,
+                                Key = key,
+                                Sealed = ByteString.CopyFrom(new byte[random.Next(1, 50)]),
+                            },
+                        },
+                    }
+                ),
                 _ => Make.Set(scope, key, $"\"ä{new string('x', random.Next(300))}\""),
             };
         }

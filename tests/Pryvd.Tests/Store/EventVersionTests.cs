@@ -53,7 +53,8 @@ public sealed class EventVersionTests : IDisposable
         Reopen();
         Assert.Equal(
             [("", "{\"version\":1}"), ("{\"version\":1}", "{\"version\":2}"), ("{\"version\":2}", "30"), ("30", "40")],
-            Changes()[^4..]);
+            Changes()[^4..]
+        );
     }
 
     [Fact]
@@ -69,7 +70,10 @@ public sealed class EventVersionTests : IDisposable
 
         Apply(Make.Set("cluster", "k", "\"second\""));
         Reopen();
-        Assert.Equal([("", "{\"version\":1}"), ("{\"version\":1}", "{\"version\":2}"), ("", "\"second\"")], Changes("var/cluster/k"));
+        Assert.Equal(
+            [("", "{\"version\":1}"), ("{\"version\":1}", "{\"version\":2}"), ("", "\"second\"")],
+            Changes("var/cluster/k")
+        );
     }
 
     [Fact]
@@ -78,15 +82,24 @@ public sealed class EventVersionTests : IDisposable
         Apply(Make.Set("group/g", "k", "1"));
         Apply(Make.Set("group/g", "k", "2"));
         Reopen();
-        using var database = new SqliteConnection($"Data Source={Directory.GetFiles(folder.Path, "state-*.db").Single()};Mode=ReadOnly;Pooling=False");
+        using var database = new SqliteConnection(
+            $"Data Source={Directory.GetFiles(folder.Path, "state-*.db").Single()};Mode=ReadOnly;Pooling=False"
+        );
         database.Open();
         using var command = database.CreateCommand();
-        command.CommandText = "SELECT group_concat(coalesce(old, '-') || '>' || new) FROM event_list WHERE subject = 'var/group/g/k'";
+        command.CommandText =
+            "SELECT group_concat(coalesce(old, '-') || '>' || new) FROM event_list WHERE subject = 'var/group/g/k'";
         Assert.Equal("->1,1>2", command.ExecuteScalar());
     }
 
     private List<(string Old, string New)> Changes(string subject = "var/") =>
-        [.. store.Read().EventsAfter(EventPosition.Zero, subject, ReadView.MaxPage).Events.Where(item => subject == "var/" || item.Subject == subject).Select(item => (item.Old, item.New))];
+        [
+            .. store
+                .Read()
+                .EventsAfter(EventPosition.Zero, subject, ReadView.MaxPage)
+                .Events.Where(item => subject == "var/" || item.Subject == subject)
+                .Select(item => (item.Old, item.New)),
+        ];
 
     private void Reopen()
     {

@@ -47,9 +47,7 @@ public sealed class LocalStoreTests : IDisposable
     [Fact]
     public void A_file_of_another_kind_is_refused()
     {
-        using (var state = StateStore.Open(folder.Path))
-        {
-        }
+        using (var state = StateStore.Open(folder.Path)) { }
 
         Assert.Throws<StoreException>(() => LocalStore.Open(folder.File("state-0.db")));
         File.WriteAllText(folder.File("text"), new string('x', 5_000));

@@ -12,11 +12,12 @@ public sealed class MultisetHashTests
     [Fact]
     public void The_order_does_not_matter_and_what_is_removed_leaves_no_trace() =>
         Prop.ForAll(ArbMap.Default.ArbFor<int[]>(), ArbMap.Default.ArbFor<int[]>(), (remaining, removed) =>
-        {
-            var direct = remaining.Order().Aggregate(default(MultisetHash), (sum, item) => sum.Add(Hash(item)));
-            var detour = removed.Concat(remaining).Aggregate(default(MultisetHash), (sum, item) => sum.Add(Hash(item)));
-            Assert.Equal(direct, removed.Aggregate(detour, (sum, item) => sum.Remove(Hash(item))));
-        }).QuickCheckThrowOnFailure();
+            {
+                var direct = remaining.Order().Aggregate(default(MultisetHash), (sum, item) => sum.Add(Hash(item)));
+                var detour = removed.Concat(remaining).Aggregate(default(MultisetHash), (sum, item) => sum.Add(Hash(item)));
+                Assert.Equal(direct, removed.Aggregate(detour, (sum, item) => sum.Remove(Hash(item))));
+            })
+            .QuickCheckThrowOnFailure();
 
     [Fact]
     public void The_hash_counts_duplicates_and_wraps_around()
@@ -41,12 +42,20 @@ public sealed class MultisetHashTests
     [Fact]
     public void A_row_is_its_table_its_key_and_its_value()
     {
-        UInt128[] hashes = [Row(Tables.Vars, "ab", "c"), Row(Tables.Vars, "a", "bc"), Row(Tables.Vars, "ab", "d"), Row(Tables.VarHistory, "ab", "c"), Row(Tables.Vars, "c", "ab")];
+        UInt128[] hashes =
+        [
+            Row(Tables.Vars, "ab", "c"),
+            Row(Tables.Vars, "a", "bc"),
+            Row(Tables.Vars, "ab", "d"),
+            Row(Tables.VarHistory, "ab", "c"),
+            Row(Tables.Vars, "c", "ab"),
+        ];
         Assert.Equal(hashes.Length, hashes.Distinct().Count());
         Assert.Equal(hashes[0], Row(Tables.Vars, "ab", "c"));
     }
 
     private static UInt128 Hash(int item) => Row(Tables.Events, "k", $"{item}");
 
-    private static UInt128 Row(Table table, string key, string value) => RowHash.Compute(table, Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value));
+    private static UInt128 Row(Table table, string key, string value) =>
+        RowHash.Compute(table, Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value));
 }

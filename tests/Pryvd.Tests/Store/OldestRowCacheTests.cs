@@ -15,7 +15,11 @@ public sealed class OldestRowCacheTests
     [InlineData(0, 4_096, 5_000)]
     [InlineData(0, 1_500, 5_000)]
     [InlineData(0, 100_000, 5_000)]
-    public void The_oldest_rows_are_the_table_s_while_it_grows_past_a_page_and_shrinks(int maxLateness, int maxCached, int existing)
+    public void The_oldest_rows_are_the_table_s_while_it_grows_past_a_page_and_shrinks(
+        int maxLateness,
+        int maxCached,
+        int existing
+    )
     {
         var random = new Random(5);
         table.UnionWith(Enumerable.Range(1, existing));

@@ -9,27 +9,33 @@ namespace Pryvd.Tests.Store;
 /// <summary>M2: however often a pending row changes, only its last value ends up on disk.</summary>
 public sealed class PendingRowsTests
 {
-    private static readonly Arbitrary<(string Key, bool IsDeleted)[]> Changes =
-        Gen.Zip(Gen.Elements("a", "ab", "b", "é"), Gen.Elements(true, false, false)).ArrayOf().ToArbitrary();
+    private static readonly Arbitrary<(string Key, bool IsDeleted)[]> Changes = Gen.Zip(
+            Gen.Elements("a", "ab", "b", "é"),
+            Gen.Elements(true, false, false)
+        )
+        .ArrayOf()
+        .ToArbitrary();
 
     [Fact]
-    public void The_disk_has_the_last_change_of_each_key() => Prop.ForAll(Changes, Changes, (first, second) =>
-    {
-        var (disk, wanted) = (new Dictionary<string, string>(), new Dictionary<string, string>());
-        foreach (var batch in new[] { first, second })
-        {
-            var changes = new RowChanges();
-            foreach (var (key, isDeleted) in batch)
+    public void The_disk_has_the_last_change_of_each_key() =>
+        Prop.ForAll(Changes, Changes, (first, second) =>
             {
-                Change(changes, wanted, key, isDeleted);
-            }
+                var (disk, wanted) = (new Dictionary<string, string>(), new Dictionary<string, string>());
+                foreach (var batch in new[] { first, second })
+                {
+                    var changes = new RowChanges();
+                    foreach (var (key, isDeleted) in batch)
+                    {
+                        Change(changes, wanted, key, isDeleted);
+                    }
 
-            var rows = new PendingRows();
-            rows.Add(changes, StoreProgress.None);
-            Write(rows, disk);
-            Assert.Equal(wanted.OrderBy(row => row.Key), disk.OrderBy(row => row.Key));
-        }
-    }).QuickCheckThrowOnFailure();
+                    var rows = new PendingRows();
+                    rows.Add(changes, StoreProgress.None);
+                    Write(rows, disk);
+                    Assert.Equal(wanted.OrderBy(row => row.Key), disk.OrderBy(row => row.Key));
+                }
+            })
+            .QuickCheckThrowOnFailure();
 
     private static void Change(RowChanges changes, Dictionary<string, string> wanted, string key, bool isDeleted)
     {

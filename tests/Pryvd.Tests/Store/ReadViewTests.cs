@@ -97,8 +97,7 @@ public sealed class ReadViewTests : IDisposable
             var page = view.Vars(null, "app.", token, 4);
             collected.AddRange(page.Vars);
             token = page.NextToken;
-        }
-        while (token.Length > 0);
+        } while (token.Length > 0);
 
         Assert.Equal(view.State.Vars.All().Where(item => item.Name.Key != "other"), collected);
         Assert.Equal(12, view.Vars(VarScope.ForNode("n1"), "", "", 100).Vars.Count);
@@ -110,7 +109,10 @@ public sealed class ReadViewTests : IDisposable
         Apply(Make.State("n1", "ready", "unreachable"));
         Apply(Make.State("n1", "unreachable", "dead"));
         var node = store.Read().State.Nodes.Find("n1")!;
-        Assert.Equal([NodeState.Dead, NodeState.Unreachable, NodeState.Ready], store.Read().NodeHistory(node.Id).Select(step => step.To));
+        Assert.Equal(
+            [NodeState.Dead, NodeState.Unreachable, NodeState.Ready],
+            store.Read().NodeHistory(node.Id).Select(step => step.To)
+        );
         Assert.False(store.Read().IsRevoked("c001"));
         Apply(Make.Dismiss("n1"));
         Assert.True(store.Read().IsRevoked("C001"));
@@ -119,7 +121,9 @@ public sealed class ReadViewTests : IDisposable
     [Fact]
     public void A_node_sees_its_groups_variables_even_before_it_joins()
     {
-        Apply(Make.Envelope(envelope => envelope.CommissionNode = new Pryv.Internal.V1.CommissionNode { Name = "n9", Group = "db" }));
+        Apply(
+            Make.Envelope(envelope => envelope.CommissionNode = new Pryv.Internal.V1.CommissionNode { Name = "n9", Group = "db" })
+        );
         Set("group/db", "port", "5432");
         Assert.Equal("5432", store.Read().Resolve("n9", "core").Single().Winner.Json);
     }
@@ -127,14 +131,19 @@ public sealed class ReadViewTests : IDisposable
     [Fact]
     public async Task Many_read_while_one_writes()
     {
-        var readers = Enumerable.Range(0, 12).Select(_ => Task.Run(() =>
-        {
-            while (store.Applied < new LogIndex(200))
-            {
-                var view = store.Read();
-                Assert.Equal(view.Position.Index, view.NewestEvents("", 1).Events[0].Position.Index);
-            }
-        })).ToArray();
+        var readers = Enumerable
+            .Range(0, 12)
+            .Select(_ =>
+                Task.Run(() =>
+                {
+                    while (store.Applied < new LogIndex(200))
+                    {
+                        var view = store.Read();
+                        Assert.Equal(view.Position.Index, view.NewestEvents("", 1).Events[0].Position.Index);
+                    }
+                })
+            )
+            .ToArray();
         for (var i = 2; i <= 200; i++)
         {
             Set("cluster", "k", "1");

@@ -24,7 +24,16 @@ public sealed class SnapshotTests : IDisposable
     {
         using var store = Filled(source, 50);
         var info = store.SaveSnapshot(target.File("s.db"), CancellationToken.None);
-        Assert.Equal(info with { Configuration = default }, StateStore.InspectSnapshot(target.File("s.db")) with { Configuration = default });
+        Assert.Equal(
+            info with
+            {
+                Configuration = default,
+            },
+            StateStore.InspectSnapshot(target.File("s.db")) with
+            {
+                Configuration = default,
+            }
+        );
         Assert.Equal((store.Position, "demo", store.Digest.Hex), (info.Position, info.ClusterName, info.Digest));
         Assert.Equal(store.Configuration.ToArray(), info.Configuration.ToArray());
         Assert.Equal(["s.db"], Directory.GetFiles(target.Path).Select(Path.GetFileName));
@@ -48,7 +57,10 @@ public sealed class SnapshotTests : IDisposable
         for (var i = 0; i < 4; i++)
         {
             store.SaveSnapshot(target.File("s.db"), CancellationToken.None);
-            Assert.Equal(StateStore.InspectSnapshot(target.File("s.db")).Digest, StateStore.VerifySnapshot(target.File("s.db")).Digest);
+            Assert.Equal(
+                StateStore.InspectSnapshot(target.File("s.db")).Digest,
+                StateStore.VerifySnapshot(target.File("s.db")).Digest
+            );
         }
 
         stop.Cancel();
@@ -72,7 +84,10 @@ public sealed class SnapshotTests : IDisposable
         var next = Make.Entry(201, Make.Set("cluster", "k", "1"));
         Assert.Equal(store.ApplyBatch([next]).Replies, other.ApplyBatch([next]).Replies);
         Assert.Equal(store.Digest, other.RecomputeDigest());
-        Assert.Equal(["CURRENT", "state-200.db", "state-200.db-shm", "state-200.db-wal"], Directory.GetFiles(target.Path).Select(Path.GetFileName).Order());
+        Assert.Equal(
+            ["CURRENT", "state-200.db", "state-200.db-shm", "state-200.db-wal"],
+            Directory.GetFiles(target.Path).Select(Path.GetFileName).Order()
+        );
     }
 
     [Fact]
@@ -132,7 +147,10 @@ public sealed class SnapshotTests : IDisposable
         var observed = -1;
         var options = new StoreOptions { MaxWriteDelay = TimeSpan.FromDays(1), AfterStep = CountHistory };
         using var other = StateStore.Open(target.Path, options);
-        other.ApplyBatch([Make.Entry(1, Make.Bootstrap()), .. Enumerable.Range(2, 3).Select(index => Make.Entry(index, Make.Set("cluster", "k", $"{index}")))]);
+        other.ApplyBatch([
+            Make.Entry(1, Make.Bootstrap()),
+            .. Enumerable.Range(2, 3).Select(index => Make.Entry(index, Make.Set("cluster", "k", $"{index}"))),
+        ]);
         view = other.Read();
         other.InstallSnapshot(target.File("received"));
         Assert.Equal(3, observed);

@@ -54,7 +54,8 @@ public sealed class StateStoreTests : IDisposable
         var digest = store.Digest.Hex;
         var result = store.ApplyBatch([
             new Entry(new LogIndex(2), new Term(2), EntryKind.Noop, default),
-            new Entry(new LogIndex(3), new Term(2), EntryKind.Configuration, new byte[] { 1, 2, 3 })]);
+            new Entry(new LogIndex(3), new Term(2), EntryKind.Configuration, new byte[] { 1, 2, 3 }),
+        ]);
 
         Assert.Equal([null, null], result.Replies);
         Assert.Equal(new StateDigest(new LogIndex(3), digest), store.Digest);
@@ -98,7 +99,10 @@ public sealed class StateStoreTests : IDisposable
         File.Copy(folder.File("state-0.db"), folder.File("state-7.db"));
         File.WriteAllText(folder.File("state-7.db-wal"), "");
         using var store = StateStore.Open(folder.Path);
-        Assert.Equal((true, false, false), (copies.TrueForAll(File.Exists), File.Exists(folder.File("state-7.db")), File.Exists(folder.File("state-7.db-wal"))));
+        Assert.Equal(
+            (true, false, false),
+            (copies.TrueForAll(File.Exists), File.Exists(folder.File("state-7.db")), File.Exists(folder.File("state-7.db-wal")))
+        );
     }
 
     [Fact]
@@ -116,7 +120,11 @@ public sealed class StateStoreTests : IDisposable
         var newer = Make.Set("cluster", "b", "2");
         newer.Version = CommandVersions.Known + 1;
         var result = store.ApplyBatch([
-            Make.Entry(1, Make.Bootstrap()), Make.Entry(2, Make.Set("cluster", "a", "1")), Make.Entry(3, newer), Make.Entry(4, Make.Set("cluster", "c", "3"))]);
+            Make.Entry(1, Make.Bootstrap()),
+            Make.Entry(2, Make.Set("cluster", "a", "1")),
+            Make.Entry(3, newer),
+            Make.Entry(4, Make.Set("cluster", "c", "3")),
+        ]);
 
         Assert.Equal(2, result.Replies.Count);
         Assert.Equal(new NewerCommand(new LogIndex(3), CommandVersions.Known + 1), result.Stopped);
@@ -133,13 +141,18 @@ public sealed class StateStoreTests : IDisposable
             store.ApplyBatch([Make.Entry(1, Make.Bootstrap())]);
         }
 
-        using (var database = new SqliteConnection($"Data Source={Directory.GetFiles(folder.Path, "state-*.db").Single()};Pooling=False"))
+        using (
+            var database = new SqliteConnection(
+                $"Data Source={Directory.GetFiles(folder.Path, "state-*.db").Single()};Pooling=False"
+            )
+        )
         {
             database.Open();
             using var newer = database.CreateCommand();
             newer.CommandText = $$"""
                 UPDATE cluster SET value = json_set(value, '$.cluster_version', {{CommandVersions.Known + 1}});
-                UPDATE nodes SET value = json_set(value, '$.command_version', {{CommandVersions.Known + 1}}, '$.version', '9.9.9');
+                UPDATE nodes SET value = json_set(value, '$.command_version', {{CommandVersions.Known
+                    + 1}}, '$.version', '9.9.9');
                 INSERT INTO components VALUES ('core', '{"what":"a later release writes"}')
                 """;
             newer.ExecuteNonQuery();

@@ -21,12 +21,34 @@ public sealed class StoredUsersTests : IDisposable
         using var store = StateStore.Open(_folder.Path);
         var (users, index) = (new StoredUsers(store), 0L);
         Apply(Make.Bootstrap());
-        Apply(Make.Envelope(envelope => envelope.ReportNode = new ReportNode { NodeId = store.Read().State.Nodes.Active.Single().Id.Value, Address = "10.0.0.1:7411", CommandVersion = CommandVersions.Known }));
-        Apply(Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Known }));
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.ReportNode = new ReportNode
+                {
+                    NodeId = store.Read().State.Nodes.Active.Single().Id.Value,
+                    Address = "10.0.0.1:7411",
+                    CommandVersion = CommandVersions.Known,
+                }
+            )
+        );
+        Apply(
+            Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Known })
+        );
         Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 2)));
         foreach (var name in new[] { "zoe", "ana", "~" })
         {
-            Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = name, Home = 0 } } }));
+            Apply(
+                Make.Envelope(envelope =>
+                    envelope.AddUsers = new AddUsers
+                    {
+                        Component = "core",
+                        Users =
+                        {
+                            new UserRecord { Name = name, Home = 0 },
+                        },
+                    }
+                )
+            );
             Apply(Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Component = "core", Keys = { name } }));
         }
 

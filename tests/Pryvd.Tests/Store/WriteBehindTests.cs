@@ -37,7 +37,7 @@ public sealed class WriteBehindTests : IDisposable
             },
         };
         using var store = StateStore.Open(folder.Path, options);
-        for (var done = 0; done < log.Count;)
+        for (var done = 0; done < log.Count; )
         {
             var count = Math.Min(random.Next(1, 40), log.Count - done);
             store.ApplyBatch(log.GetRange(done, count));
@@ -83,7 +83,10 @@ public sealed class WriteBehindTests : IDisposable
         var written = 0;
         using var store = Filled(Slow with { AfterWrite = _ => written++ });
         var view = store.Read();
-        Assert.Equal(["3", "2"], Enumerable.Reverse(view.EventsAfter(EventPosition.Zero, "var/", 10).Events).Take(2).Select(item => item.New));
+        Assert.Equal(
+            ["3", "2"],
+            Enumerable.Reverse(view.EventsAfter(EventPosition.Zero, "var/", 10).Events).Take(2).Select(item => item.New)
+        );
         Assert.Equal(["2", "3"], view.NewestEvents("var/", 2).Events.Select(item => item.New));
         Assert.Equal(5, view.EventsAfter(EventPosition.Zero, "", 10).Events.Count);
         Assert.Equal(0, written);
@@ -106,7 +109,9 @@ public sealed class WriteBehindTests : IDisposable
             }
 
             var view = store.Read();
-            collected.AddRange(view.EventsAfter(collected.Count == 0 ? EventPosition.Zero : collected[^1].Position, "", index % 3).Events);
+            collected.AddRange(
+                view.EventsAfter(collected.Count == 0 ? EventPosition.Zero : collected[^1].Position, "", index % 3).Events
+            );
             Assert.Equal(index + 1, view.NewestEvents("", 1_000).Events.Count);
         }
 
@@ -123,7 +128,10 @@ public sealed class WriteBehindTests : IDisposable
         var first = store.Read().EventsAfter(EventPosition.Zero, "", 1);
         store.Flush();
         store.ApplyBatch([Make.Entry(2, Make.Set("cluster", "k", "1"))]);
-        Assert.Equal(["1:1:2", "1:2:1"], store.Read().EventsAfter(first.Next, "", 10).Events.Select(item => item.Position.ToString()));
+        Assert.Equal(
+            ["1:1:2", "1:2:1"],
+            store.Read().EventsAfter(first.Next, "", 10).Events.Select(item => item.Position.ToString())
+        );
     }
 
     [Theory]
@@ -194,7 +202,13 @@ public sealed class WriteBehindTests : IDisposable
     public void Rows_do_not_wait_for_ever()
     {
         using var committed = new ManualResetEventSlim();
-        using var store = Filled(new StoreOptions { MaxWriteDelay = TimeSpan.FromMilliseconds(1), AfterWrite = step => SignalOnCommit(committed, step) });
+        using var store = Filled(
+            new StoreOptions
+            {
+                MaxWriteDelay = TimeSpan.FromMilliseconds(1),
+                AfterWrite = step => SignalOnCommit(committed, step),
+            }
+        );
         Assert.True(committed.Wait(Deadline));
     }
 
@@ -202,7 +216,13 @@ public sealed class WriteBehindTests : IDisposable
     public void Rows_do_not_wait_for_others_when_none_come()
     {
         using var committed = new ManualResetEventSlim();
-        using var store = Filled(new StoreOptions { MaxWriteDelay = Deadline + TimeSpan.FromSeconds(1), AfterWrite = step => SignalOnCommit(committed, step) });
+        using var store = Filled(
+            new StoreOptions
+            {
+                MaxWriteDelay = Deadline + TimeSpan.FromSeconds(1),
+                AfterWrite = step => SignalOnCommit(committed, step),
+            }
+        );
         Assert.True(committed.Wait(Deadline));
     }
 
@@ -211,7 +231,16 @@ public sealed class WriteBehindTests : IDisposable
     {
         using var started = new ManualResetEventSlim();
         using var written = new ManualResetEventSlim();
-        var pending = new WriteBehind(LogIndex.Zero, Slow, _ => { started.Set(); return written.Wait(Deadline); }, failure => throw failure);
+        var pending = new WriteBehind(
+            LogIndex.Zero,
+            Slow,
+            _ =>
+            {
+                started.Set();
+                return written.Wait(Deadline);
+            },
+            failure => throw failure
+        );
         pending.Add(null, At(1));
         var inProgress = Task.Run(() => pending.Flush(waitIfDiskFull: true));
         Assert.True(started.Wait(Deadline));
@@ -231,7 +260,9 @@ public sealed class WriteBehindTests : IDisposable
     public async Task Rows_wait_while_the_disk_is_full_and_are_written_when_space_is_freed()
     {
         var (isFull, written) = (true, new List<long>());
-        using var pending = new WriteBehind(LogIndex.Zero, new StoreOptions { MaxPendingBytes = 1 }, Write, failure => throw failure);
+        using var pending = new WriteBehind(LogIndex.Zero, new StoreOptions { MaxPendingBytes = 1 }, Write, failure =>
+            throw failure
+        );
         pending.Add(null, At(1));
         await Task.Run(() => Assert.Throws<TimeoutException>(() => pending.Flush(waitIfDiskFull: false))).WaitAsync(Deadline);
         Assert.False(pending.TryFlush());
@@ -253,7 +284,12 @@ public sealed class WriteBehindTests : IDisposable
     [Fact]
     public async Task A_node_stops_although_its_disk_is_full()
     {
-        var pending = new WriteBehind(LogIndex.Zero, new StoreOptions { MaxPendingBytes = 1 }, _ => false, failure => throw failure);
+        var pending = new WriteBehind(
+            LogIndex.Zero,
+            new StoreOptions { MaxPendingBytes = 1 },
+            _ => false,
+            failure => throw failure
+        );
         pending.Add(null, At(1));
         await Task.Run(() => Assert.Throws<TimeoutException>(() => pending.Flush(waitIfDiskFull: false))).WaitAsync(Deadline);
         var applying = Task.Run(() => Enumerable.Range(2, 5).ToList().ForEach(index => pending.Add(null, At(index))));
@@ -262,7 +298,11 @@ public sealed class WriteBehindTests : IDisposable
         await Task.Run(pending.Dispose).WaitAsync(Deadline);
     }
 
-    private static StoreProgress At(int index) => StoreProgress.None with { Position = new LogPosition(new LogIndex(index), new Term(1)) };
+    private static StoreProgress At(int index) =>
+        StoreProgress.None with
+        {
+            Position = new LogPosition(new LogIndex(index), new Term(1)),
+        };
 
     private static void SignalOnCommit(ManualResetEventSlim committed, WriteStep step)
     {
@@ -291,7 +331,10 @@ public sealed class WriteBehindTests : IDisposable
     private StateStore Filled(StoreOptions options)
     {
         var store = StateStore.Open(folder.Path, options);
-        store.ApplyBatch([Make.Entry(1, Make.Bootstrap()), .. Enumerable.Range(2, 3).Select(index => Make.Entry(index, Make.Set("cluster", "k", $"{index - 1}")))]);
+        store.ApplyBatch([
+            Make.Entry(1, Make.Bootstrap()),
+            .. Enumerable.Range(2, 3).Select(index => Make.Entry(index, Make.Set("cluster", "k", $"{index - 1}"))),
+        ]);
         return store;
     }
 }

@@ -17,15 +17,25 @@ public sealed partial class DashboardTests(WebNode web) : IClassFixture<WebNode>
         Assert.Contains("list.js", files.Keys);
         Assert.All(files.Values, text => Assert.DoesNotMatch(ExternalReference(), text));
         using var page = await web.Port.GetAsync("");
-        Assert.Contains("default-src 'none'; script-src 'self'", Assert.Single(page.Headers.GetValues("Content-Security-Policy")), StringComparison.Ordinal);
-        using var known = new HttpRequestMessage(HttpMethod.Get, "") { Headers = { { "If-None-Match", page.Headers.ETag!.Tag } } };
+        Assert.Contains(
+            "default-src 'none'; script-src 'self'",
+            Assert.Single(page.Headers.GetValues("Content-Security-Policy")),
+            StringComparison.Ordinal
+        );
+        using var known = new HttpRequestMessage(HttpMethod.Get, "")
+        {
+            Headers = { { "If-None-Match", page.Headers.ETag!.Tag } },
+        };
         Assert.Equal(System.Net.HttpStatusCode.NotModified, (await web.Port.SendAsync(known)).StatusCode);
     }
 
     [Fact]
     public async Task Every_API_call_of_the_page_is_read_only_and_has_valid_parameters()
     {
-        var methods = JsonDocument.Parse(await web.Port.GetStringAsync("v1")).RootElement.GetProperty("methods").EnumerateArray()
+        var methods = JsonDocument
+            .Parse(await web.Port.GetStringAsync("v1"))
+            .RootElement.GetProperty("methods")
+            .EnumerateArray()
             .ToDictionary(method => method.GetProperty("path").GetString()!["/v1/".Length..]);
 
         var calls = (await FilesAsync()).Values.SelectMany(text => Calls().Matches(text)).ToList();
@@ -37,7 +47,14 @@ public sealed partial class DashboardTests(WebNode web) : IClassFixture<WebNode>
             var method = methods[call.Groups["method"].Value];
             var takes = method.GetProperty("takes").EnumerateArray().Select(name => name.GetString()!).ToHashSet();
             Assert.False(method.GetProperty("changes").GetBoolean());
-            Assert.Subset(takes, call.Groups["query"].Value.Split(',').Select(part => Key().Match(part).Groups[1].Value).Where(key => key.Length > 0).ToHashSet());
+            Assert.Subset(
+                takes,
+                call.Groups["query"]
+                    .Value.Split(',')
+                    .Select(part => Key().Match(part).Groups[1].Value)
+                    .Where(key => key.Length > 0)
+                    .ToHashSet()
+            );
             Assert.True(!call.Value.Contains("STALE", StringComparison.Ordinal) || takes.Contains("mode.stale"), call.Value);
         }
     }

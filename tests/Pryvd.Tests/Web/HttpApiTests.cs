@@ -16,9 +16,17 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         var written = await PostAsync("Vars/SetVars", """{"vars":[{"key":"side","json":"1"}]}""");
         Assert.Equal(HttpStatusCode.OK, written.StatusCode);
 
-        Assert.Equal("1", (await web.Node.Vars.GetVarAsync(new Pryv.V1.GetVarRequest { Key = "side" }, TestCalls.WithDeadline)).Var.Json);
-        Assert.Equal("1", (await GetAsync(web.Socket, "Vars/GetVar?key=side")).GetProperty("var").GetProperty("json").GetString());
-        Assert.Contains(web.Node.Log.InCategory(LogCategory.Audit), line => line.Contains("var/cluster/side by uid " + Libc.EffectiveUser(), StringComparison.Ordinal));
+        Assert.Equal(
+            "1",
+            (await web.Node.Vars.GetVarAsync(new Pryv.V1.GetVarRequest { Key = "side" }, TestCalls.WithDeadline)).Var.Json
+        );
+        Assert.Equal(
+            "1",
+            (await GetAsync(web.Socket, "Vars/GetVar?key=side")).GetProperty("var").GetProperty("json").GetString()
+        );
+        Assert.Contains(web.Node.Log.InCategory(LogCategory.Audit), line =>
+            line.Contains("var/cluster/side by uid " + Libc.EffectiveUser(), StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -29,7 +37,11 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         Assert.Contains("open sesame", await web.Socket.GetStringAsync("v1/Vars/ListVars?reveal=true"), StringComparison.Ordinal);
         Assert.DoesNotContain("open sesame", await web.Port.GetStringAsync("v1/Vars/ListVars"), StringComparison.Ordinal);
         await RefusedAsync(HttpStatusCode.Forbidden, "local socket", web.Port.GetAsync("v1/Vars/ListVars?reveal=true"));
-        await RefusedAsync(HttpStatusCode.Forbidden, "local socket", web.Port.PostAsync("v1/Vars/SetVars", new StringContent("{}")));
+        await RefusedAsync(
+            HttpStatusCode.Forbidden,
+            "local socket",
+            web.Port.PostAsync("v1/Vars/SetVars", new StringContent("{}"))
+        );
         await RefusedAsync(HttpStatusCode.MethodNotAllowed, "called with POST", web.Port.GetAsync("v1/Snapshots/SaveSnapshot"));
     }
 
@@ -62,7 +74,11 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     public async Task An_oversized_body_is_refused_and_not_logged_as_an_internal_error()
     {
         // Uses Expect: 100-continue, because otherwise the server may close the connection while the client is still sending.
-        using var request = new HttpRequestMessage(HttpMethod.Post, "v1/Vars/SetVars") { Content = new StringContent(new string(' ', (8 << 20) + 1)), Headers = { ExpectContinue = true } };
+        using var request = new HttpRequestMessage(HttpMethod.Post, "v1/Vars/SetVars")
+        {
+            Content = new StringContent(new string(' ', (8 << 20) + 1)),
+            Headers = { ExpectContinue = true },
+        };
         await RefusedAsync(HttpStatusCode.BadRequest, "The request cannot be read", web.Socket.SendAsync(request));
         Assert.DoesNotContain(web.Node.Log.Lines, line => line.Contains("BadHttpRequestException", StringComparison.Ordinal));
     }
@@ -79,7 +95,10 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     {
         foreach (var client in new[] { web.Socket, web.Port })
         {
-            using var request = new HttpRequestMessage(HttpMethod.Get, "v1/Cluster/GetStatus") { Headers = { { header, value } } };
+            using var request = new HttpRequestMessage(HttpMethod.Get, "v1/Cluster/GetStatus")
+            {
+                Headers = { { header, value } },
+            };
             await RefusedAsync(HttpStatusCode.Forbidden, "PERMISSION_DENIED", client.SendAsync(request));
         }
     }
@@ -89,7 +108,12 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, "v1/Cluster/GetStatus")
         {
-            Headers = { { "Host", "localhost:8080" }, { "Origin", "http://localhost:8080" }, { "Sec-Fetch-Site", "same-origin" } },
+            Headers =
+            {
+                { "Host", "localhost:8080" },
+                { "Origin", "http://localhost:8080" },
+                { "Sec-Fetch-Site", "same-origin" },
+            },
         };
 
         Assert.Equal(HttpStatusCode.OK, (await web.Port.SendAsync(request)).StatusCode);
@@ -107,13 +131,19 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         var last = lines.ReadLineAsync();
         await own.DisposeAsync();
 
-        Assert.Equal("UNAVAILABLE", Parse(await last.WaitAsync(Within.DefaultTimeout)).GetProperty("error").GetProperty("code").GetString());
+        Assert.Equal(
+            "UNAVAILABLE",
+            Parse(await last.WaitAsync(Within.DefaultTimeout)).GetProperty("error").GetProperty("code").GetString()
+        );
     }
 
     [Fact]
     public async Task An_idle_stream_sends_keep_alive_lines_on_request()
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, "v1/Events/WatchEvents?subject=var/") { Headers = { { "Pryvd-Pulse", "1" } } };
+        using var request = new HttpRequestMessage(HttpMethod.Get, "v1/Events/WatchEvents?subject=var/")
+        {
+            Headers = { { "Pryvd-Pulse", "1" } },
+        };
         using var reply = await web.Port.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         using var lines = new StreamReader(await reply.Content.ReadAsStreamAsync());
 
@@ -121,9 +151,7 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         await web.Node.Vars.SetVarsAsync(TestCalls.Set("", "pulse", "1"), TestCalls.WithDeadline);
 
         string? line;
-        while ((line = await lines.ReadLineAsync().WaitAsync(Within.DefaultTimeout)) == "")
-        {
-        }
+        while ((line = await lines.ReadLineAsync().WaitAsync(Within.DefaultTimeout)) == "") { }
 
         Assert.Equal("var/cluster/pulse", Parse(line).GetProperty("subject").GetString());
     }
@@ -142,7 +170,11 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         await using var slow = await own.ConnectAsync();
         await slow.WriteAsync(Encoding.ASCII.GetBytes("GET /v1/Vars/WatchVars HTTP/1.1\r\nHost: localhost\r\n\r\n"));
         await slow.ReadExactlyAsync(new byte[1]);
-        await RefusedAsync(HttpStatusCode.TooManyRequests, "already serves 1 watches", own.Socket.GetAsync("v1/Events/WatchEvents"));
+        await RefusedAsync(
+            HttpStatusCode.TooManyRequests,
+            "already serves 1 watches",
+            own.Socket.GetAsync("v1/Events/WatchEvents")
+        );
 
         await Within.UntilAsync(async () =>
         {
@@ -161,8 +193,12 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         Assert.Empty(read.Diagnostic!.Errors);
         Assert.Empty(read.Diagnostic.Warnings);
         Assert.Equal(
-            (await GetAsync(web.Socket, "")).GetProperty("methods").EnumerateArray().Select(method => method.GetProperty("path").GetString()!),
-            read.Document!.Paths.Keys);
+            (await GetAsync(web.Socket, ""))
+                .GetProperty("methods")
+                .EnumerateArray()
+                .Select(method => method.GetProperty("path").GetString()!),
+            read.Document!.Paths.Keys
+        );
         Assert.Equal(text, await web.Socket.GetStringAsync("openapi.json"));
         var nodes = read.Document.Components!.Schemas!["ListNodesReply"].Properties!["nodes"];
         Assert.Contains("address", nodes.Items!.Properties!.Keys);
@@ -177,9 +213,11 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         Assert.NotEmpty(Parse(text).GetProperty("error").GetProperty("message").GetString()!);
     }
 
-    private static async Task<JsonElement> GetAsync(HttpClient client, string call) => Parse(await client.GetStringAsync("v1/" + call));
+    private static async Task<JsonElement> GetAsync(HttpClient client, string call) =>
+        Parse(await client.GetStringAsync("v1/" + call));
 
     private static JsonElement Parse(string? json) => JsonDocument.Parse(json!).RootElement;
 
-    private Task<HttpResponseMessage> PostAsync(string method, string body) => web.Socket.PostAsync("v1/" + method, new StringContent(body));
+    private Task<HttpResponseMessage> PostAsync(string method, string body) =>
+        web.Socket.PostAsync("v1/" + method, new StringContent(body));
 }

@@ -26,7 +26,10 @@ public sealed class RemoteAccessTests : IDisposable
     public RemoteAccessTests()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var certificate = new CertificateRequest("CN=n1.example", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        using var certificate = new CertificateRequest("CN=n1.example", key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UtcNow.AddDays(-1),
+            DateTimeOffset.UtcNow.AddDays(1)
+        );
         WriteFile("c.pem", certificate.ExportCertificatePem() + "\n" + key.ExportPkcs8PrivateKeyPem());
         WriteFile("tokens", $"# comment\nprometheus read {Token}\ndeploy  operate\t{Operator}\n");
     }
@@ -40,9 +43,20 @@ public sealed class RemoteAccessTests : IDisposable
         using var client = ClientOf(node);
 
         Assert.Equal(HttpStatusCode.OK, await SendAsync(client, "metrics", new("Bearer", Token)));
-        Assert.Equal(HttpStatusCode.OK, await SendAsync(client, "", new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"me:{Token}"))), host: "n1.example"));
+        Assert.Equal(
+            HttpStatusCode.OK,
+            await SendAsync(
+                client,
+                "",
+                new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"me:{Token}"))),
+                host: "n1.example"
+            )
+        );
         Assert.Equal(HttpStatusCode.Forbidden, await SendAsync(client, "v1/Vars/SetVars", new("Bearer", Token), HttpMethod.Post));
-        Assert.Equal(HttpStatusCode.Forbidden, await SendAsync(client, "metrics", new("Bearer", Token), origin: "https://evil.example"));
+        Assert.Equal(
+            HttpStatusCode.Forbidden,
+            await SendAsync(client, "metrics", new("Bearer", Token), origin: "https://evil.example")
+        );
         foreach (var path in new[] { "", "metrics", "v1/Nodes/ListNodes", "nothing" })
         {
             Assert.Equal(HttpStatusCode.Unauthorized, await SendAsync(client, path, null));
@@ -58,10 +72,25 @@ public sealed class RemoteAccessTests : IDisposable
     [Fact]
     public void World_readable_files_and_invalid_token_files_are_refused()
     {
-        foreach (var line in new[] { "me read short", Token, $"me rule {Token}", $"me {Token}", $"read {Token}", $"me read {Token} more", $"m/e read {Token}" })
+        foreach (
+            var line in new[]
+            {
+                "me read short",
+                Token,
+                $"me rule {Token}",
+                $"me {Token}",
+                $"read {Token}",
+                $"me read {Token} more",
+                $"m/e read {Token}",
+            }
+        )
         {
             WriteFile("tokens", $"# mine\n\n{line}\n");
-            Assert.Contains($"Line 3 of {_folder.In("tokens")} is invalid. Each line has a name, 'read' or 'operate', and a token of at least 20 characters", StartupError(), StringComparison.Ordinal);
+            Assert.Contains(
+                $"Line 3 of {_folder.In("tokens")} is invalid. Each line has a name, 'read' or 'operate', and a token of at least 20 characters",
+                StartupError(),
+                StringComparison.Ordinal
+            );
             Assert.DoesNotContain(Token, StartupError(), StringComparison.Ordinal);
         }
 
@@ -99,10 +128,23 @@ public sealed class RemoteAccessTests : IDisposable
         using var other = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         (string Name, string? Text, UnixFileMode Mode)[] cases =
         [
-            ("c.pem", null, OwnerOnly), ("c.pem", "", OwnerOnly), ("c.pem", "nothing", OwnerOnly), ("c.pem", pem[..pem.IndexOf("-----BEGIN PRIVATE", StringComparison.Ordinal)], OwnerOnly),
-            ("c.pem", pem[..pem.IndexOf("-----BEGIN PRIVATE", StringComparison.Ordinal)] + other.ExportPkcs8PrivateKeyPem(), OwnerOnly), ("c.pem", pem, OwnerOnly | UnixFileMode.OtherRead),
-            ("c.pem", new string('x', 2_000_000), OwnerOnly), ("tokens", null, OwnerOnly), ("tokens", "", OwnerOnly), ("tokens", "me read short", OwnerOnly),
-            ("tokens", $"a read {Token}\nb operate {Token}", OwnerOnly), ("tokens", tokens, OwnerOnly | UnixFileMode.OtherRead), ("tokens", new string('x', 2_000_000), OwnerOnly),
+            ("c.pem", null, OwnerOnly),
+            ("c.pem", "", OwnerOnly),
+            ("c.pem", "nothing", OwnerOnly),
+            ("c.pem", pem[..pem.IndexOf("-----BEGIN PRIVATE", StringComparison.Ordinal)], OwnerOnly),
+            (
+                "c.pem",
+                pem[..pem.IndexOf("-----BEGIN PRIVATE", StringComparison.Ordinal)] + other.ExportPkcs8PrivateKeyPem(),
+                OwnerOnly
+            ),
+            ("c.pem", pem, OwnerOnly | UnixFileMode.OtherRead),
+            ("c.pem", new string('x', 2_000_000), OwnerOnly),
+            ("tokens", null, OwnerOnly),
+            ("tokens", "", OwnerOnly),
+            ("tokens", "me read short", OwnerOnly),
+            ("tokens", $"a read {Token}\nb operate {Token}", OwnerOnly),
+            ("tokens", tokens, OwnerOnly | UnixFileMode.OtherRead),
+            ("tokens", new string('x', 2_000_000), OwnerOnly),
         ];
         foreach (var (name, text, mode) in cases)
         {
@@ -132,14 +174,31 @@ public sealed class RemoteAccessTests : IDisposable
         using var client = ClientOf(node);
 
         Assert.Contains("The token of prometheus is read-only", await RefusedAsync(Token), StringComparison.Ordinal);
-        Assert.Contains(node.Log.InCategory(LogCategory.Security), line => line.Contains("SetVars was refused to prometheus at 127.0.0.1", StringComparison.Ordinal));
-        Assert.Contains("pages of other sites", await RefusedAsync(Operator, ("Origin", "https://evil.example")), StringComparison.Ordinal);
-        Assert.Contains("pages of other sites", await RefusedAsync(Operator, ("Sec-Fetch-Site", "cross-site")), StringComparison.Ordinal);
-        Assert.Contains("needs the header 'Content-Type: application/json'", await RefusedAsync(Operator, ("Content-Type", "text/plain")), StringComparison.Ordinal);
+        Assert.Contains(node.Log.InCategory(LogCategory.Security), line =>
+            line.Contains("SetVars was refused to prometheus at 127.0.0.1", StringComparison.Ordinal)
+        );
+        Assert.Contains(
+            "pages of other sites",
+            await RefusedAsync(Operator, ("Origin", "https://evil.example")),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "pages of other sites",
+            await RefusedAsync(Operator, ("Sec-Fetch-Site", "cross-site")),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "needs the header 'Content-Type: application/json'",
+            await RefusedAsync(Operator, ("Content-Type", "text/plain")),
+            StringComparison.Ordinal
+        );
 
         using var done = await PostAsync(client, Operator);
         Assert.Equal(HttpStatusCode.OK, done.StatusCode);
-        Assert.Contains(node.Log.InCategory(LogCategory.Audit), line => line.Contains("var/cluster/far by deploy at 127.0.0.1 on n1: OK", StringComparison.Ordinal) && line.Contains("\"Remote\":\"deploy at 127.0.0.1\"", StringComparison.Ordinal));
+        Assert.Contains(node.Log.InCategory(LogCategory.Audit), line =>
+            line.Contains("var/cluster/far by deploy at 127.0.0.1 on n1: OK", StringComparison.Ordinal)
+            && line.Contains("\"Remote\":\"deploy at 127.0.0.1\"", StringComparison.Ordinal)
+        );
         var events = await node.Events.ListEventsAsync(new Pryv.V1.ListEventsRequest { Limit = 1 }, TestCalls.WithDeadline);
         Assert.Equal("deploy at 127.0.0.1: var set", Assert.Single(events.Events).Cause);
 
@@ -156,23 +215,54 @@ public sealed class RemoteAccessTests : IDisposable
     }
 
     private static HttpClient ClientOf(TestNode node) =>
-        new(new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, certificate, _, _) => certificate!.Subject == "CN=n1.example" }) { BaseAddress = new Uri($"https://{node.Http}/") };
+        new(
+            new HttpClientHandler
+            {
+                ServerCertificateCustomValidationCallback = (_, certificate, _, _) => certificate!.Subject == "CN=n1.example",
+            }
+        )
+        {
+            BaseAddress = new Uri($"https://{node.Http}/"),
+        };
 
-    private static async Task<HttpResponseMessage> PostAsync(HttpClient client, string token, params (string Name, string Value)[] headers)
+    private static async Task<HttpResponseMessage> PostAsync(
+        HttpClient client,
+        string token,
+        params (string Name, string Value)[] headers
+    )
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, "v1/Vars/SetVars") { Headers = { Authorization = new("Bearer", token) }, Content = new StringContent(Write, Encoding.UTF8, "application/json") };
+        using var request = new HttpRequestMessage(HttpMethod.Post, "v1/Vars/SetVars")
+        {
+            Headers = { Authorization = new("Bearer", token) },
+            Content = new StringContent(Write, Encoding.UTF8, "application/json"),
+        };
         foreach (var (name, value) in headers)
         {
-            (name.StartsWith("Content", StringComparison.Ordinal) ? request.Content.Headers : (HttpHeaders)request.Headers).Remove(name);
-            (name.StartsWith("Content", StringComparison.Ordinal) ? request.Content.Headers : (HttpHeaders)request.Headers).Add(name, value);
+            (
+                name.StartsWith("Content", StringComparison.Ordinal) ? request.Content.Headers : (HttpHeaders)request.Headers
+            ).Remove(name);
+            (name.StartsWith("Content", StringComparison.Ordinal) ? request.Content.Headers : (HttpHeaders)request.Headers).Add(
+                name,
+                value
+            );
         }
 
         return await client.SendAsync(request);
     }
 
-    private static async Task<HttpStatusCode> SendAsync(HttpClient client, string path, AuthenticationHeaderValue? token, HttpMethod? method = null, string? host = null, string? origin = null)
+    private static async Task<HttpStatusCode> SendAsync(
+        HttpClient client,
+        string path,
+        AuthenticationHeaderValue? token,
+        HttpMethod? method = null,
+        string? host = null,
+        string? origin = null
+    )
     {
-        using var request = new HttpRequestMessage(method ?? HttpMethod.Get, path) { Headers = { Authorization = token, Host = host } };
+        using var request = new HttpRequestMessage(method ?? HttpMethod.Get, path)
+        {
+            Headers = { Authorization = token, Host = host },
+        };
         if (origin is not null)
         {
             request.Headers.Add("Origin", origin);
@@ -196,5 +286,10 @@ public sealed class RemoteAccessTests : IDisposable
         File.SetUnixFileMode(_folder.In(name), OwnerOnly);
     }
 
-    private DaemonOptions Options() => OptionsValidator.Validate(new Dictionary<string, Setting>(), [], "n1").Options! with { HttpCertificate = _folder.In("c.pem"), HttpTokenFile = _folder.In("tokens") };
+    private DaemonOptions Options() =>
+        OptionsValidator.Validate(new Dictionary<string, Setting>(), [], "n1").Options! with
+        {
+            HttpCertificate = _folder.In("c.pem"),
+            HttpTokenFile = _folder.In("tokens"),
+        };
 }

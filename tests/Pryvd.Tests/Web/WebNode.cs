@@ -18,7 +18,10 @@ public sealed class WebNode : IAsyncLifetime
     public async Task InitializeAsync()
     {
         Node = await TestNode.InitAsync(Limits, withPort: true);
-        Socket = new HttpClient(new SocketsHttpHandler { ConnectCallback = async (_, cancel) => await ConnectAsync(cancel) }) { BaseAddress = new Uri("http://localhost/") };
+        Socket = new HttpClient(new SocketsHttpHandler { ConnectCallback = async (_, cancel) => await ConnectAsync(cancel) })
+        {
+            BaseAddress = new Uri("http://localhost/"),
+        };
         Port = new HttpClient { BaseAddress = new Uri($"http://{Node.Http}/") };
     }
 

@@ -43,18 +43,23 @@ public sealed class ClusterChecks
     {
         var replica = machine.Process!.Replica;
         var core = replica.Core;
-        _trace.AddToFingerprint((ulong)((core.Term.Value << 40) ^ (core.Commit.Value << 20) ^ core.LastIndex.Value ^ ((long)machine.Number << 60)));
+        _trace.AddToFingerprint(
+            (ulong)((core.Term.Value << 40) ^ (core.Commit.Value << 20) ^ core.LastIndex.Value ^ ((long)machine.Number << 60))
+        );
         var before = _memory.Stepped(machine, core);
-        SimulationException.Require(replica.Applied <= core.Commit, $"{machine.Name} has applied {replica.Applied}, committed is {core.Commit}");
+        SimulationException.Require(
+            replica.Applied <= core.Commit,
+            $"{machine.Name} has applied {replica.Applied}, committed is {core.Commit}"
+        );
         var hasCommitted = core.Commit > before && Ledger.Commit(machine, core, before);
         _durability.Stepped(machine, core, hasCommitted);
         if (hasCommitted && core.Role == RaftRole.Leader)
         {
             SimulationException.Require(
                 core.TermAt(core.Commit) == core.Term,
-                $"{machine.Name} leads term {core.Term} and commits {core.Commit} of an earlier one by counting (Raft, section 5.4.2)");
+                $"{machine.Name} leads term {core.Term} and commits {core.Commit} of an earlier one by counting (Raft, section 5.4.2)"
+            );
         }
-
 
         if (core.Role == RaftRole.Leader && _elections.RecordLeader(machine.Member, core.Term))
         {
@@ -70,10 +75,17 @@ public sealed class ClusterChecks
     {
         switch (message)
         {
-            case Message.Vote m: ElectionCheck.CheckVoteRequest(machine, machine.Process!.Core, m); break;
-            case Message.VoteReply m: _elections.CheckVote(machine, m); break;
-            case Message.AppendReply m: DurabilityCheck.Acknowledged(machine, machine.Process!.Core, m); break;
-            default: break;
+            case Message.Vote m:
+                ElectionCheck.CheckVoteRequest(machine, machine.Process!.Core, m);
+                break;
+            case Message.VoteReply m:
+                _elections.CheckVote(machine, m);
+                break;
+            case Message.AppendReply m:
+                DurabilityCheck.Acknowledged(machine, machine.Process!.Core, m);
+                break;
+            default:
+                break;
         }
     }
 

@@ -27,8 +27,8 @@ public static class ConvergenceCheck
             return $"{machine.Name} has not committed all that it holds";
         }
 
-        return core.Configuration.Members.Keys
-            .Select(id => FindObstacle(cluster.Machines.FirstOrDefault(m => m.Member == id), machine))
+        return core
+            .Configuration.Members.Keys.Select(id => FindObstacle(cluster.Machines.FirstOrDefault(m => m.Member == id), machine))
             .FirstOrDefault(reason => reason is not null);
     }
 

@@ -33,7 +33,8 @@ public sealed class DurabilityCheck
             var holders = _records.Where(r => r.Value.Contains(position)).Select(r => r.Key).ToHashSet();
             SimulationException.Require(
                 IsQuorum(holders, core.Configuration) || IsQuorum(holders, before),
-                $"acknowledged = durable on a quorum: {machine.Name} commits {Describe.Format(position)}, which is on the disks of [{string.Join(" ", holders)}] of the members {Describe.Format(core.Configuration)}");
+                $"acknowledged = durable on a quorum: {machine.Name} commits {Describe.Format(position)}, which is on the disks of [{string.Join(" ", holders)}] of the members {Describe.Format(core.Configuration)}"
+            );
         }
     }
 
@@ -47,7 +48,8 @@ public sealed class DurabilityCheck
         {
             SimulationException.Require(
                 reply.Index <= machine.Durable.Last,
-                $"durable before visible: {machine.Name} acknowledges {reply.Index}, its disk ends at {machine.Durable.Last}");
+                $"durable before visible: {machine.Name} acknowledges {reply.Index}, its disk ends at {machine.Durable.Last}"
+            );
         }
     }
 
@@ -55,9 +57,11 @@ public sealed class DurabilityCheck
     /// A log that contains a snapshot's last entry must not be discarded, because later entries may have been acknowledged (Raft,
     /// section 7, figure 13, step 6).
     /// </summary>
-    public static void Resetting(Machine machine, LogPosition snapshot) => SimulationException.Require(
-        !machine.Durable.Contains(snapshot) || machine.Durable.Last == snapshot.Index,
-        $"{machine.Name} holds the log up to {machine.Durable.Last} and throws it away for a snapshot of {Describe.Format(snapshot)}");
+    public static void Resetting(Machine machine, LogPosition snapshot) =>
+        SimulationException.Require(
+            !machine.Durable.Contains(snapshot) || machine.Durable.Last == snapshot.Index,
+            $"{machine.Name} holds the log up to {machine.Durable.Last} and throws it away for a snapshot of {Describe.Format(snapshot)}"
+        );
 
     private static bool IsQuorum(HashSet<MemberId> holders, Configuration configuration) =>
         IsMajority(holders, configuration.Members.Values)

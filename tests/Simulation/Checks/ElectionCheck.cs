@@ -16,7 +16,9 @@ public sealed class ElectionCheck
     public bool RecordLeader(MemberId member, Term term)
     {
         SimulationException.Require(
-            !_leaders.TryGetValue(term, out var known) || known == member, $"election safety: {known} and {member} lead term {term}");
+            !_leaders.TryGetValue(term, out var known) || known == member,
+            $"election safety: {known} and {member} lead term {term}"
+        );
         return _leaders.TryAdd(term, member);
     }
 
@@ -29,10 +31,12 @@ public sealed class ElectionCheck
         var durable = machine.Durable.HardState;
         SimulationException.Require(
             durable.Term > request.Term || (durable.Term == request.Term && durable.VotedFor == request.From),
-            $"durable before visible: {machine.Name} asks for votes in term {request.Term}, on its disk is {Describe.Format(durable)}");
+            $"durable before visible: {machine.Name} asks for votes in term {request.Term}, on its disk is {Describe.Format(durable)}"
+        );
         SimulationException.Require(
             core.Role != RaftRole.Candidate || core.Term != request.Term || machine.Durable.Contains(request.Last),
-            $"durable before visible: {machine.Name} asks for votes with a log up to {Describe.Format(request.Last)}, its disk ends at {machine.Durable.Last}");
+            $"durable before visible: {machine.Name} asks for votes with a log up to {Describe.Format(request.Last)}, its disk ends at {machine.Durable.Last}"
+        );
     }
 
     public void CheckVote(Machine machine, Message.VoteReply vote)
@@ -45,10 +49,12 @@ public sealed class ElectionCheck
         var durable = machine.Durable.HardState;
         SimulationException.Require(
             durable.Term > vote.Term || (durable.Term == vote.Term && durable.VotedFor == vote.To),
-            $"durable before visible: {machine.Name} votes for {vote.To} in term {vote.Term}, on its disk is {Describe.Format(durable)}");
+            $"durable before visible: {machine.Name} votes for {vote.To} in term {vote.Term}, on its disk is {Describe.Format(durable)}"
+        );
         SimulationException.Require(
             !_votes.TryGetValue((vote.From, vote.Term), out var known) || known == vote.To,
-            $"election safety: {machine.Name} votes for {known} and for {vote.To} in term {vote.Term}");
+            $"election safety: {machine.Name} votes for {known} and for {vote.To} in term {vote.Term}"
+        );
         _votes[(vote.From, vote.Term)] = vote.To;
     }
 }

@@ -41,7 +41,8 @@ public sealed class Ledger
             var (term, committedIn) = _entries[(int)index.Value - 1];
             SimulationException.Require(
                 committedIn >= core.Term || core.TermAt(index) == term,
-                $"leader completeness: {leader.Name} leads term {core.Term} without entry {index}/{term}, committed in term {committedIn}");
+                $"leader completeness: {leader.Name} leads term {core.Term} without entry {index}/{term}, committed in term {committedIn}"
+            );
         }
     }
 
@@ -51,17 +52,25 @@ public sealed class Ledger
         SimulationException.Require(index <= Last, $"{machine.Name} applies {index}, but only {Last} is committed");
         if (_applied.TryGetValue(index, out var known))
         {
-            SimulationException.Require(known.Command == command, $"state-machine safety: {machine.Name} applies another command at {index}");
-            SimulationException.Require(known.Digest == digest, $"state-machine safety: {machine.Name} has another digest at {index}");
+            SimulationException.Require(
+                known.Command == command,
+                $"state-machine safety: {machine.Name} applies another command at {index}"
+            );
+            SimulationException.Require(
+                known.Digest == digest,
+                $"state-machine safety: {machine.Name} has another digest at {index}"
+            );
         }
 
         _applied[index] = (command, digest);
     }
 
     /// <summary>A state installed from a snapshot must equal the state that other members had at its index.</summary>
-    public void Replace(Machine machine, LogIndex index, ulong digest) => SimulationException.Require(
-        !_applied.TryGetValue(index, out var known) || known.Digest == digest,
-        $"state-machine safety: {machine.Name} installs another digest at {index}");
+    public void Replace(Machine machine, LogIndex index, ulong digest) =>
+        SimulationException.Require(
+            !_applied.TryGetValue(index, out var known) || known.Digest == digest,
+            $"state-machine safety: {machine.Name} installs another digest at {index}"
+        );
 
     private bool Commit(Machine machine, LogIndex index, Term term, Term committedIn)
     {
@@ -69,7 +78,9 @@ public sealed class Ledger
         {
             var known = _entries[(int)index.Value - 1].Term;
             SimulationException.Require(
-                known == term, $"state-machine safety: {machine.Name} commits {index}/{term}, committed before is {index}/{known}");
+                known == term,
+                $"state-machine safety: {machine.Name} commits {index}/{term}, committed before is {index}/{known}"
+            );
             return false;
         }
 

@@ -36,10 +36,14 @@ public sealed class LogMatchingCheck
         var position = new LogPosition(entry.Index, entry.Term);
         var contents = Hash(entry);
         var (knownBefore, knownContents) = _entries.GetValueOrDefault(position, (before, contents));
-        SimulationException.Require(knownContents == contents, $"log matching: {machine.Name} holds other contents at {Describe.Format(position)}");
+        SimulationException.Require(
+            knownContents == contents,
+            $"log matching: {machine.Name} holds other contents at {Describe.Format(position)}"
+        );
         SimulationException.Require(
             knownBefore is null || before is null || knownBefore == before,
-            $"log matching: before {Describe.Format(position)} {machine.Name} holds term {before}, others hold {knownBefore}");
+            $"log matching: before {Describe.Format(position)} {machine.Name} holds term {before}, others hold {knownBefore}"
+        );
         _entries[position] = (knownBefore ?? before, contents);
     }
 }

@@ -14,10 +14,14 @@ public sealed class MemoryCheck
     public static void Opened(Machine machine, HardState found)
     {
         var durable = machine.Durable.HardState;
-        SimulationException.Require(found.Term >= durable.Term, $"{machine.Name} had term {durable.Term} on disk and starts in {found.Term}");
+        SimulationException.Require(
+            found.Term >= durable.Term,
+            $"{machine.Name} had term {durable.Term} on disk and starts in {found.Term}"
+        );
         SimulationException.Require(
             found.Term > durable.Term || durable.VotedFor.IsNone || durable.VotedFor == found.VotedFor,
-            $"{machine.Name} had voted for {durable.VotedFor} in term {durable.Term} and forgot it");
+            $"{machine.Name} had voted for {durable.VotedFor} in term {durable.Term} and forgot it"
+        );
     }
 
     /// <summary>After a restart, the commit index may fall back to the value on disk.</summary>

@@ -32,8 +32,11 @@ public sealed class VoterCheck(DurabilityCheck durability, int maxLag)
 
         _lastConfiguration[machine.Member] = core.Configuration;
         SimulationException.Require(
-            MayBeTwo || core.Configuration.Voters.Count() != 2 || core.Configuration.Members.Values.Any(m => m.Wanted == WantedRole.Voter),
-            $"two voters that nobody asked for: {string.Join(" ", core.Configuration.Voters.Select(m => m.Id))} at {core.ConfigurationIndex}");
+            MayBeTwo
+                || core.Configuration.Voters.Count() != 2
+                || core.Configuration.Members.Values.Any(m => m.Wanted == WantedRole.Voter),
+            $"two voters that nobody asked for: {string.Join(" ", core.Configuration.Voters.Select(m => m.Id))} at {core.ConfigurationIndex}"
+        );
     }
 
     private void RequireCaughtUp(RaftCore core, Configuration before)
@@ -42,7 +45,8 @@ public sealed class VoterCheck(DurabilityCheck durability, int maxLag)
         {
             SimulationException.Require(
                 core.Commit - durability.LastOf(voter.Id) <= maxLag,
-                $"{voter.Id} is to vote with a log that ends at {durability.LastOf(voter.Id)}, committed is {core.Commit}");
+                $"{voter.Id} is to vote with a log that ends at {durability.LastOf(voter.Id)}, committed is {core.Commit}"
+            );
         }
     }
 }

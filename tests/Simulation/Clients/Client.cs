@@ -38,13 +38,15 @@ public sealed class Client(Cluster cluster)
             }
 
             Attempt(
-                (process, answer) => process.Propose(bytes, reply => answer(reply.Status == ProposalStatus.Applied, reply.Result)),
+                (process, answer) =>
+                    process.Propose(bytes, reply => answer(reply.Status == ProposalStatus.Applied, reply.Result)),
                 before =>
                 {
                     cluster.History.Add(new Operation(key, true, command.Value, (long)before!, start, cluster.Scheduler.Now));
                     done();
                 },
-                () => TryWrite(attemptsLeft - 1));
+                () => TryWrite(attemptsLeft - 1)
+            );
         }
     }
 
@@ -68,7 +70,8 @@ public sealed class Client(Cluster cluster)
                     cluster.History.Add(new Operation(key, false, (long)value!, null, start, cluster.Scheduler.Now));
                     done();
                 },
-                () => TryRead(attemptsLeft - 1));
+                () => TryRead(attemptsLeft - 1)
+            );
         }
     }
 
@@ -96,7 +99,9 @@ public sealed class Client(Cluster cluster)
             }
         }
 
-        cluster.Scheduler.After(Delay(), () => machine.Request(request, (success, result) => cluster.Scheduler.After(Delay(), () => End(success, result))));
+        cluster.Scheduler.After(Delay(), () =>
+            machine.Request(request, (success, result) => cluster.Scheduler.After(Delay(), () => End(success, result)))
+        );
         cluster.Scheduler.After(Timeout, () => End(false, null));
     }
 
@@ -115,7 +120,9 @@ public sealed class Client(Cluster cluster)
             return _leader;
         }
 
-        return Random.Next(2) == 0 && cluster.Leader() is { } leader ? leader : cluster.Machines[Random.Next(cluster.Machines.Count)];
+        return Random.Next(2) == 0 && cluster.Leader() is { } leader
+            ? leader
+            : cluster.Machines[Random.Next(cluster.Machines.Count)];
     }
 
     private long Delay() => 1 + Random.Next((int)SimOptions.Tick / 4);

@@ -27,7 +27,8 @@ public sealed class History
         {
             SimulationException.Require(
                 Linearizability.IsLinearizable(register),
-                $"not linearizable, key {register.Key}:\n  {string.Join("\n  ", register.OrderBy(o => o.Start))}");
+                $"not linearizable, key {register.Key}:\n  {string.Join("\n  ", register.OrderBy(o => o.Start))}"
+            );
         }
     }
 }

@@ -10,10 +10,14 @@ public static class Linearizability
     public static bool IsLinearizable(IEnumerable<Operation> history)
     {
         var all = history.ToList();
-        var observedValues = all.Where(o => !o.IsWrite || o.Before is not null).Select(o => o.IsWrite ? o.Before!.Value : o.Value).ToHashSet();
+        var observedValues = all.Where(o => !o.IsWrite || o.Before is not null)
+            .Select(o => o.IsWrite ? o.Before!.Value : o.Value)
+            .ToHashSet();
 
         // An unanswered write whose value was never observed constrains nothing, because it may never have happened.
-        var operations = all.Where(o => !o.IsOpen || (o.IsWrite && observedValues.Contains(o.Value))).OrderBy(o => o.Start).ToArray();
+        var operations = all.Where(o => !o.IsOpen || (o.IsWrite && observedValues.Contains(o.Value)))
+            .OrderBy(o => o.Start)
+            .ToArray();
         return new Search(operations).Run();
     }
 
@@ -61,9 +65,8 @@ public static class Linearizability
             }
         }
 
-        private static bool Fits(Operation operation, long value) => operation.IsWrite
-            ? operation.Before is null || operation.Before == value
-            : operation.Value == value;
+        private static bool Fits(Operation operation, long value) =>
+            operation.IsWrite ? operation.Before is null || operation.Before == value : operation.Value == value;
     }
 
     /// <param name="First">The first unplaced operation. All earlier ones are placed.</param>

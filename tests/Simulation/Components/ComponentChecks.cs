@@ -10,7 +10,8 @@ namespace Simulation.Components;
 /// </summary>
 internal sealed class ComponentChecks(ComponentRun run)
 {
-    private readonly Dictionary<(int Leader, string Node), (string Run, long Sequence, long At, bool MachineEnds)> _lastReports = [];
+    private readonly Dictionary<(int Leader, string Node), (string Run, long Sequence, long At, bool MachineEnds)> _lastReports =
+    [];
     private readonly Dictionary<InstanceId, long> _written = [];
     private int _lastChecked;
 
@@ -44,8 +45,15 @@ internal sealed class ComponentChecks(ComponentRun run)
             return;
         }
 
-        var silence = (run.Scheduler.Now - Math.Max(_lastReports.GetValueOrDefault((leader.Number, verdict.Node)).At, leader.LeaderLoop.LedSince)) * leader.Rate;
-        SimulationException.Require(silence >= run.State.At(leader.Applied).Settings.DeadTimeoutMs - 1, $"n{leader.Number} calls {verdict.Node} dead after {silence:F0} ms");
+        var silence =
+            (
+                run.Scheduler.Now
+                - Math.Max(_lastReports.GetValueOrDefault((leader.Number, verdict.Node)).At, leader.LeaderLoop.LedSince)
+            ) * leader.Rate;
+        SimulationException.Require(
+            silence >= run.State.At(leader.Applied).Settings.DeadTimeoutMs - 1,
+            $"n{leader.Number} calls {verdict.Node} dead after {silence:F0} ms"
+        );
     }
 
     /// <summary>Invariant 11: an instance starts only with all the data that it has written.</summary>
@@ -53,14 +61,20 @@ internal sealed class ComponentChecks(ComponentRun run)
     {
         if (run.Writes && node.Disk.Homes.TryGetValue(instance, out var home))
         {
-            SimulationException.Require(home.Written == _written.GetValueOrDefault(instance), $"{instance} starts on n{node.Number} with {home.Written} of {_written.GetValueOrDefault(instance)} writes");
+            SimulationException.Require(
+                home.Written == _written.GetValueOrDefault(instance),
+                $"{instance} starts on n{node.Number} with {home.Written} of {_written.GetValueOrDefault(instance)} writes"
+            );
         }
     }
 
     /// <summary>S8: the instance continues with its standby's data, and its later writes are lost.</summary>
     public void AcceptLoss(InstanceId instance, long written)
     {
-        SimulationException.Require(written <= _written.GetValueOrDefault(instance), $"the standby of {instance} has writes that nobody made");
+        SimulationException.Require(
+            written <= _written.GetValueOrDefault(instance),
+            $"the standby of {instance} has writes that nobody made"
+        );
         run.Log($"{instance} goes on with {written} of {_written.GetValueOrDefault(instance)} writes");
         _written[instance] = written;
     }
@@ -81,12 +95,27 @@ internal sealed class ComponentChecks(ComponentRun run)
         _lastChecked = changeCount;
         foreach (var assignment in run.State.Newest.Running.Assignments.All.Where(assignment => assignment.Spec.Exclusive))
         {
-            var running = run.Nodes.Where(node => !node.IsFrozen).SelectMany(node => node.Alive.Where(alive => alive.Instance.Parent == assignment.Instance).Select(alive => (node.Number, alive.Instance))).ToList();
-            var isOne = running.Select(item => item.Number).Distinct().Count() <= 1 && running.Distinct().Count() == running.Count;
-            SimulationException.Require(isOne, $"{assignment.Instance} runs as {string.Join(" and ", running.Select(item => $"{item.Instance} on n{item.Number}"))}");
+            var running = run
+                .Nodes.Where(node => !node.IsFrozen)
+                .SelectMany(node =>
+                    node.Alive.Where(alive => alive.Instance.Parent == assignment.Instance)
+                        .Select(alive => (node.Number, alive.Instance))
+                )
+                .ToList();
+            var isOne =
+                running.Select(item => item.Number).Distinct().Count() <= 1 && running.Distinct().Count() == running.Count;
+            SimulationException.Require(
+                isOne,
+                $"{assignment.Instance} runs as {string.Join(" and ", running.Select(item => $"{item.Instance} on n{item.Number}"))}"
+            );
         }
 
-        foreach (var primaries in run.Nodes.Where(node => !node.IsFrozen).SelectMany(node => node.Primaries).GroupBy(instance => instance.First))
+        foreach (
+            var primaries in run
+                .Nodes.Where(node => !node.IsFrozen)
+                .SelectMany(node => node.Primaries)
+                .GroupBy(instance => instance.First)
+        )
         {
             SimulationException.Require(primaries.Count() == 1, $"{string.Join(" and ", primaries)} take writes");
         }
@@ -96,7 +125,13 @@ internal sealed class ComponentChecks(ComponentRun run)
     {
         foreach (var node in run.Nodes.Where(node => run.Writes && !node.IsFrozen))
         {
-            foreach (var instance in node.Alive.Select(alive => alive.Instance.Parent).Distinct().Where(node.Disk.Homes.ContainsKey).ToList())
+            foreach (
+                var instance in node
+                    .Alive.Select(alive => alive.Instance.Parent)
+                    .Distinct()
+                    .Where(node.Disk.Homes.ContainsKey)
+                    .ToList()
+            )
             {
                 _written[instance] = _written.GetValueOrDefault(instance) + 1;
                 node.Disk.Homes[instance] = node.Disk.Homes[instance] with { Written = node.Disk.Homes[instance].Written + 1 };

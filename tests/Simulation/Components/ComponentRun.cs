@@ -93,7 +93,7 @@ internal sealed class ComponentRun
     public void Log(string what)
     {
         Starts += what.Contains(" starts ", StringComparison.Ordinal) ? 1 : 0;
-        _logLines.Add($"{Scheduler.Now,7} {what}");
+        _logLines.Add($"{Scheduler.Now, 7} {what}");
     }
 
     public void Cut(SimNode from, SimNode to) => _cuts.Add((from.Number, to.Number));
@@ -108,7 +108,14 @@ internal sealed class ComponentRun
     {
         if (CommandVersions.RequiredBy(command) > (_leader?.CommandVersion ?? CommandVersions.Known))
         {
-            return (State.Last, new CommandReply { Code = ReplyCodes.Invalid, Message = "the leader is of an older version, which has no such command" });
+            return (
+                State.Last,
+                new CommandReply
+                {
+                    Code = ReplyCodes.Invalid,
+                    Message = "the leader is of an older version, which has no such command",
+                }
+            );
         }
 
         if (CommandVersions.CheckBeforePropose(State.Newest, command, out var raise) is { } rejection)
@@ -130,7 +137,10 @@ internal sealed class ComponentRun
     private (LogIndex Index, CommandReply Reply) Write(CommandEnvelope command)
     {
         var needs = Math.Max(CommandVersions.RequiredBy(command), command.RaiseClusterVersion?.Version ?? 0);
-        SimulationException.Require(Nodes.All(node => node.CommandVersion >= needs), $"{command.CommandCase} needs command set {needs}, and a node knows {Nodes.Min(node => node.CommandVersion)}");
+        SimulationException.Require(
+            Nodes.All(node => node.CommandVersion >= needs),
+            $"{command.CommandCase} needs command set {needs}, and a node knows {Nodes.Min(node => node.CommandVersion)}"
+        );
         var committed = State.Commit(command, NowMs);
         foreach (var node in Nodes)
         {
@@ -175,7 +185,7 @@ internal sealed class ComponentRun
     /// <summary>Advances time one millisecond at a time and checks the invariants after each.</summary>
     public void Advance(long ms)
     {
-        for (var end = Scheduler.Now + ms; Scheduler.Now < end;)
+        for (var end = Scheduler.Now + ms; Scheduler.Now < end; )
         {
             var isDue = false;
             Scheduler.After(StepMs, () => isDue = true);
@@ -199,71 +209,118 @@ internal sealed class ComponentRun
         }
     }
 
-    public IEnumerable<SimNode> Running(InstanceId instance) => Nodes.Where(node => node.Alive.Any(run => run.Instance.Parent == instance));
+    public IEnumerable<SimNode> Running(InstanceId instance) =>
+        Nodes.Where(node => node.Alive.Any(run => run.Instance.Parent == instance));
 
-    public void Put(ComponentSpec spec) => Commit(new CommandEnvelope
-    {
-        Cause = "test",
-        PutComponent = new PutComponent { Writes = { new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec) } } },
-    });
+    public void Put(ComponentSpec spec) =>
+        Commit(
+            new CommandEnvelope
+            {
+                Cause = "test",
+                PutComponent = new PutComponent
+                {
+                    Writes =
+                    {
+                        new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec) },
+                    },
+                },
+            }
+        );
 
     /// <summary>Makes all nodes report the given command version (by default the newest), and raises the cluster to it.</summary>
     public void RaiseVersion(uint version = CommandVersions.Known)
     {
         foreach (var node in State.Newest.Nodes.Active.ToList())
         {
-            Commit(new CommandEnvelope { ReportNode = new ReportNode { NodeId = node.Id.Value, Address = node.Address, Datacenter = node.Datacenter, Version = node.Version, CommandVersion = version } });
+            Commit(
+                new CommandEnvelope
+                {
+                    ReportNode = new ReportNode
+                    {
+                        NodeId = node.Id.Value,
+                        Address = node.Address,
+                        Datacenter = node.Datacenter,
+                        Version = node.Version,
+                        CommandVersion = version,
+                    },
+                }
+            );
         }
 
         Commit(new CommandEnvelope { RaiseClusterVersion = new RaiseClusterVersion { Version = version } });
         SimulationException.Require(State.Newest.Cluster!.ClusterVersion == version, "the cluster's version was not raised");
     }
 
-    public void SetState(SimNode node, NodeState from, NodeState to) => Commit(new CommandEnvelope
-    {
-        Cause = "test",
-        ChangeNodeState = new ChangeNodeState { Node = node.Id.Value, From = from.Word(), To = to.Word() },
-    });
+    public void SetState(SimNode node, NodeState from, NodeState to) =>
+        Commit(
+            new CommandEnvelope
+            {
+                Cause = "test",
+                ChangeNodeState = new ChangeNodeState
+                {
+                    Node = node.Id.Value,
+                    From = from.Word(),
+                    To = to.Word(),
+                },
+            }
+        );
 
-    public void SetDeadTimeout(int ms) => Commit(new CommandEnvelope
-    {
-        Cause = "test",
-        SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = "pryvd.dead_timeout_ms", Json = ByteString.CopyFromUtf8($"{ms}") } } },
-    });
+    public void SetDeadTimeout(int ms) =>
+        Commit(
+            new CommandEnvelope
+            {
+                Cause = "test",
+                SetVars = new SetVars
+                {
+                    Writes =
+                    {
+                        new VarWrite
+                        {
+                            Scope = "cluster",
+                            Key = "pryvd.dead_timeout_ms",
+                            Json = ByteString.CopyFromUtf8($"{ms}"),
+                        },
+                    },
+                },
+            }
+        );
 
     public bool Reaches(SimNode from, SimNode to) => from == to || !_cuts.Contains((from.Number, to.Number));
 
     private bool HasQuorum(SimNode node) =>
-        node.IsUp && !node.IsFrozen && Nodes.Count(other => other.IsUp && !other.IsFrozen && Reaches(node, other) && Reaches(other, node)) * 2 > Nodes.Count;
+        node.IsUp
+        && !node.IsFrozen
+        && Nodes.Count(other => other.IsUp && !other.IsFrozen && Reaches(node, other) && Reaches(other, node)) * 2 > Nodes.Count;
 
-    private void Return(SimNode from, SimNode to, AgentReportReply? reply, Action<AgentReportReply?> answer) => Scheduler.After(from == to ? 1 : Delay(20), () =>
-    {
-        if (Reaches(from, to) && to.IsUp)
+    private void Return(SimNode from, SimNode to, AgentReportReply? reply, Action<AgentReportReply?> answer) =>
+        Scheduler.After(from == to ? 1 : Delay(20), () =>
         {
-            answer(reply);
-        }
-    });
+            if (Reaches(from, to) && to.IsUp)
+            {
+                answer(reply);
+            }
+        });
 
     private void Replicate(SimNode node, LogIndex index) => Scheduler.After(Delay(50), () =>
-    {
-        if (node.IsOffForGood)
         {
-            return;
-        }
+            if (node.IsOffForGood)
+            {
+                return;
+            }
 
-        if (node.IsUp && _leader is { } leader && !Reaches(leader, node))
-        {
-            Scheduler.After(200, () => Replicate(node, index));
-        }
-        else if (node.IsStalled || node.IsFrozen || !node.IsUp)
-        {
-            Scheduler.After(200, () => Replicate(node, index));
-        }
-        else
-        {
-            node.Apply(index);
-        }
-    });
+            if (node.IsUp && _leader is { } leader && !Reaches(leader, node))
+            {
+                Scheduler.After(200, () => Replicate(node, index));
+            }
+            else if (node.IsStalled || node.IsFrozen || !node.IsUp)
+            {
+                Scheduler.After(200, () => Replicate(node, index));
+            }
+            else
+            {
+                node.Apply(index);
+            }
+        });
 
     /// <summary>Replaces a leader without a quorum. The old leader finds out late, or when it hears from the new one.</summary>
     private void Elect()
@@ -279,7 +336,10 @@ internal sealed class ComponentRun
             _noQuorumSince = Scheduler.Now;
         }
 
-        if (Scheduler.Now - _noQuorumSince < ElectionMs || Nodes.Where(node => HasQuorum(node) && !node.IsStalled).ToList() is not { Count: > 0 } candidates)
+        if (
+            Scheduler.Now - _noQuorumSince < ElectionMs
+            || Nodes.Where(node => HasQuorum(node) && !node.IsStalled).ToList() is not { Count: > 0 } candidates
+        )
         {
             return;
         }
@@ -294,7 +354,10 @@ internal sealed class ComponentRun
     /// <summary>Transfers leadership to another node.</summary>
     public void HandOver(SimNode from)
     {
-        if (_leader == from && Nodes.Where(node => node != from && HasQuorum(node) && !node.IsStalled).ToList() is { Count: > 0 } candidates)
+        if (
+            _leader == from
+            && Nodes.Where(node => node != from && HasQuorum(node) && !node.IsStalled).ToList() is { Count: > 0 } candidates
+        )
         {
             from.LeaderLoop.StepDown();
             _leader = candidates[_random.Next(candidates.Count)];
@@ -319,29 +382,88 @@ internal sealed class ComponentRun
 
     private void Bootstrap(int nodes)
     {
-        State.Commit(new CommandEnvelope { BootstrapCluster = new BootstrapCluster { ClusterId = "c", Name = "c", Node = Record(1), AuthorityCertificate = ByteString.CopyFromUtf8("a"), WrappedKeys = ByteString.CopyFromUtf8("w"), RecoveryPublicKey = ByteString.CopyFromUtf8("r"), ClusterVersion = 1 } }, 1);
+        State.Commit(
+            new CommandEnvelope
+            {
+                BootstrapCluster = new BootstrapCluster
+                {
+                    ClusterId = "c",
+                    Name = "c",
+                    Node = Record(1),
+                    AuthorityCertificate = ByteString.CopyFromUtf8("a"),
+                    WrappedKeys = ByteString.CopyFromUtf8("w"),
+                    RecoveryPublicKey = ByteString.CopyFromUtf8("r"),
+                    ClusterVersion = 1,
+                },
+            },
+            1
+        );
         for (var i = 2; i <= nodes; i++)
         {
             var hash = ByteString.CopyFrom(Enumerable.Repeat((byte)i, 32).ToArray());
-            State.Commit(new CommandEnvelope { CreateToken = new CreateToken { Id = $"t{i}", Hash = hash, Role = "auto", ExpiresMs = 3_600_000 } }, 1);
-            State.Commit(new CommandEnvelope { AdmitNode = new AdmitNode { TokenId = $"t{i}", TokenHash = hash, Node = Record(i) } }, 1);
-            State.Commit(new CommandEnvelope { ChangeNodeState = new ChangeNodeState { Node = $"id-n{i}", From = "commissioning", To = "ready" } }, 1);
+            State.Commit(
+                new CommandEnvelope
+                {
+                    CreateToken = new CreateToken
+                    {
+                        Id = $"t{i}",
+                        Hash = hash,
+                        Role = "auto",
+                        ExpiresMs = 3_600_000,
+                    },
+                },
+                1
+            );
+            State.Commit(
+                new CommandEnvelope
+                {
+                    AdmitNode = new AdmitNode
+                    {
+                        TokenId = $"t{i}",
+                        TokenHash = hash,
+                        Node = Record(i),
+                    },
+                },
+                1
+            );
+            State.Commit(
+                new CommandEnvelope
+                {
+                    ChangeNodeState = new ChangeNodeState
+                    {
+                        Node = $"id-n{i}",
+                        From = "commissioning",
+                        To = "ready",
+                    },
+                },
+                1
+            );
         }
 
-        SimulationException.Require(State.Newest.Nodes.Active.Count(node => node.State == NodeState.Ready) == nodes, "the cluster was not founded");
+        SimulationException.Require(
+            State.Newest.Nodes.Active.Count(node => node.State == NodeState.Ready) == nodes,
+            "the cluster was not founded"
+        );
     }
 
-    private static NodeRecord Record(int number) => new()
-    {
-        Id = $"id-n{number}",
-        Name = $"n{number}",
-        Address = $"10.0.0.{number}:7411",
-        Member = number.ToString(System.Globalization.CultureInfo.InvariantCulture),
-        Datacenter = "dc1",
-        Role = "auto",
-        Version = "0.1.0",
-        CommandVersion = 1,
-        SealingKey = ByteString.CopyFromUtf8("s"),
-        Certificate = new CertificateRecord { Serial = "c0" + number, KeyHash = ByteString.CopyFrom(Enumerable.Repeat((byte)number, 32).ToArray()), Der = ByteString.CopyFromUtf8("d"), NotAfterMs = 9_000_000_000_000 },
-    };
+    private static NodeRecord Record(int number) =>
+        new()
+        {
+            Id = $"id-n{number}",
+            Name = $"n{number}",
+            Address = $"10.0.0.{number}:7411",
+            Member = number.ToString(System.Globalization.CultureInfo.InvariantCulture),
+            Datacenter = "dc1",
+            Role = "auto",
+            Version = "0.1.0",
+            CommandVersion = 1,
+            SealingKey = ByteString.CopyFromUtf8("s"),
+            Certificate = new CertificateRecord
+            {
+                Serial = "c0" + number,
+                KeyHash = ByteString.CopyFrom(Enumerable.Repeat((byte)number, 32).ToArray()),
+                Der = ByteString.CopyFromUtf8("d"),
+                NotAfterMs = 9_000_000_000_000,
+            },
+        };
 }

@@ -18,7 +18,12 @@ public sealed class ComponentTests(ITestOutputHelper output)
     public void Components_are_never_run_twice_and_recover()
     {
         var only = Environment.GetEnvironmentVariable("SIM_COMPONENT_SEED");
-        var seeds = only is not null ? 1 : int.Parse(Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "100", System.Globalization.CultureInfo.InvariantCulture);
+        var seeds = only is not null
+            ? 1
+            : int.Parse(
+                Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "100",
+                System.Globalization.CultureInfo.InvariantCulture
+            );
         var first = only is not null ? ulong.Parse(only, System.Globalization.CultureInfo.InvariantCulture) : 1;
         var isOneEnough = Environment.GetEnvironmentVariable("SIM_ONE_FAILURE") == "1";
         var (starts, failed) = (0, 0);
@@ -33,7 +38,10 @@ public sealed class ComponentTests(ITestOutputHelper output)
             catch (Exception failure)
             {
                 failed++;
-                firstFailure ??= new SimulationException($"{failure.Message}\nAgain, with its course: SIM_COMPONENT_SEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(only is null ? 40 : 10_000))}", failure);
+                firstFailure ??= new SimulationException(
+                    $"{failure.Message}\nAgain, with its course: SIM_COMPONENT_SEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(only is null ? 40 : 10_000))}",
+                    failure
+                );
             }
 
             starts += run.Starts;
@@ -66,13 +74,18 @@ public sealed class ComponentTests(ITestOutputHelper output)
             while (!lost.TrueForAll(item => run.Running(item).Any()))
             {
                 run.Advance(10);
-                Assert.True(run.Scheduler.Now - began < 30_000, $"seed {seed}: not elsewhere after 30 s\n{string.Join('\n', run.LogLines.TakeLast(30))}");
+                Assert.True(
+                    run.Scheduler.Now - began < 30_000,
+                    $"seed {seed}: not elsewhere after 30 s\n{string.Join('\n', run.LogLines.TakeLast(30))}"
+                );
             }
 
             slowest = Math.Max(slowest, run.Scheduler.Now - began);
         }
 
-        output.WriteLine($"all elsewhere within {slowest} ms of simulated time, {(killLeader ? "the leader" : "a follower")} died, dead timeout {DeadMs} ms");
+        output.WriteLine(
+            $"all elsewhere within {slowest} ms of simulated time, {(killLeader ? "the leader" : "a follower")} died, dead timeout {DeadMs} ms"
+        );
         Assert.InRange(slowest, 0, DeadMs + limitMs);
     }
 
@@ -92,7 +105,10 @@ public sealed class ComponentTests(ITestOutputHelper output)
             var lost = victim.Guard.Alive.ToList();
             victim.RestartAsPlanned(15_000);
             run.Advance(24_000);
-            Assert.Equal(lost.Select(item => (item.Instance, item.Run)).Order(), victim.Guard.Alive.Select(item => (item.Instance, item.Run)).Order());
+            Assert.Equal(
+                lost.Select(item => (item.Instance, item.Run)).Order(),
+                victim.Guard.Alive.Select(item => (item.Instance, item.Run)).Order()
+            );
             Assert.Empty(run.State.Newest.Running.Graces);
 
             victim.CutPower();
@@ -100,11 +116,17 @@ public sealed class ComponentTests(ITestOutputHelper output)
             while (!lost.TrueForAll(item => run.Running(item.Instance).Any()))
             {
                 run.Advance(10);
-                Assert.True(run.Scheduler.Now - began < 90_000, $"seed {seed}: not elsewhere after 90 s\n{string.Join('\n', run.LogLines.TakeLast(30))}");
+                Assert.True(
+                    run.Scheduler.Now - began < 90_000,
+                    $"seed {seed}: not elsewhere after 90 s\n{string.Join('\n', run.LogLines.TakeLast(30))}"
+                );
             }
 
             slowest = Math.Max(slowest, run.Scheduler.Now - began);
-            Assert.True(run.Scheduler.Now - began <= DeadMs + 2_000, $"seed {seed}: elsewhere after {run.Scheduler.Now - began} ms\n{string.Join('\n', run.LogLines.TakeLast(30))}");
+            Assert.True(
+                run.Scheduler.Now - began <= DeadMs + 2_000,
+                $"seed {seed}: elsewhere after {run.Scheduler.Now - began} ms\n{string.Join('\n', run.LogLines.TakeLast(30))}"
+            );
         }
 
         output.WriteLine($"all elsewhere within {slowest} ms of simulated time, {DeadMs} ms is the dead timeout");
@@ -136,7 +158,10 @@ public sealed class ComponentTests(ITestOutputHelper output)
             while (!lost.TrueForAll(item => run.Running(item).Any()))
             {
                 run.Advance(10);
-                Assert.True(run.Scheduler.Now - stopped < limitMs, $"seed {seed}: not elsewhere {run.Scheduler.Now - stopped} ms after the last was stopped\n{string.Join('\n', run.LogLines.TakeLast(30))}");
+                Assert.True(
+                    run.Scheduler.Now - stopped < limitMs,
+                    $"seed {seed}: not elsewhere {run.Scheduler.Now - stopped} ms after the last was stopped\n{string.Join('\n', run.LogLines.TakeLast(30))}"
+                );
             }
         }
     }
@@ -179,7 +204,10 @@ public sealed class ComponentTests(ITestOutputHelper output)
             run.Advance(seed % 2 == 0 ? 100_000 : 15_000);
             foreach (var instance in lost)
             {
-                SimulationException.Require(run.Running(instance).Single().Guard.Alive.Any(item => item.Instance == instance), $"seed {seed}: {instance} does not run under a daemon");
+                SimulationException.Require(
+                    run.Running(instance).Single().Guard.Alive.Any(item => item.Instance == instance),
+                    $"seed {seed}: {instance} does not run under a daemon"
+                );
             }
         }
 
@@ -198,7 +226,10 @@ public sealed class ComponentTests(ITestOutputHelper output)
             var db = Spec("db", 4) with { Home = HomePolicy.Wait };
             run.Put(db);
             run.Advance(8_000);
-            var homes = run.State.Newest.Running.Assignments.All.ToDictionary(assignment => assignment.Instance, assignment => assignment.Node);
+            var homes = run.State.Newest.Running.Assignments.All.ToDictionary(
+                assignment => assignment.Instance,
+                assignment => assignment.Node
+            );
             run.Put(db with { Count = 1 });
             run.Advance(8_000);
             Assert.Single(run.State.Newest.Running.Assignments.All);
@@ -216,7 +247,11 @@ public sealed class ComponentTests(ITestOutputHelper output)
             deposed.Start();
             run.Put(db);
             run.Advance(10_000);
-            Assert.Equal(homes, run.State.Newest.Running.Assignments.All.Where(assignment => assignment.Instance.Component == "db").ToDictionary(assignment => assignment.Instance, assignment => assignment.Node));
+            Assert.Equal(
+                homes,
+                run.State.Newest.Running.Assignments.All.Where(assignment => assignment.Instance.Component == "db")
+                    .ToDictionary(assignment => assignment.Instance, assignment => assignment.Node)
+            );
         }
     }
 
@@ -232,7 +267,12 @@ public sealed class ComponentTests(ITestOutputHelper output)
             InjectFault(run);
             if (run.Next(3) == 0)
             {
-                run.Put(WithParts(Spec("app", 2), run.Next(2) == 0) with { Environment = new Dictionary<string, string> { ["N"] = $"{i}" } });
+                run.Put(
+                    WithParts(Spec("app", 2), run.Next(2) == 0) with
+                    {
+                        Environment = new Dictionary<string, string> { ["N"] = $"{i}" },
+                    }
+                );
             }
 
             run.Advance(run.Next(9_000));
@@ -252,11 +292,17 @@ public sealed class ComponentTests(ITestOutputHelper output)
         run.Advance(20_000);
         foreach (var assignment in run.State.Newest.Running.Assignments.All)
         {
-            SimulationException.Require(assignment.Wanted && run.Running(assignment.Instance).Single().Id == assignment.Node, $"{assignment.Instance} does not run where it belongs");
+            SimulationException.Require(
+                assignment.Wanted && run.Running(assignment.Instance).Single().Id == assignment.Node,
+                $"{assignment.Instance} does not run where it belongs"
+            );
         }
 
         SimulationException.Require(run.State.Newest.Running.Assignments.Count == 7, "not all instances are there");
-        SimulationException.Require(run.State.Newest.Nodes.Active.All(node => node.State == NodeState.Ready), "not all nodes are ready");
+        SimulationException.Require(
+            run.State.Newest.Nodes.Active.All(node => node.State == NodeState.Ready),
+            "not all nodes are ready"
+        );
     }
 
     internal static void InjectFault(ComponentRun run)
@@ -265,18 +311,42 @@ public sealed class ComponentTests(ITestOutputHelper output)
         run.Log($"faults at n{node.Number}");
         switch (run.Next(17))
         {
-            case 0: node.KillDaemon(); break;
-            case 1: node.CutPower(); break;
-            case 2: Isolate(run, node, both: true); break;
-            case 3: Isolate(run, node, both: false); break;
-            case 4: node.IsStalled = true; break;
-            case 5: node.IsFrozen = true; break;
-            case 6: run.Cut(node, other); break;
-            case 7: node.RestartAsPlanned(run.Next(20_000)); break;
-            case 8: run.SetDeadTimeout(2_000 + (run.Next(5) * 2_000)); break;
-            case 9 or 10 or >= 13: DeclareDead(run, node); break;
-            case 11: node.Reboot(run.Next(5_000)); break;
-            default: Drain(run, node); break;
+            case 0:
+                node.KillDaemon();
+                break;
+            case 1:
+                node.CutPower();
+                break;
+            case 2:
+                Isolate(run, node, both: true);
+                break;
+            case 3:
+                Isolate(run, node, both: false);
+                break;
+            case 4:
+                node.IsStalled = true;
+                break;
+            case 5:
+                node.IsFrozen = true;
+                break;
+            case 6:
+                run.Cut(node, other);
+                break;
+            case 7:
+                node.RestartAsPlanned(run.Next(20_000));
+                break;
+            case 8:
+                run.SetDeadTimeout(2_000 + (run.Next(5) * 2_000));
+                break;
+            case 9 or 10 or >= 13:
+                DeclareDead(run, node);
+                break;
+            case 11:
+                node.Reboot(run.Next(5_000));
+                break;
+            default:
+                Drain(run, node);
+                break;
         }
     }
 
@@ -347,22 +417,46 @@ public sealed class ComponentTests(ITestOutputHelper output)
     }
 
     /// <summary>Gives the spec two or three parts, so that an update can add or remove a part.</summary>
-    internal static ComponentSpec WithParts(ComponentSpec spec, bool hasMore) => spec with
-    {
-        Command = [],
-        Parts =
-        [
-            new ComponentSpec { Name = "web", Count = 1, Command = ["/bin/web"], After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy } },
-            new ComponentSpec { Name = "db", Count = 1, Command = ["/bin/db"] },
-            .. hasMore ? [new ComponentSpec { Name = "worker", Count = 1, Command = ["/bin/work"], After = new Dictionary<string, PartStage> { ["web"] = PartStage.Running } }] : Array.Empty<ComponentSpec>(),
-        ],
-    };
+    internal static ComponentSpec WithParts(ComponentSpec spec, bool hasMore) =>
+        spec with
+        {
+            Command = [],
+            Parts =
+            [
+                new ComponentSpec
+                {
+                    Name = "web",
+                    Count = 1,
+                    Command = ["/bin/web"],
+                    After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy },
+                },
+                new ComponentSpec
+                {
+                    Name = "db",
+                    Count = 1,
+                    Command = ["/bin/db"],
+                },
+                .. hasMore
+                    ?
+                    [
+                        new ComponentSpec
+                        {
+                            Name = "worker",
+                            Count = 1,
+                            Command = ["/bin/work"],
+                            After = new Dictionary<string, PartStage> { ["web"] = PartStage.Running },
+                        },
+                    ]
+                    : Array.Empty<ComponentSpec>(),
+            ],
+        };
 
-    private static ComponentSpec Spec(string name, int count) => new()
-    {
-        Name = name,
-        Count = count,
-        Command = ["/bin/run"],
-        Home = HomePolicy.Anywhere,
-    };
+    private static ComponentSpec Spec(string name, int count) =>
+        new()
+        {
+            Name = name,
+            Count = count,
+            Command = ["/bin/run"],
+            Home = HomePolicy.Anywhere,
+        };
 }

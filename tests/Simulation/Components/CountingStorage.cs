@@ -38,19 +38,25 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
         report.Work.Add(_work.Reports(run.State.At(node.Applied)));
         foreach (var (instance, standby) in node.Disk.Standbys)
         {
-            report.Standbys.Add(new StandbyReport
-            {
-                Component = instance.Component,
-                Ordinal = instance.Number,
-                MomentMs = standby.MomentMs,
-                Term = standby.Term,
-            });
+            report.Standbys.Add(
+                new StandbyReport
+                {
+                    Component = instance.Component,
+                    Ordinal = instance.Number,
+                    MomentMs = standby.MomentMs,
+                    Term = standby.Term,
+                }
+            );
         }
     }
 
     public void MakeFolder(Assignment order)
     {
-        if (run.Writes && order.Spec.KeepsData && !node.Disk.PrepareHome((order.Parent ?? order) with { HomeMade = order.HomeMade }))
+        if (
+            run.Writes
+            && order.Spec.KeepsData
+            && !node.Disk.PrepareHome((order.Parent ?? order) with { HomeMade = order.HomeMade })
+        )
         {
             node.ToAgent(new AgentEvent.FolderFailed(order.Instance, order.Generation, "the home is lost", DataLost: true));
             return;
@@ -72,12 +78,30 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
     /// <summary>Copies the standbys. A round is atomic, whichever machine dies during it.</summary>
     private void CopyStandbys()
     {
-        foreach (var held in run.State.At(node.Applied).Running.Assignments.All.Where(held => held.Standby == node.Id && node.Disk.Standbys.GetValueOrDefault(held.Instance).Job == 0).ToList())
+        foreach (
+            var held in run
+                .State.At(node.Applied)
+                .Running.Assignments.All.Where(held =>
+                    held.Standby == node.Id && node.Disk.Standbys.GetValueOrDefault(held.Instance).Job == 0
+                )
+                .ToList()
+        )
         {
             var source = run.Nodes.Single(other => other.Id == held.Node);
-            if (source is { IsUp: true, IsFrozen: false } && source.Disk.Homes.TryGetValue(held.Instance, out var home) && run.State.At(source.Applied).Running.Assignments.Find(held.Instance) is { } known && known.Node == source.Id && known.Standby == node.Id)
+            if (
+                source is { IsUp: true, IsFrozen: false }
+                && source.Disk.Homes.TryGetValue(held.Instance, out var home)
+                && run.State.At(source.Applied).Running.Assignments.Find(held.Instance) is { } known
+                && known.Node == source.Id
+                && known.Standby == node.Id
+            )
             {
-                node.Disk.Standbys[held.Instance] = (home.Written, ComponentRun.StartMs + run.Scheduler.Now, 0, held.History.StandbyTerm);
+                node.Disk.Standbys[held.Instance] = (
+                    home.Written,
+                    ComponentRun.StartMs + run.Scheduler.Now,
+                    0,
+                    held.History.StandbyTerm
+                );
             }
         }
 

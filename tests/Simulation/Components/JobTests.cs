@@ -40,7 +40,8 @@ public sealed class JobTests
     }
 
     /// <summary>The steps of a restore in which nothing fails.</summary>
-    public static TheoryData<string> StepsOfRestore => [.. RestoreJob.Kind.Steps.Select(step => step.Name).Where(step => !step.Contains('-', StringComparison.Ordinal))];
+    public static TheoryData<string> StepsOfRestore =>
+        [.. RestoreJob.Kind.Steps.Select(step => step.Name).Where(step => !step.Contains('-', StringComparison.Ordinal))];
 
     [Theory]
     [MemberData(nameof(StepsOfRestore))]
@@ -73,7 +74,9 @@ public sealed class JobTests
             run.Scheduler.After(DowntimeMs, killed.Start);
             Until(run, job => !job.IsOpen);
             Assert.Equal(JobState.Done, Newest(run).State);
-            Assert.DoesNotContain(run.State.Newest.Running.Assignments.On(new NodeId("id-n2")), assignment => assignment.Spec.Home == HomePolicy.Anywhere);
+            Assert.DoesNotContain(run.State.Newest.Running.Assignments.On(new NodeId("id-n2")), assignment =>
+                assignment.Spec.Home == HomePolicy.Anywhere
+            );
         }
     }
 
@@ -131,7 +134,16 @@ public sealed class JobTests
     public void R12_no_machine_is_updated_while_it_leads_and_unmovable_instances_stop_with_their_machine()
     {
         var run = Runs().First();
-        run.Put(new ComponentSpec { Name = "fixed", Count = 5, Command = ["run"], Home = HomePolicy.Anywhere, Ports = [new PortSpec("admin", 9_090)] });
+        run.Put(
+            new ComponentSpec
+            {
+                Name = "fixed",
+                Count = 5,
+                Command = ["run"],
+                Home = HomePolicy.Anywhere,
+                Ports = [new PortSpec("admin", 9_090)],
+            }
+        );
         run.Advance(10_000);
         Start(run, Roll());
         Until(run, job => !job.IsOpen || (job.Work is { } work && work.Node == run.Leader!.Id));
@@ -143,7 +155,15 @@ public sealed class JobTests
     public void R12_an_unhealthy_component_blocks_a_roll_unless_it_is_ignored()
     {
         var run = Runs().First();
-        run.Put(new ComponentSpec { Name = "sick", Count = 1, Command = ["run"], Constraints = [new TagConstraint("gpu", [], false)] });
+        run.Put(
+            new ComponentSpec
+            {
+                Name = "sick",
+                Count = 1,
+                Command = ["run"],
+                Constraints = [new TagConstraint("gpu", [], false)],
+            }
+        );
         Start(run, Roll());
         run.Advance(60_000);
         Assert.Contains("instances of sick have a node", Newest(run).Message, StringComparison.Ordinal);
@@ -155,13 +175,16 @@ public sealed class JobTests
         Assert.Equal(JobState.Done, Newest(run).State);
     }
 
-    private static Job Roll(params string[] ignored) => RollJob.Create(["n1", "n2", "n3", "n4", "n5"], "upgrade", reboot: true, needsApproval: false, ignored);
+    private static Job Roll(params string[] ignored) =>
+        RollJob.Create(["n1", "n2", "n3", "n4", "n5"], "upgrade", reboot: true, needsApproval: false, ignored);
 
     private static void RequireAllHealthy(ComponentRun run)
     {
         run.Advance(10_000);
         Assert.All(run.State.Newest.Nodes.Active, node => Assert.Equal((NodeState.Ready, false), (node.State, node.Cordoned)));
-        Assert.All(run.State.Newest.Running.Assignments.All, assignment => Assert.Equal(assignment.Node, run.Running(assignment.Instance).Single().Id));
+        Assert.All(run.State.Newest.Running.Assignments.All, assignment =>
+            Assert.Equal(assignment.Node, run.Running(assignment.Instance).Single().Id)
+        );
     }
 
     private static IEnumerable<ComponentRun> Runs()
@@ -171,8 +194,24 @@ public sealed class JobTests
             // With five nodes there is still a quorum while one reboots and the leader's daemon is dead.
             var run = new ComponentRun(seed, 5, drift: 0.02, isCalm: true);
             run.RaiseVersion();
-            run.Put(new ComponentSpec { Name = "core", Count = 8, Command = ["run"], Home = HomePolicy.Anywhere });
-            run.Put(new ComponentSpec { Name = "db", Count = 4, Command = ["run"], Home = HomePolicy.Wait });
+            run.Put(
+                new ComponentSpec
+                {
+                    Name = "core",
+                    Count = 8,
+                    Command = ["run"],
+                    Home = HomePolicy.Anywhere,
+                }
+            );
+            run.Put(
+                new ComponentSpec
+                {
+                    Name = "db",
+                    Count = 4,
+                    Command = ["run"],
+                    Home = HomePolicy.Wait,
+                }
+            );
             run.Advance(10_000);
             Assert.Equal(12, run.State.Newest.Running.Statuses.Values.Count(status => status.State == InstanceState.Healthy));
             yield return run;
@@ -181,7 +220,8 @@ public sealed class JobTests
 
     private static Job Newest(ComponentRun run) => run.State.Newest.Jobs.Values.Last();
 
-    private static void Start(ComponentRun run, Job job) => Put(run, JobRules.Start(job, new StepInput { State = run.State.Newest }));
+    private static void Start(ComponentRun run, Job job) =>
+        Put(run, JobRules.Start(job, new StepInput { State = run.State.Newest }));
 
     private static void Put(ComponentRun run, JobChange change) =>
         Assert.Equal("ok", run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.ToProto(change) }).Reply.Code);
@@ -195,9 +235,19 @@ public sealed class JobTests
         {
             Assert.True(waited < 300_000, $"{Newest(run)}\n{string.Join('\n', run.LogLines.TakeLast(40))}");
             run.Advance(10);
-            var down = run.State.Newest.Running.Assignments.All.Where(assignment => assignment.Instance.Component == "core" && !run.Running(assignment.Instance).Any()).ToList();
+            var down = run
+                .State.Newest.Running.Assignments.All.Where(assignment =>
+                    assignment.Instance.Component == "core" && !run.Running(assignment.Instance).Any()
+                )
+                .ToList();
             Assert.True(down.Count <= 1, $"down at once: {string.Join(", ", down.Select(assignment => assignment.Instance))}");
-            var without = run.State.Newest.Running.Assignments.All.Where(assignment => assignment.Spec.Home == HomePolicy.Wait && !run.Running(assignment.Instance).Any()).Select(assignment => assignment.Node).Distinct().ToList();
+            var without = run
+                .State.Newest.Running.Assignments.All.Where(assignment =>
+                    assignment.Spec.Home == HomePolicy.Wait && !run.Running(assignment.Instance).Any()
+                )
+                .Select(assignment => assignment.Node)
+                .Distinct()
+                .ToList();
             Assert.True(without.Count <= 1, $"homes are down on {string.Join(" and ", without)} at once");
         }
     }

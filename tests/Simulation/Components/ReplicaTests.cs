@@ -21,7 +21,11 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         Count = 2,
         Replicas = 3,
         Command = ["/bin/run"],
-        Hooks = new SortedDictionary<string, HookSpec>(StringComparer.Ordinal) { [HookNames.Follow] = new(["hook"], 1_000), [HookNames.Promote] = new(["hook"], 1_000) },
+        Hooks = new SortedDictionary<string, HookSpec>(StringComparer.Ordinal)
+        {
+            [HookNames.Follow] = new(["hook"], 1_000),
+            [HookNames.Promote] = new(["hook"], 1_000),
+        },
     };
 
     /// <summary>SIM_COMPONENT_SEEDS sets the number of seeds; SIM_COMPONENT_SEED runs a single seed and shows its log.</summary>
@@ -29,7 +33,12 @@ public sealed class ReplicaTests(ITestOutputHelper output)
     public void Copies_never_have_two_primaries_and_have_one_again()
     {
         var only = Environment.GetEnvironmentVariable("SIM_COMPONENT_SEED");
-        var seeds = only is not null ? 1UL : ulong.Parse(Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
+        var seeds = only is not null
+            ? 1UL
+            : ulong.Parse(
+                Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "60",
+                System.Globalization.CultureInfo.InvariantCulture
+            );
         var first = only is not null ? ulong.Parse(only, System.Globalization.CultureInfo.InvariantCulture) : 1;
         var changes = 0L;
         for (var seed = first; seed < first + seeds; seed++)
@@ -41,7 +50,10 @@ public sealed class ReplicaTests(ITestOutputHelper output)
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{failure.Message}\nAgain, with its course: SIM_COMPONENT_SEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(only is null ? 60 : 10_000))}", failure);
+                throw new SimulationException(
+                    $"{failure.Message}\nAgain, with its course: SIM_COMPONENT_SEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(only is null ? 60 : 10_000))}",
+                    failure
+                );
             }
         }
 
@@ -69,7 +81,10 @@ public sealed class ReplicaTests(ITestOutputHelper output)
             while (!lost.TrueForAll(instance => run.Nodes.Any(node => node.Primaries.Any(copy => copy.First == instance))))
             {
                 run.Advance(10);
-                Assert.True(run.Scheduler.Now - began < 30_000, $"seed {seed}: no other primary after 30 s\n{string.Join('\n', run.LogLines.TakeLast(30))}");
+                Assert.True(
+                    run.Scheduler.Now - began < 30_000,
+                    $"seed {seed}: no other primary after 30 s\n{string.Join('\n', run.LogLines.TakeLast(30))}"
+                );
             }
 
             slowest = Math.Max(slowest, run.Scheduler.Now - began);
@@ -81,25 +96,37 @@ public sealed class ReplicaTests(ITestOutputHelper output)
 
     /// <summary>H3: only an operator may abandon writes that exist only on machines that will not return.</summary>
     [Fact]
-    public void When_a_primary_and_a_follower_die_together_the_last_copy_takes_over_only_if_an_operator_accepts_the_loss() => ForEachSeed(run =>
-    {
-        run.Replication = new SimReplication(run);
-        run.Put(ReplicationTests.Spec);
-        run.Advance(10_000);
-        var copies = run.State.Newest.Running.Assignments.CopiesOf(PrimaryOf(run).Instance).OrderBy(copy => copy.Role == InstanceRole.Follower).ToList();
-        foreach (var copy in copies.Take(2))
+    public void When_a_primary_and_a_follower_die_together_the_last_copy_takes_over_only_if_an_operator_accepts_the_loss() =>
+        ForEachSeed(run =>
         {
-            run.Nodes.Single(node => node.Id == copy.Node).CutPower();
-        }
+            run.Replication = new SimReplication(run);
+            run.Put(ReplicationTests.Spec);
+            run.Advance(10_000);
+            var copies = run
+                .State.Newest.Running.Assignments.CopiesOf(PrimaryOf(run).Instance)
+                .OrderBy(copy => copy.Role == InstanceRole.Follower)
+                .ToList();
+            foreach (var copy in copies.Take(2))
+            {
+                run.Nodes.Single(node => node.Id == copy.Node).CutPower();
+            }
 
-        run.Advance(30_000);
-        Assert.Equal((copies[0].Instance, true), (PrimaryOf(run).Instance, PrimaryOf(run).AwaitingMs > 0));
+            run.Advance(30_000);
+            Assert.Equal((copies[0].Instance, true), (PrimaryOf(run).Instance, PrimaryOf(run).AwaitingMs > 0));
 
-        run.Replication.AcceptLoss(copies[0].Instance);
-        Put(run, SwitchoverJob.Create(copies[0].Instance, copies.Skip(1).Select(copy => copy.Instance), to: null, acceptsLoss: true));
-        Until(run, job => !job.IsOpen);
-        Assert.Equal((JobState.Done, copies[2].Instance), (Newest(run).State, PrimaryOf(run).Instance));
-    });
+            run.Replication.AcceptLoss(copies[0].Instance);
+            Put(
+                run,
+                SwitchoverJob.Create(
+                    copies[0].Instance,
+                    copies.Skip(1).Select(copy => copy.Instance),
+                    to: null,
+                    acceptsLoss: true
+                )
+            );
+            Until(run, job => !job.IsOpen);
+            Assert.Equal((JobState.Done, copies[2].Instance), (Newest(run).State, PrimaryOf(run).Instance));
+        });
 
     public static TheoryData<string, string> Deaths
     {
@@ -131,66 +158,101 @@ public sealed class ReplicaTests(ITestOutputHelper output)
             run.Advance(12_000);
             var copies = run.State.Newest.Running.Assignments.CopiesOf(new InstanceId("db", 0)).ToList();
             var primary = copies.Single(copy => copy.Role == InstanceRole.Primary);
-            Put(run, SwitchoverJob.Create(primary.Instance, copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance), null));
+            Put(
+                run,
+                SwitchoverJob.Create(
+                    primary.Instance,
+                    copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance),
+                    null
+                )
+            );
             Until(run, job => job.Step == step || !job.IsOpen);
             var successor = Newest(run)["heir"] is { Length: > 0 } chosen ? chosen : copies[^1].Instance.ToString();
-            LosePower(run, who switch
-            {
-                "leader" => run.Leader,
-                "primary" => run.Nodes.Single(node => node.Id == primary.Node),
-                "heir" => run.Nodes.Single(node => copies.Any(copy => copy.Instance.ToString() == successor && copy.Node == node.Id)),
-                _ => null,
-            });
-            Assert.True(who != "nobody" || run.State.Newest.Running.Assignments.PrimaryOf(primary.Instance)!.Instance.ToString() == Newest(run)["heir"], $"{Newest(run)}");
+            LosePower(
+                run,
+                who switch
+                {
+                    "leader" => run.Leader,
+                    "primary" => run.Nodes.Single(node => node.Id == primary.Node),
+                    "heir" => run.Nodes.Single(node =>
+                        copies.Any(copy => copy.Instance.ToString() == successor && copy.Node == node.Id)
+                    ),
+                    _ => null,
+                }
+            );
+            Assert.True(
+                who != "nobody"
+                    || run.State.Newest.Running.Assignments.PrimaryOf(primary.Instance)!.Instance.ToString()
+                        == Newest(run)["heir"],
+                $"{Newest(run)}"
+            );
         }
     }
 
     /// <summary>H3: the switchover happens automatically.</summary>
     [Fact]
-    public void A_primary_whose_node_is_drained_lets_another_copy_take_over_first() => ForEachSeed(run =>
-    {
-        var primary = PrimaryOf(run);
-        Put(run, DrainJob.Create(run.State.Newest.Nodes.Find(primary.Node)!));
-        Until(run, _ => run.State.Newest.Jobs.Values.All(job => !job.IsOpen));
-        Assert.All(run.State.Newest.Jobs.Values, job => Assert.Equal(JobState.Done, job.State));
-        Assert.Equal(InstanceRole.Follower, run.State.Newest.Running.Assignments.Find(primary.Instance)!.Role);
-        Assert.NotEqual(primary.Node, PrimaryOf(run).Node);
-        run.Advance(20_000);
-        RequireRecovered(run);
-    });
-
-    [Fact]
-    public void A_primary_that_moves_lets_another_copy_take_over_first() => ForEachSeed(run =>
-    {
-        var primary = PrimaryOf(run);
-        var subjects = AutomaticSwitchovers.OtherReplicas(run.State.Newest, primary).Prepend(primary.Instance).Select(JobRules.SubjectOf);
-        Put(run, MoveJob.Create(primary.Instance, to: null) with { Subjects = [.. subjects] });
-        Until(run, job => !job.IsOpen);
-        Assert.Equal(JobState.Done, Newest(run).State);
-        var moved = run.State.Newest.Running.Assignments.Find(primary.Instance)!;
-        Assert.Equal((InstanceRole.Follower, true), (moved.Role, moved.Node != primary.Node));
-        run.Advance(20_000);
-        RequireRecovered(run);
-    });
-
-    [Fact]
-    public void A_primary_that_is_surplus_lets_a_copy_that_stays_take_over_first() => ForEachSeed(run =>
-    {
-        var copies = run.State.Newest.Running.Assignments.CopiesOf(PrimaryOf(run).Instance).ToList();
-        Put(run, SwitchoverJob.Create(copies[0].Instance, copies.Skip(1).Select(copy => copy.Instance), $"n{run.Nodes.Single(node => node.Id == copies[2].Node).Number}"));
-        Until(run, job => !job.IsOpen);
-        Assert.Equal(copies[2].Instance, PrimaryOf(run).Instance);
-
-        run.Put(Spec with { Replicas = 1 });
-        for (var waited = 0; run.State.Newest.Running.Assignments.Count > Spec.Count; waited += 100)
+    public void A_primary_whose_node_is_drained_lets_another_copy_take_over_first() =>
+        ForEachSeed(run =>
         {
-            Assert.True(waited < 120_000, $"{Newest(run)}");
-            run.Advance(100);
-        }
+            var primary = PrimaryOf(run);
+            Put(run, DrainJob.Create(run.State.Newest.Nodes.Find(primary.Node)!));
+            Until(run, _ => run.State.Newest.Jobs.Values.All(job => !job.IsOpen));
+            Assert.All(run.State.Newest.Jobs.Values, job => Assert.Equal(JobState.Done, job.State));
+            Assert.Equal(InstanceRole.Follower, run.State.Newest.Running.Assignments.Find(primary.Instance)!.Role);
+            Assert.NotEqual(primary.Node, PrimaryOf(run).Node);
+            run.Advance(20_000);
+            RequireRecovered(run);
+        });
 
-        run.Advance(20_000);
-        Assert.All(run.State.Newest.Running.Assignments.All, assignment => Assert.Equal((0, InstanceRole.Alone, assignment.Node), (assignment.Instance.Copy, assignment.Role, run.Running(assignment.Instance).Single().Id)));
-    });
+    [Fact]
+    public void A_primary_that_moves_lets_another_copy_take_over_first() =>
+        ForEachSeed(run =>
+        {
+            var primary = PrimaryOf(run);
+            var subjects = AutomaticSwitchovers
+                .OtherReplicas(run.State.Newest, primary)
+                .Prepend(primary.Instance)
+                .Select(JobRules.SubjectOf);
+            Put(run, MoveJob.Create(primary.Instance, to: null) with { Subjects = [.. subjects] });
+            Until(run, job => !job.IsOpen);
+            Assert.Equal(JobState.Done, Newest(run).State);
+            var moved = run.State.Newest.Running.Assignments.Find(primary.Instance)!;
+            Assert.Equal((InstanceRole.Follower, true), (moved.Role, moved.Node != primary.Node));
+            run.Advance(20_000);
+            RequireRecovered(run);
+        });
+
+    [Fact]
+    public void A_primary_that_is_surplus_lets_a_copy_that_stays_take_over_first() =>
+        ForEachSeed(run =>
+        {
+            var copies = run.State.Newest.Running.Assignments.CopiesOf(PrimaryOf(run).Instance).ToList();
+            Put(
+                run,
+                SwitchoverJob.Create(
+                    copies[0].Instance,
+                    copies.Skip(1).Select(copy => copy.Instance),
+                    $"n{run.Nodes.Single(node => node.Id == copies[2].Node).Number}"
+                )
+            );
+            Until(run, job => !job.IsOpen);
+            Assert.Equal(copies[2].Instance, PrimaryOf(run).Instance);
+
+            run.Put(Spec with { Replicas = 1 });
+            for (var waited = 0; run.State.Newest.Running.Assignments.Count > Spec.Count; waited += 100)
+            {
+                Assert.True(waited < 120_000, $"{Newest(run)}");
+                run.Advance(100);
+            }
+
+            run.Advance(20_000);
+            Assert.All(run.State.Newest.Running.Assignments.All, assignment =>
+                Assert.Equal(
+                    (0, InstanceRole.Alone, assignment.Node),
+                    (assignment.Instance.Copy, assignment.Role, run.Running(assignment.Instance).Single().Id)
+                )
+            );
+        });
 
     private static void ForEachSeed(Action<ComponentRun> scenario)
     {
@@ -206,12 +268,16 @@ public sealed class ReplicaTests(ITestOutputHelper output)
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(60))}", failure);
+                throw new SimulationException(
+                    $"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(60))}",
+                    failure
+                );
             }
         }
     }
 
-    private static Assignment PrimaryOf(ComponentRun run) => run.State.Newest.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!;
+    private static Assignment PrimaryOf(ComponentRun run) =>
+        run.State.Newest.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!;
 
     public static TheoryData<string, string> DeathsInRestore
     {
@@ -241,16 +307,22 @@ public sealed class ReplicaTests(ITestOutputHelper output)
             run.RaiseVersion();
             run.Put(Spec);
             run.Advance(12_000);
-            var copies = run.State.Newest.Running.Assignments.CopiesOf(new InstanceId("db", 0)).OrderBy(copy => copy.Role == InstanceRole.Follower).ToList();
+            var copies = run
+                .State.Newest.Running.Assignments.CopiesOf(new InstanceId("db", 0))
+                .OrderBy(copy => copy.Role == InstanceRole.Follower)
+                .ToList();
             Put(run, RestoreJob.Create(copies.Select(copy => copy.Instance), "0123456789abcdef", isTest: false));
             Until(run, job => job.Step == step || !job.IsOpen);
-            LosePower(run, who switch
-            {
-                "leader" => run.Leader,
-                "primary" => run.Nodes.Single(node => node.Id == copies[0].Node),
-                "follower" => run.Nodes.Single(node => node.Id == copies[1].Node),
-                _ => null,
-            });
+            LosePower(
+                run,
+                who switch
+                {
+                    "leader" => run.Leader,
+                    "primary" => run.Nodes.Single(node => node.Id == copies[0].Node),
+                    "follower" => run.Nodes.Single(node => node.Id == copies[1].Node),
+                    _ => null,
+                }
+            );
             if (who == "nobody")
             {
                 Assert.True(Newest(run).State == JobState.Done, Newest(run).Message);
@@ -278,7 +350,10 @@ public sealed class ReplicaTests(ITestOutputHelper output)
     private static Job Newest(ComponentRun run) => run.State.Newest.Jobs.Values.Last();
 
     private static void Put(ComponentRun run, Job job) =>
-        Assert.Equal("ok", run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.ToProto(new JobChange(job, [])) }).Reply.Code);
+        Assert.Equal(
+            "ok",
+            run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.ToProto(new JobChange(job, [])) }).Reply.Code
+        );
 
     private static void Until(ComponentRun run, Func<Job, bool> condition)
     {
@@ -320,11 +395,20 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         foreach (var copy in copies)
         {
             var node = run.Running(copy.Instance).SingleOrDefault();
-            SimulationException.Require(copy.Wanted && node?.Id == copy.Node, $"{copy.Instance}, {copy.Role.Word()}, does not run where it belongs: {run.State.Newest.Running.StatusOf(copy)?.Detail}");
-            SimulationException.Require(node!.Primaries.Contains(copy.Instance) == (copy.Role == InstanceRole.Primary), $"{copy.Instance} does not have its role");
+            SimulationException.Require(
+                copy.Wanted && node?.Id == copy.Node,
+                $"{copy.Instance}, {copy.Role.Word()}, does not run where it belongs: {run.State.Newest.Running.StatusOf(copy)?.Detail}"
+            );
+            SimulationException.Require(
+                node!.Primaries.Contains(copy.Instance) == (copy.Role == InstanceRole.Primary),
+                $"{copy.Instance} does not have its role"
+            );
         }
 
-        SimulationException.Require(copies.Count == 6 && copies.Count(copy => copy.Role == InstanceRole.Primary) == 2, "not all copies are there, with one primary each");
+        SimulationException.Require(
+            copies.Count == 6 && copies.Count(copy => copy.Role == InstanceRole.Primary) == 2,
+            "not all copies are there, with one primary each"
+        );
         return copies.Count(copy => copy.ArrivalGeneration > 0);
     }
 }

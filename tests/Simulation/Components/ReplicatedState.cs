@@ -33,8 +33,16 @@ internal sealed class ReplicatedState : IRecords
         var index = Last.Next();
 
         // Serializes and parses the command, so that no objects are shared with the proposer.
-        var outcome = _applier.Apply(Newest, this, new EntryCommand(index, CommandEnvelope.Parser.ParseFrom(envelope.ToByteArray())));
-        _states.Add(outcome.Fault is null ? outcome.After : throw new InvalidOperationException($"{envelope.CommandCase} was refused because of a fault", outcome.Fault));
+        var outcome = _applier.Apply(
+            Newest,
+            this,
+            new EntryCommand(index, CommandEnvelope.Parser.ParseFrom(envelope.ToByteArray()))
+        );
+        _states.Add(
+            outcome.Fault is null
+                ? outcome.After
+                : throw new InvalidOperationException($"{envelope.CommandCase} was refused because of a fault", outcome.Fault)
+        );
         for (var i = 0; i < outcome.Changes.Count; i++)
         {
             KeepUser(outcome.Changes[i]);

@@ -12,7 +12,10 @@ public sealed class ReplicationTests(ITestOutputHelper output)
 {
     private const ulong Seeds = 40;
 
-    internal static readonly ComponentSpec Spec = ReplicaTests.Spec with { Hooks = ReplicaTests.Spec.Hooks.Append(new(HookNames.Position, new HookSpec(["hook"], 1_000))).ToDictionary() };
+    internal static readonly ComponentSpec Spec = ReplicaTests.Spec with
+    {
+        Hooks = ReplicaTests.Spec.Hooks.Append(new(HookNames.Position, new HookSpec(["hook"], 1_000))).ToDictionary(),
+    };
 
     [Fact]
     public void No_acknowledged_write_is_lost_whichever_machines_lose_their_power_and_come_back_first()
@@ -31,9 +34,16 @@ public sealed class ReplicationTests(ITestOutputHelper output)
     /// over without the others.
     /// </summary>
     [Fact]
-    public void Nodes_of_release_0_2_lose_acknowledged_writes() => Assert.Contains(
-        "others were acknowledged",
-        Assert.ThrowsAny<SimulationException>(() => Enumerable.Range(1, (int)Seeds).ToList().ForEach(seed => RunScenario((ulong)seed, CommandVersions.Second))).Message, StringComparison.Ordinal);
+    public void Nodes_of_release_0_2_lose_acknowledged_writes() =>
+        Assert.Contains(
+            "others were acknowledged",
+            Assert
+                .ThrowsAny<SimulationException>(() =>
+                    Enumerable.Range(1, (int)Seeds).ToList().ForEach(seed => RunScenario((ulong)seed, CommandVersions.Second))
+                )
+                .Message,
+            StringComparison.Ordinal
+        );
 
     /// <returns>The number of writes made.</returns>
     private static long RunScenario(ulong seed, uint version)
@@ -56,7 +66,10 @@ public sealed class ReplicationTests(ITestOutputHelper output)
         }
         catch (Exception failure)
         {
-            throw new SimulationException($"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(80))}", failure);
+            throw new SimulationException(
+                $"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.LogLines.TakeLast(80))}",
+                failure
+            );
         }
     }
 

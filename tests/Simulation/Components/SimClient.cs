@@ -16,8 +16,15 @@ internal sealed class SimClient
 
     public void Write(IEnumerable<SimNode> nodes)
     {
-        var writable = Find(nodes).Where(item => !item.User.IsFrozen && !item.Node.IsFrozen && item.Node.Alive.Any(run => run.Instance == item.Instance)).ToList();
-        SimulationException.Require(writable.Count <= 1, $"{string.Join(" and ", writable.Select(taker => taker.Instance))} take events of the same user");
+        var writable = Find(nodes)
+            .Where(item =>
+                !item.User.IsFrozen && !item.Node.IsFrozen && item.Node.Alive.Any(run => run.Instance == item.Instance)
+            )
+            .ToList();
+        SimulationException.Require(
+            writable.Count <= 1,
+            $"{string.Join(" and ", writable.Select(taker => taker.Instance))} take events of the same user"
+        );
         foreach (var (node, instance, user) in writable)
         {
             node.Disk.Users[instance] = user with { Events = user.Events.Add(++_acknowledged) };

@@ -34,19 +34,24 @@ internal sealed class SimCopies(ComponentRun run, SimNode node, Action<int, Acti
     }
 
     public void Handle(AgentEffect.Follow follow) =>
-        later(run.Delay(300), () => node.ToAgent(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.RoleKey, RandomHookError)));
+        later(run.Delay(300), () =>
+            node.ToAgent(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.RoleKey, RandomHookError))
+        );
 
     public void Handle(AgentEffect.ChangeRole change) => later(run.Delay(50), () =>
-    {
-        node.Guard.ShortenLease(change.Run.Instance, change.Run.Run, change.LeaseEndBootMs);
-        if (change.Assignment.Role == InstanceRole.Primary && node.Guard.Alive.Any(alive => alive.Instance == change.Run.Instance && alive.Run == change.Run.Run))
         {
-            node.Guard.Promote(change.Run.Instance, change.Run.Run);
-            run.Log($"n{node.Number} promotes {change.Run.Instance}");
-        }
+            node.Guard.ShortenLease(change.Run.Instance, change.Run.Run, change.LeaseEndBootMs);
+            if (
+                change.Assignment.Role == InstanceRole.Primary
+                && node.Guard.Alive.Any(alive => alive.Instance == change.Run.Instance && alive.Run == change.Run.Run)
+            )
+            {
+                node.Guard.Promote(change.Run.Instance, change.Run.Run);
+                run.Log($"n{node.Number} promotes {change.Run.Instance}");
+            }
 
-        node.ToAgent(new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.RoleKey, RandomHookError));
-    });
+            node.ToAgent(new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.RoleKey, RandomHookError));
+        });
 
     private string? RandomHookError => !run.IsCalm && run.Next(10) == 0 ? "the hook failed" : null;
 
@@ -56,10 +61,18 @@ internal sealed class SimCopies(ComponentRun run, SimNode node, Action<int, Acti
         if (_roles.TryGetValue(instance, out var entry))
         {
             var (assignment, role) = entry;
-            node.ToAgent(new AgentEvent.Configured(instance, new Configuration
-            {
-                Generation = assignment.Generation, SpecVersion = assignment.SpecVersion, Role = role, ContentHashes = Configuration.NoHashes.Add(Configuration.RoleKey, role.Fingerprint),
-            }));
+            node.ToAgent(
+                new AgentEvent.Configured(
+                    instance,
+                    new Configuration
+                    {
+                        Generation = assignment.Generation,
+                        SpecVersion = assignment.SpecVersion,
+                        Role = role,
+                        ContentHashes = Configuration.NoHashes.Add(Configuration.RoleKey, role.Fingerprint),
+                    }
+                )
+            );
         }
     }
 }

@@ -33,7 +33,11 @@ internal sealed class SimDisks
             Homes[assignment.Instance] = (written, assignment.HomeJob);
         }
 
-        if (assignment.HomeJob > 0 && Standbys.TryGetValue(assignment.Instance, out var standby) && standby.Job == assignment.HomeJob)
+        if (
+            assignment.HomeJob > 0
+            && Standbys.TryGetValue(assignment.Instance, out var standby)
+            && standby.Job == assignment.HomeJob
+        )
         {
             Standbys.Remove(assignment.Instance);
             Homes[assignment.Instance] = (standby.Written, assignment.HomeJob);
@@ -45,18 +49,28 @@ internal sealed class SimDisks
             Homes.TryAdd(assignment.Instance, (0, 0));
         }
 
-        return Homes.TryGetValue(assignment.Instance, out var home) && CopyPolicy.MayStartFromHome(assignment, home.Job, assignment.Generation);
+        return Homes.TryGetValue(assignment.Instance, out var home)
+            && CopyPolicy.MayStartFromHome(assignment, home.Job, assignment.Generation);
     }
 
     /// <summary>As the agent's <c>CopyRetention</c>: what was given away is no home any more, and what never became one is deleted.</summary>
     public void CleanUp(ClusterState state, NodeId self)
     {
-        foreach (var instance in Homes.Where(home => CopyPolicy.GivenAwayBy(state, self, home.Key, home.Value.Job) is not null).Select(home => home.Key).ToList())
+        foreach (
+            var instance in Homes
+                .Where(home => CopyPolicy.GivenAwayBy(state, self, home.Key, home.Value.Job) is not null)
+                .Select(home => home.Key)
+                .ToList()
+        )
         {
             Homes.Remove(instance);
         }
 
-        foreach (var (instance, standby) in Standbys.Where(item => item.Value.Job > 0 && CopyPolicy.IsAbandoned(state, self, item.Key, item.Value.Job)).ToList())
+        foreach (
+            var (instance, standby) in Standbys
+                .Where(item => item.Value.Job > 0 && CopyPolicy.IsAbandoned(state, self, item.Key, item.Value.Job))
+                .ToList()
+        )
         {
             Standbys[instance] = standby with { Job = 0 };
         }

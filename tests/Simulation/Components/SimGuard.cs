@@ -20,7 +20,8 @@ internal sealed class SimGuard
     public IEnumerable<DriverInstance> Alive => _runs.Values.Where(run => run.End is null);
 
     /// <summary>The runs that accept writes as the primary of their instance.</summary>
-    public IEnumerable<InstanceId> Primaries => Alive.Where(run => _primaries.Contains((run.Instance, run.Run))).Select(run => run.Instance);
+    public IEnumerable<InstanceId> Primaries =>
+        Alive.Where(run => _primaries.Contains((run.Instance, run.Run))).Select(run => run.Instance);
 
     /// <summary>Makes a run the primary.</summary>
     public void Promote(InstanceId instance, long run)
@@ -32,13 +33,26 @@ internal sealed class SimGuard
     public DriverInstance Start(StartRequest request, long bootMs)
     {
         Starts++;
-        SimulationException.Require(Alive.All(other => other.Instance != request.Instance || other.Run == request.Run), $"a second run of {request.Instance} is asked for while one lives");
+        SimulationException.Require(
+            Alive.All(other => other.Instance != request.Instance || other.Run == request.Run),
+            $"a second run of {request.Instance} is asked for while one lives"
+        );
         if (request.Environment.GetValueOrDefault(InstanceVariables.Role) == InstanceRole.Primary.Word())
         {
             _primaries.Add((request.Instance, request.Run));
         }
 
-        var run = new DriverInstance(request.Instance, request.Generation, request.Run, request.SpecVersion, request.Restart, 1, bootMs, request.LeaseEndBootMs, null);
+        var run = new DriverInstance(
+            request.Instance,
+            request.Generation,
+            request.Run,
+            request.SpecVersion,
+            request.Restart,
+            1,
+            bootMs,
+            request.LeaseEndBootMs,
+            null
+        );
         return _runs.TryAdd((request.Instance, request.Run), run) ? run : _runs[(request.Instance, request.Run)];
     }
 
@@ -79,7 +93,13 @@ internal sealed class SimGuard
         {
             if (run.End is null && run.LeaseEndBootMs <= bootMs)
             {
-                return [.. Alive.Where(due => due.LeaseEndBootMs <= bootMs).ToList().Select(due => End(due.Instance, due.Run, RunEndCause.Fenced, bootMs)!)];
+                return
+                [
+                    .. Alive
+                        .Where(due => due.LeaseEndBootMs <= bootMs)
+                        .ToList()
+                        .Select(due => End(due.Instance, due.Run, RunEndCause.Fenced, bootMs)!),
+                ];
             }
         }
 

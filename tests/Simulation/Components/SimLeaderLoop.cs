@@ -23,7 +23,8 @@ internal sealed class SimLeaderLoop(ComponentRun run, SimNode node, Action<int, 
 
     private TimeSpan Monotonic => TimeSpan.FromMilliseconds(run.Scheduler.Now * node.Rate);
 
-    public void Start() => _loop = new LeaderLoop(node.Id) { HomeOf = (component, key) => run.State.FindUser(component, key)?.Instance };
+    public void Start() =>
+        _loop = new LeaderLoop(node.Id) { HomeOf = (component, key) => run.State.FindUser(component, key)?.Instance };
 
     public void KillDaemon() => (_loop, ThinksItLeads) = (null, false);
 
@@ -61,16 +62,27 @@ internal sealed class SimLeaderLoop(ComponentRun run, SimNode node, Action<int, 
     {
         switch (effect)
         {
-            case LeaderEffect.Confirm confirm: later(run.Delay(20), () => Confirm(confirm.Round)); break;
+            case LeaderEffect.Confirm confirm:
+                later(run.Delay(20), () => Confirm(confirm.Round));
+                break;
             case LeaderEffect.Propose propose:
                 run.Checks.RequireDeadTimeoutElapsed(node, propose.Command.ChangeNodeState);
                 later(run.Delay(!run.IsCalm && run.Next(20) == 0 ? 2_000 : 20), () => Propose(propose));
                 break;
-            case LeaderEffect.Reply reply: run.Answer(node, reply.Ticket, reply.Message); break;
-            case LeaderEffect.Refuse refuse: run.Answer(node, refuse.Ticket, null); break;
-            case LeaderEffect.HandOver: later(run.Delay(50), () => run.HandOver(node)); break;
-            case LeaderEffect.Fault fault: throw new InvalidOperationException($"n{node.Number}: a fault holds up {fault.Work}", fault.Failure);
-            case LeaderEffect.Log log: run.Log($"n{node.Number}: {log.Message}"); break;
+            case LeaderEffect.Reply reply:
+                run.Answer(node, reply.Ticket, reply.Message);
+                break;
+            case LeaderEffect.Refuse refuse:
+                run.Answer(node, refuse.Ticket, null);
+                break;
+            case LeaderEffect.HandOver:
+                later(run.Delay(50), () => run.HandOver(node));
+                break;
+            case LeaderEffect.Fault fault:
+                throw new InvalidOperationException($"n{node.Number}: a fault holds up {fault.Work}", fault.Failure);
+            case LeaderEffect.Log log:
+                run.Log($"n{node.Number}: {log.Message}");
+                break;
         }
     }
 
@@ -96,12 +108,16 @@ internal sealed class SimLeaderLoop(ComponentRun run, SimNode node, Action<int, 
     {
         if (!run.Leads(node))
         {
-            later(run.Delay(20), () => Handle(new LeaderEvent.Answered(propose.Proposal, ProposalOutcome.Rejected, LogIndex.Zero, "")));
+            later(run.Delay(20), () =>
+                Handle(new LeaderEvent.Answered(propose.Proposal, ProposalOutcome.Rejected, LogIndex.Zero, ""))
+            );
             return;
         }
 
         var (index, reply) = run.Commit(propose.Command);
-        run.Log($"n{node.Number} commits {index}: {propose.Command.CommandCase}{(reply.Refused.Count > 0 ? $", {reply.Refused.Count} refused" : "")}");
+        run.Log(
+            $"n{node.Number} commits {index}: {propose.Command.CommandCase}{(reply.Refused.Count > 0 ? $", {reply.Refused.Count} refused" : "")}"
+        );
         later(run.Delay(30), () => Handle(new LeaderEvent.Answered(propose.Proposal, ProposalOutcome.Applied, index, "")));
         later(run.Delay(30), () => node.Apply(index));
     }

@@ -81,15 +81,22 @@ internal sealed class SimNode
     public void Start()
     {
         _incarnation++;
-        _agent = new AgentCore(new AgentSelf(Id, $"{Id}-{_incarnation}", $"n{Number}", "dc1", "10.0.0.1", "/s", new AgentPaths("/d")), Memory);
+        _agent = new AgentCore(
+            new AgentSelf(Id, $"{Id}-{_incarnation}", $"n{Number}", "dc1", "10.0.0.1", "/s", new AgentPaths("/d")),
+            Memory
+        );
         LeaderLoop.Start();
         Measure();
         Follow();
         Storage.Start();
     }
 
-    public void Measure() => ToAgent(new AgentEvent.Measured(
-        new NodeMeasure(4_000, 8_000, 1, 100, new Dictionary<string, string>()) { Homes = Storage.Homes }));
+    public void Measure() =>
+        ToAgent(
+            new AgentEvent.Measured(
+                new NodeMeasure(4_000, 8_000, 1, 100, new Dictionary<string, string>()) { Homes = Storage.Homes }
+            )
+        );
 
     public void KillDaemon()
     {
@@ -130,23 +137,23 @@ internal sealed class SimNode
     }
 
     private void PowerOff(long latest, int downtimeMs, Action? back) => _run.Scheduler.After(10, () =>
-    {
-        if (_agent is { IsShutdownComplete: false } && _run.Scheduler.Now < latest)
         {
-            PowerOff(latest, downtimeMs, back);
-            return;
-        }
-
-        CutPower();
-        _run.Scheduler.After(downtimeMs, () =>
-        {
-            back?.Invoke();
-            if (!IsUp)
+            if (_agent is { IsShutdownComplete: false } && _run.Scheduler.Now < latest)
             {
-                Start();
+                PowerOff(latest, downtimeMs, back);
+                return;
             }
+
+            CutPower();
+            _run.Scheduler.After(downtimeMs, () =>
+            {
+                back?.Invoke();
+                if (!IsUp)
+                {
+                    Start();
+                }
+            });
         });
-    });
 
     public void CutPower()
     {
@@ -250,24 +257,76 @@ internal sealed class SimNode
     {
         switch (effect)
         {
-            case AgentEffect.PersistMemory remember: Memory = remember.Memory; break;
-            case AgentEffect.ListRuns: Later(_run.Delay(5), () => ToAgent(new AgentEvent.RunsListed(Guard.All))); break;
-            case AgentEffect.InstallVersion make: Later(_run.Delay(20), () => ToAgent(new AgentEvent.VersionInstalled(make.Key))); break;
-            case AgentEffect.CreateFolder make: Later(_run.Delay(5), () => Storage.MakeFolder(make.Assignment)); break;
-            case AgentEffect.Start start: Later(_run.Delay(10), () => StartRun(start.Request)); break;
-            case AgentEffect.Stop stop: Later(_run.Delay(3_000), () => StopRun(stop)); break;
-            case AgentEffect.SetLease lease: Later(_run.Delay(20), () => Guard.SetLease(lease.Instance, lease.Run, lease.LeaseEndBootMs)); break;
-            case AgentEffect.ShortenLease lease: Later(_run.Delay(20), () => Guard.ShortenLease(lease.Instance, lease.Run, lease.LeaseEndBootMs)); break;
-            case AgentEffect.Configure configure: _copies.Follow(_run.State.At(Applied), configure.Assignment); break;
-            case AgentEffect.Follow follow: _copies.Handle(follow); break;
-            case AgentEffect.ChangeRole change: _copies.Handle(change); break;
-            case AgentEffect.CleanUp cleanUp: _copies.Leave(cleanUp.Instance); break;
-            case AgentEffect.Forget forget: Guard.Forget(forget.Instance, forget.Run); break;
-            case AgentEffect.Watch watch: Later(MeasuredMs, () => ToAgent(new AgentEvent.HealthChanged(watch.Run.Instance, watch.Run.Run, !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy), ""))); break;
-            case AgentEffect.Verify verify: Later(MeasuredMs, () => ToAgent(new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, verify.Assignment.Spec.Command.Contains(ComponentRun.Unverified) ? "it is wrong" : null))); break;
-            case AgentEffect.Thaw thaw: Later(_run.Delay(600), () => Storage.Thaw(thaw)); break;
-            case AgentEffect.Report report: Report(report); break;
-            case AgentEffect.Fault fault: throw new InvalidOperationException($"a fault holds up {fault.Instance}", fault.Failure);
+            case AgentEffect.PersistMemory remember:
+                Memory = remember.Memory;
+                break;
+            case AgentEffect.ListRuns:
+                Later(_run.Delay(5), () => ToAgent(new AgentEvent.RunsListed(Guard.All)));
+                break;
+            case AgentEffect.InstallVersion make:
+                Later(_run.Delay(20), () => ToAgent(new AgentEvent.VersionInstalled(make.Key)));
+                break;
+            case AgentEffect.CreateFolder make:
+                Later(_run.Delay(5), () => Storage.MakeFolder(make.Assignment));
+                break;
+            case AgentEffect.Start start:
+                Later(_run.Delay(10), () => StartRun(start.Request));
+                break;
+            case AgentEffect.Stop stop:
+                Later(_run.Delay(3_000), () => StopRun(stop));
+                break;
+            case AgentEffect.SetLease lease:
+                Later(_run.Delay(20), () => Guard.SetLease(lease.Instance, lease.Run, lease.LeaseEndBootMs));
+                break;
+            case AgentEffect.ShortenLease lease:
+                Later(_run.Delay(20), () => Guard.ShortenLease(lease.Instance, lease.Run, lease.LeaseEndBootMs));
+                break;
+            case AgentEffect.Configure configure:
+                _copies.Follow(_run.State.At(Applied), configure.Assignment);
+                break;
+            case AgentEffect.Follow follow:
+                _copies.Handle(follow);
+                break;
+            case AgentEffect.ChangeRole change:
+                _copies.Handle(change);
+                break;
+            case AgentEffect.CleanUp cleanUp:
+                _copies.Leave(cleanUp.Instance);
+                break;
+            case AgentEffect.Forget forget:
+                Guard.Forget(forget.Instance, forget.Run);
+                break;
+            case AgentEffect.Watch watch:
+                Later(MeasuredMs, () =>
+                    ToAgent(
+                        new AgentEvent.HealthChanged(
+                            watch.Run.Instance,
+                            watch.Run.Run,
+                            !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy),
+                            ""
+                        )
+                    )
+                );
+                break;
+            case AgentEffect.Verify verify:
+                Later(MeasuredMs, () =>
+                    ToAgent(
+                        new AgentEvent.Verified(
+                            verify.Run.Instance,
+                            verify.Run.Run,
+                            verify.Assignment.Spec.Command.Contains(ComponentRun.Unverified) ? "it is wrong" : null
+                        )
+                    )
+                );
+                break;
+            case AgentEffect.Thaw thaw:
+                Later(_run.Delay(600), () => Storage.Thaw(thaw));
+                break;
+            case AgentEffect.Report report:
+                Report(report);
+                break;
+            case AgentEffect.Fault fault:
+                throw new InvalidOperationException($"a fault holds up {fault.Instance}", fault.Failure);
         }
     }
 
@@ -313,12 +372,14 @@ internal sealed class SimNode
             }
         });
         _run.Send(this, report.Message, reply => Later(1, () =>
-        {
-            if (!isAnswered)
             {
-                isAnswered = true;
-                ToAgent(reply is null ? new AgentEvent.ReportFailed(sequence) : new AgentEvent.ReportAnswered(sequence, reply));
-            }
-        }));
+                if (!isAnswered)
+                {
+                    isAnswered = true;
+                    ToAgent(
+                        reply is null ? new AgentEvent.ReportFailed(sequence) : new AgentEvent.ReportAnswered(sequence, reply)
+                    );
+                }
+            }));
     }
 }

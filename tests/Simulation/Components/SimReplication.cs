@@ -44,7 +44,8 @@ internal sealed class SimReplication(ComponentRun run)
         var (writes, known) = (DataOf(node, instance).Writes, _acknowledged.GetValueOrDefault(instance.First, []));
         SimulationException.Require(
             writes.Count >= known.Count && (known.IsEmpty || writes[known.Count - 1] == known[^1]),
-            $"{instance} takes writes on n{node.Number} with {writes.Count} writes, and {known.Count} others were acknowledged");
+            $"{instance} takes writes on n{node.Number} with {writes.Count} writes, and {known.Count} others were acknowledged"
+        );
         writes = writes.Add(++Last);
         _data[(node.Number, instance)] = (writes, true);
         foreach (var (other, copy) in Followers(node, instance).Where(_ => run.Next(3) > 0))
@@ -54,22 +55,47 @@ internal sealed class SimReplication(ComponentRun run)
         }
     }
 
-    private IEnumerable<(SimNode Node, InstanceId Instance)> Followers(SimNode node, InstanceId primary) => run.Nodes
-        .Where(other => other != node && !other.IsFrozen && run.State.At(other.Applied).Running.Assignments.PrimaryOf(primary)?.Instance == primary)
-        .SelectMany(other => other.Alive.Select(alive => alive.Instance).Where(copy => copy.First == primary.First && !other.Primaries.Contains(copy)).Select(copy => (other, copy))).ToList();
+    private IEnumerable<(SimNode Node, InstanceId Instance)> Followers(SimNode node, InstanceId primary) =>
+        run
+            .Nodes.Where(other =>
+                other != node
+                && !other.IsFrozen
+                && run.State.At(other.Applied).Running.Assignments.PrimaryOf(primary)?.Instance == primary
+            )
+            .SelectMany(other =>
+                other
+                    .Alive.Select(alive => alive.Instance)
+                    .Where(copy => copy.First == primary.First && !other.Primaries.Contains(copy))
+                    .Select(copy => (other, copy))
+            )
+            .ToList();
 
     /// <summary>
     /// A previous primary may have writes that no other replica has, so it cannot take over until it has followed again.
     /// </summary>
     private void ReportPositions(SimNode node)
     {
-        foreach (var copy in run.State.At(node.Applied).Running.Assignments.On(node.Id).Where(copy => copy.Role != InstanceRole.Alone).ToList())
+        foreach (
+            var copy in run
+                .State.At(node.Applied)
+                .Running.Assignments.On(node.Id)
+                .Where(copy => copy.Role != InstanceRole.Alone)
+                .ToList()
+        )
         {
             var (writes, isOfPrimary) = DataOf(node, copy.Instance);
-            var hasPosition = copy.Role == InstanceRole.Primary || (!isOfPrimary && node.Alive.Any(alive => alive.Instance == copy.Instance));
-            node.ToAgent(new AgentEvent.PositionRead(copy.Instance, new ReplicaPosition(copy.Generation, node.Applied.Value, hasPosition ? writes.Count : null), copy.Role == InstanceRole.Follower));
+            var hasPosition =
+                copy.Role == InstanceRole.Primary || (!isOfPrimary && node.Alive.Any(alive => alive.Instance == copy.Instance));
+            node.ToAgent(
+                new AgentEvent.PositionRead(
+                    copy.Instance,
+                    new ReplicaPosition(copy.Generation, node.Applied.Value, hasPosition ? writes.Count : null),
+                    copy.Role == InstanceRole.Follower
+                )
+            );
         }
     }
 
-    private (ImmutableList<long> Writes, bool IsOfPrimary) DataOf(SimNode node, InstanceId instance) => _data.GetValueOrDefault((node.Number, instance), ([], false));
+    private (ImmutableList<long> Writes, bool IsOfPrimary) DataOf(SimNode node, InstanceId instance) =>
+        _data.GetValueOrDefault((node.Number, instance), ([], false));
 }

@@ -8,7 +8,13 @@ namespace Simulation.Components;
 /// <summary>Simulates one work item of a user move, as the daemon and the hooks of the example core perform it.</summary>
 /// <param name="isWanted">Whether the work is still in progress.</param>
 /// <param name="end">Called with the result.</param>
-internal sealed class SimUserWork(ComponentRun run, SimNode node, Action<int, Action> later, Func<bool> isWanted, Action<WorkState, string> end)
+internal sealed class SimUserWork(
+    ComponentRun run,
+    SimNode node,
+    Action<int, Action> later,
+    Func<bool> isWanted,
+    Action<WorkState, string> end
+)
 {
     private const int MaxAttempts = 10;
     private const int RetryDelayMs = 1_000;
@@ -42,25 +48,30 @@ internal sealed class SimUserWork(ComponentRun run, SimNode node, Action<int, Ac
     }
 
     /// <summary>For the final copy, the source freezes the user first. A source that does not answer is retried.</summary>
-    private void Export(Job job, UserMove move, int tries) => Later(() =>
-    {
-        var source = run.Nodes.Single(other => other.Id == run.State.Newest.Running.Assignments.Find(move.From)!.Node);
-        if (source is not { IsUp: true, IsFrozen: false } || run.State.At(source.Applied).Jobs.GetValueOrDefault(job.Id) is not { } known || UserMoveJob.Read(known)?.IsFinalPass != move.IsFinalPass)
+    private void Export(Job job, UserMove move, int tries) =>
+        Later(() =>
         {
-            if (tries == MaxAttempts)
+            var source = run.Nodes.Single(other => other.Id == run.State.Newest.Running.Assignments.Find(move.From)!.Node);
+            if (
+                source is not { IsUp: true, IsFrozen: false }
+                || run.State.At(source.Applied).Jobs.GetValueOrDefault(job.Id) is not { } known
+                || UserMoveJob.Read(known)?.IsFinalPass != move.IsFinalPass
+            )
             {
-                end(WorkState.Failed, "the other machine does not answer");
+                if (tries == MaxAttempts)
+                {
+                    end(WorkState.Failed, "the other machine does not answer");
+                    return;
+                }
+
+                later(RetryDelayMs, () => Export(job, move, tries + 1));
                 return;
             }
 
-            later(RetryDelayMs, () => Export(job, move, tries + 1));
-            return;
-        }
-
-        var data = source.Disk.Users[move.From];
-        source.Disk.Users[move.From] = data with { IsFrozen = data.IsFrozen || move.IsFinalPass };
-        Later(() => Import(move, data.Events));
-    });
+            var data = source.Disk.Users[move.From];
+            source.Disk.Users[move.From] = data with { IsFrozen = data.IsFrozen || move.IsFinalPass };
+            Later(() => Import(move, data.Events));
+        });
 
     /// <summary>Imports the events after the cursor.</summary>
     private void Import(UserMove move, IReadOnlyList<int> events)
@@ -72,10 +83,10 @@ internal sealed class SimUserWork(ComponentRun run, SimNode node, Action<int, Ac
     }
 
     private void Later(Action action) => later(run.Delay(300), () =>
-    {
-        if (isWanted())
         {
-            action();
-        }
-    });
+            if (isWanted())
+            {
+                action();
+            }
+        });
 }

@@ -23,7 +23,12 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
     public IEnumerable<WorkReport> Reports(ClusterState state) =>
         from item in JobWork.For(state, node.Id)
         where _all.ContainsKey(item.Work.Id)
-        select new WorkReport { Id = item.Work.Id, State = _all[item.Work.Id].State.Word(), Detail = _all[item.Work.Id].Detail };
+        select new WorkReport
+        {
+            Id = item.Work.Id,
+            State = _all[item.Work.Id].State.Word(),
+            Detail = _all[item.Work.Id].Detail,
+        };
 
     /// <summary>Called after a newer state was applied.</summary>
     public void OnStateChanged(ClusterState state)
@@ -79,7 +84,10 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
             }
             else
             {
-                new SimUserWork(run, node, later, () => IsRunning(work), (state, detail) => End(work, state, detail)).Do(job, work);
+                new SimUserWork(run, node, later, () => IsRunning(work), (state, detail) => End(work, state, detail)).Do(
+                    job,
+                    work
+                );
             }
         }
     }
@@ -89,33 +97,33 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
     /// stopped there.
     /// </summary>
     private void Copy(Job job, JobWork work, long since) => later(run.Delay(500), () =>
-    {
-        var source = run.Nodes.Single(other => other.Id == MoveJob.SourceOf(run.State.Newest, job)!.Id);
-        var instance = MoveJob.InstanceOf(job);
-        if (!IsRunning(work))
         {
-            return;
-        }
-
-        if (work.Command == MoveJob.FinalPass && run.Scheduler.Now - since > FinalCopyTimeoutMs)
-        {
-            End(work, WorkState.Failed);
-        }
-        else if (source is not { IsUp: true, IsFrozen: false } || !CanServeCopy(source, job, work, instance))
-        {
-            Copy(job, work, since);
-        }
-        else
-        {
-            // Writes made during the copy are not included in it.
-            var data = source.Disk.Homes[instance];
-            later(run.Delay(500), () =>
+            var source = run.Nodes.Single(other => other.Id == MoveJob.SourceOf(run.State.Newest, job)!.Id);
+            var instance = MoveJob.InstanceOf(job);
+            if (!IsRunning(work))
             {
-                node.Disk.Staged[(instance, job.Id)] = data.Written;
-                End(work, WorkState.Done);
-            });
-        }
-    });
+                return;
+            }
+
+            if (work.Command == MoveJob.FinalPass && run.Scheduler.Now - since > FinalCopyTimeoutMs)
+            {
+                End(work, WorkState.Failed);
+            }
+            else if (source is not { IsUp: true, IsFrozen: false } || !CanServeCopy(source, job, work, instance))
+            {
+                Copy(job, work, since);
+            }
+            else
+            {
+                // Writes made during the copy are not included in it.
+                var data = source.Disk.Homes[instance];
+                later(run.Delay(500), () =>
+                {
+                    node.Disk.Staged[(instance, job.Id)] = data.Written;
+                    End(work, WorkState.Done);
+                });
+            }
+        });
 
     private void Take(Job job, JobWork work)
     {
@@ -133,8 +141,15 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
     private bool CanServeCopy(SimNode source, Job job, JobWork work, InstanceId instance)
     {
         var state = run.State.At(source.Applied);
-        return state.Jobs.GetValueOrDefault(job.Id) is { IsOpen: true } known && known.Work?.Id == work.Id
-            && (!MoveJob.IsFinalPass(known) || (state.Running.Assignments.Find(instance) is { Wanted: false } && !source.Alive.Any(alive => alive.Instance.Parent == instance)));
+        return state.Jobs.GetValueOrDefault(job.Id) is { IsOpen: true } known
+            && known.Work?.Id == work.Id
+            && (
+                !MoveJob.IsFinalPass(known)
+                || (
+                    state.Running.Assignments.Find(instance) is { Wanted: false }
+                    && !source.Alive.Any(alive => alive.Instance.Parent == instance)
+                )
+            );
     }
 
     private bool IsRunning(JobWork work) => !_all.TryGetValue(work.Id, out var started) || started.State == WorkState.Running;

@@ -46,7 +46,10 @@ public sealed class StandbyTests
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.State.Newest.Jobs.Values.TakeLast(3))}\n{string.Join('\n', run.LogLines.TakeLast(60))}", failure);
+                throw new SimulationException(
+                    $"{failure.Message}\nSEED={seed}\n{string.Join('\n', run.State.Newest.Jobs.Values.TakeLast(3))}\n{string.Join('\n', run.LogLines.TakeLast(60))}",
+                    failure
+                );
             }
         }
 
@@ -93,8 +96,33 @@ public sealed class StandbyTests
     {
         var run = new ComponentRun(seed, 5, drift: 0.05) { Writes = true };
         run.RaiseVersion();
-        run.Commit(new CommandEnvelope { Cause = "test", SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = SettingRule.StandbyAfter.Key, Json = ByteString.CopyFromUtf8($"\"{AfterMs}ms\"") } } } });
-        run.Put(new ComponentSpec { Name = "db", Count = 3, Command = ["run"], Home = HomePolicy.Standby });
+        run.Commit(
+            new CommandEnvelope
+            {
+                Cause = "test",
+                SetVars = new SetVars
+                {
+                    Writes =
+                    {
+                        new VarWrite
+                        {
+                            Scope = "cluster",
+                            Key = SettingRule.StandbyAfter.Key,
+                            Json = ByteString.CopyFromUtf8($"\"{AfterMs}ms\""),
+                        },
+                    },
+                },
+            }
+        );
+        run.Put(
+            new ComponentSpec
+            {
+                Name = "db",
+                Count = 3,
+                Command = ["run"],
+                Home = HomePolicy.Standby,
+            }
+        );
         run.Advance(12_000);
         return run;
     }
@@ -103,9 +131,18 @@ public sealed class StandbyTests
     {
         foreach (var assignment in run.State.Newest.Running.Assignments.All)
         {
-            SimulationException.Require(assignment.Wanted && run.Running(assignment.Instance).SingleOrDefault()?.Id == assignment.Node, $"{assignment.Instance} does not run where it belongs: {run.State.Newest.Running.StatusOf(assignment)}");
-            SimulationException.Require(run.Nodes.Count(node => node.Disk.Homes.ContainsKey(assignment.Instance)) == 1, $"{assignment.Instance} has more than one home");
-            SimulationException.Require(assignment.Standby is { } standbyNode && standbyNode != assignment.Node, $"{assignment.Instance} has no standby, or one beside its home");
+            SimulationException.Require(
+                assignment.Wanted && run.Running(assignment.Instance).SingleOrDefault()?.Id == assignment.Node,
+                $"{assignment.Instance} does not run where it belongs: {run.State.Newest.Running.StatusOf(assignment)}"
+            );
+            SimulationException.Require(
+                run.Nodes.Count(node => node.Disk.Homes.ContainsKey(assignment.Instance)) == 1,
+                $"{assignment.Instance} has more than one home"
+            );
+            SimulationException.Require(
+                assignment.Standby is { } standbyNode && standbyNode != assignment.Node,
+                $"{assignment.Instance} has no standby, or one beside its home"
+            );
         }
     }
 }

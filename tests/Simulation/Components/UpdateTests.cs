@@ -25,7 +25,10 @@ public sealed class UpdateTests
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{argument}, the leader died at step {step}: {failure.Message}\n{string.Join('\n', run.LogLines.TakeLast(60))}", failure);
+                throw new SimulationException(
+                    $"{argument}, the leader died at step {step}: {failure.Message}\n{string.Join('\n', run.LogLines.TakeLast(60))}",
+                    failure
+                );
             }
         }
     }
@@ -41,7 +44,7 @@ public sealed class UpdateTests
         run.Put(Spec(argument));
         var killAt = run.State.Last.Value + step;
         var isKilled = false;
-        for (var end = run.Scheduler.Now + 60_000; run.Scheduler.Now < end;)
+        for (var end = run.Scheduler.Now + 60_000; run.Scheduler.Now < end; )
         {
             run.Advance(10);
             Assert.InRange(Runs(run).Count, Count - 1, Count);
@@ -60,7 +63,12 @@ public sealed class UpdateTests
     {
         var (component, after) = (run.State.Newest.Running.Components["core"], Runs(run));
         Assert.Equal((UpdateStage.None, isGood ? 0L : 2L), (component.Update.Stage, component.Update.Failed));
-        Assert.All(run.State.Newest.Running.Assignments.All, assignment => Assert.Equal((component.RunVersion, InstanceState.Healthy), (assignment.RunVersion, run.State.Newest.Running.StatusOf(assignment)!.State)));
+        Assert.All(run.State.Newest.Running.Assignments.All, assignment =>
+            Assert.Equal(
+                (component.RunVersion, InstanceState.Healthy),
+                (assignment.RunVersion, run.State.Newest.Running.StatusOf(assignment)!.State)
+            )
+        );
         Assert.Equal(isGood ? 2 : 1, component.RunVersion);
 
         // A failing version reaches only the canary.
@@ -68,14 +76,25 @@ public sealed class UpdateTests
     }
 
     private static Dictionary<InstanceId, long> Runs(ComponentRun run) =>
-        run.Nodes.SelectMany(node => node.Alive).GroupBy(item => item.Instance).ToDictionary(group => group.Key, group => group.Max(item => item.Run));
+        run
+            .Nodes.SelectMany(node => node.Alive)
+            .GroupBy(item => item.Instance)
+            .ToDictionary(group => group.Key, group => group.Max(item => item.Run));
 
-    private static ComponentSpec Spec(string argument) => new()
-    {
-        Name = "core",
-        Count = Count,
-        Command = ["/bin/run", argument],
-        Checks = [new CheckSpec("check", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0)],
-        Update = new UpdatePolicy(1, 1, 300, 30_000, Rollback: true, new CheckSpec("verify", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0)),
-    };
+    private static ComponentSpec Spec(string argument) =>
+        new()
+        {
+            Name = "core",
+            Count = Count,
+            Command = ["/bin/run", argument],
+            Checks = [new CheckSpec("check", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0)],
+            Update = new UpdatePolicy(
+                1,
+                1,
+                300,
+                30_000,
+                Rollback: true,
+                new CheckSpec("verify", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0)
+            ),
+        };
 }

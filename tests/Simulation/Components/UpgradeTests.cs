@@ -30,7 +30,10 @@ public sealed class UpgradeTests
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"from {from}, seed {seed}: {failure.Message}\n{string.Join('\n', run.LogLines.TakeLast(40))}", failure);
+                throw new SimulationException(
+                    $"from {from}, seed {seed}: {failure.Message}\n{string.Join('\n', run.LogLines.TakeLast(40))}",
+                    failure
+                );
             }
         }
     }
@@ -42,12 +45,28 @@ public sealed class UpgradeTests
             Install(run, node, from);
         }
 
-        run.Put(new ComponentSpec { Name = "core", Count = 3, Command = ["/bin/run"] });
+        run.Put(
+            new ComponentSpec
+            {
+                Name = "core",
+                Count = 3,
+                Command = ["/bin/run"],
+            }
+        );
         run.Advance(6_000);
         var starts = run.Starts;
         var order = run.Nodes.OrderBy(_ => random.Next(1_000)).ToList();
         var needed = 0u;
-        foreach (var (node, knows) in (ReadOnlySpan<(SimNode, uint)>)[(order[0], CommandVersions.Known), (order[0], from), (order[1], CommandVersions.Known), (order[0], CommandVersions.Known), (order[2], CommandVersions.Known)])
+        foreach (
+            var (node, knows) in (ReadOnlySpan<(SimNode, uint)>)
+                [
+                    (order[0], CommandVersions.Known),
+                    (order[0], from),
+                    (order[1], CommandVersions.Known),
+                    (order[0], CommandVersions.Known),
+                    (order[2], CommandVersions.Known),
+                ]
+        )
         {
             Install(run, node, knows);
             needed = TryAll(run, random);
@@ -64,7 +83,19 @@ public sealed class UpgradeTests
         node.CommandVersion = knows;
         node.Start();
         run.Advance(1_000);
-        run.Commit(new CommandEnvelope { ReportNode = new ReportNode { NodeId = node.Id.Value, Address = $"10.0.0.{node.Number}:7411", Datacenter = "dc1", Version = "0.1.0", CommandVersion = knows } });
+        run.Commit(
+            new CommandEnvelope
+            {
+                ReportNode = new ReportNode
+                {
+                    NodeId = node.Id.Value,
+                    Address = $"10.0.0.{node.Number}:7411",
+                    Datacenter = "dc1",
+                    Version = "0.1.0",
+                    CommandVersion = knows,
+                },
+            }
+        );
     }
 
     /// <summary>
@@ -76,7 +107,12 @@ public sealed class UpgradeTests
     {
         var needed = CommandVersions.First;
         var isMixed = run.Nodes.Any(node => node.CommandVersion < CommandVersions.Known);
-        foreach (var command in CommandEnvelope.Descriptor.Oneofs.Single().Fields.Where(field => field.Name != "raise_cluster_version").SelectMany(field => Samples(field, depth: 0)))
+        foreach (
+            var command in CommandEnvelope
+                .Descriptor.Oneofs.Single()
+                .Fields.Where(field => field.Name != "raise_cluster_version")
+                .SelectMany(field => Samples(field, depth: 0))
+        )
         {
             var envelope = new CommandEnvelope();
             command(envelope);
@@ -100,7 +136,10 @@ public sealed class UpgradeTests
     {
         if (field.FieldType == FieldType.Message && !field.IsMap)
         {
-            var fillers = depth > 3 ? [] : field.MessageType.Fields.InFieldNumberOrder().SelectMany(subfield => Samples(subfield, depth + 1)).ToList();
+            var fillers =
+                depth > 3
+                    ? []
+                    : field.MessageType.Fields.InFieldNumberOrder().SelectMany(subfield => Samples(subfield, depth + 1)).ToList();
             return fillers.Prepend(_ => { }).Select(fill => (Action<IMessage>)(message => Put(field, message, fill)));
         }
 
@@ -109,7 +148,8 @@ public sealed class UpgradeTests
             return [message => field.Accessor.SetValue(message, true)];
         }
 
-        var values = field.GetOptions()?.GetExtension(CommandExtensions.Words)?.SelectMany(some => some.List.Split(' ')).ToList() ?? [];
+        var values = field.GetOptions()?.GetExtension(CommandExtensions.Words)?.SelectMany(some => some.List.Split(' ')).ToList()
+            ?? [];
         return values.Select(word => (Action<IMessage>)(message => field.Accessor.SetValue(message, word)));
     }
 

@@ -33,7 +33,10 @@ public sealed class UserMoveTests
             }
             catch (Exception failure)
             {
-                throw new SimulationException($"{failure.Message}\nSEED={seed}\n{Newest(run)}\n{string.Join('\n', run.LogLines.TakeLast(60))}", failure);
+                throw new SimulationException(
+                    $"{failure.Message}\nSEED={seed}\n{Newest(run)}\n{string.Join('\n', run.LogLines.TakeLast(60))}",
+                    failure
+                );
             }
         }
     }
@@ -64,19 +67,47 @@ public sealed class UserMoveTests
     private static void StartMove(ComponentRun run)
     {
         run.RaiseVersion();
-        run.Put(new ComponentSpec
-        {
-            Name = Source.Component,
-            Count = 2,
-            Command = ["run"],
-            Hooks = new SortedDictionary<string, HookSpec>(UserMoveJob.Hooks.ToDictionary(hook => hook, hook => new HookSpec([hook], 1_000))),
-        });
+        run.Put(
+            new ComponentSpec
+            {
+                Name = Source.Component,
+                Count = 2,
+                Command = ["run"],
+                Hooks = new SortedDictionary<string, HookSpec>(
+                    UserMoveJob.Hooks.ToDictionary(hook => hook, hook => new HookSpec([hook], 1_000))
+                ),
+            }
+        );
         run.Advance(10_000);
-        Commit(run, new CommandEnvelope { AddUsers = new AddUsers { Component = Source.Component, Users = { new UserRecord { Name = Name, Home = Source.Ordinal } } } });
+        Commit(
+            run,
+            new CommandEnvelope
+            {
+                AddUsers = new AddUsers
+                {
+                    Component = Source.Component,
+                    Users =
+                    {
+                        new UserRecord { Name = Name, Home = Source.Ordinal },
+                    },
+                },
+            }
+        );
         run.Running(Source).Single().Disk.Users[Source] = new SimUser([], IsFrozen: false);
         run.Advance(500);
         var user = run.State.FindUser(Source.Component, Name)!;
-        Commit(run, new CommandEnvelope { PutJob = JobRecords.ToProto(new JobChange(UserMoveJob.Create(user, Target, keep: TimeSpan.FromSeconds(1), frozen: TimeSpan.FromSeconds(5)), [])) });
+        Commit(
+            run,
+            new CommandEnvelope
+            {
+                PutJob = JobRecords.ToProto(
+                    new JobChange(
+                        UserMoveJob.Create(user, Target, keep: TimeSpan.FromSeconds(1), frozen: TimeSpan.FromSeconds(5)),
+                        []
+                    )
+                ),
+            }
+        );
     }
 
     private static Job Newest(ComponentRun run) => run.State.Newest.Jobs.Values.Last();

@@ -64,7 +64,9 @@ internal sealed class DataChecker(DataRun run)
         var dataFormat = model.History[data].Format;
         Require(
             !run.Options.RollsDataBack || dataFormat <= Math.Max(format, model.AcceptedFormat),
-            5, $"the version with format {format} of {instance} starts on {machine} with #{data}, which has format {dataFormat}");
+            5,
+            $"the version with format {format} of {instance} starts on {machine} with #{data}, which has format {dataFormat}"
+        );
     }
 
     /// <summary>A restore job has put a backup, or the copy from before an update, in the place of the home.</summary>
@@ -78,12 +80,17 @@ internal sealed class DataChecker(DataRun run)
             var isChosen = model.IsRollbackRequested || model.History[model.Current.Base].Format > format;
             Require(
                 isChosen || model.Branches.Any(branch => model.IsOn(branch, data)),
-                3, $"job {job.Id} rolls {instance} back to #{data}, which a person has replaced with #{model.Current.Base}");
-            var lost = model.History.Missing(model.Current.Head, data)
+                3,
+                $"job {job.Id} rolls {instance} back to #{data}, which a person has replaced with #{model.Current.Base}"
+            );
+            var lost = model
+                .History.Missing(model.Current.Head, data)
                 .Count(write => write.IsAcknowledged && write.Format <= format);
             Require(
                 lost == 0 || !model.IsOn(model.Current, data),
-                4, $"job {job.Id} rolls {instance} back to #{data} and drops {lost} writes that the old version acknowledged");
+                4,
+                $"job {job.Id} rolls {instance} back to #{data} and drops {lost} writes that the old version acknowledged"
+            );
             model.IsRollbackRequested = false;
         }
         else
@@ -112,7 +119,9 @@ internal sealed class DataChecker(DataRun run)
         var isWithinTolerance = model.History[before].TimeMs - model.History[after].TimeMs <= ClockToleranceMs;
         Require(
             !isOlder || isChosen || (model.HasLostDisk && isWithinTolerance),
-            1, $"the standby of {instance} on {keeper} had #{before} and is overwritten with the older #{after}");
+            1,
+            $"the standby of {instance} on {keeper} had #{before} and is overwritten with the older #{after}"
+        );
     }
 
     /// <summary>A disk is about to be rewound or destroyed, or a home is about to be moved away by hand.</summary>
@@ -133,12 +142,14 @@ internal sealed class DataChecker(DataRun run)
             return;
         }
 
-        var others = run.Machines
-            .Where(machine => machine != model.CrashedOn || copy.Data != model.Current.Head || machine == copy.Machine)
+        var others = run
+            .Machines.Where(machine => machine != model.CrashedOn || copy.Data != model.Current.Head || machine == copy.Machine)
             .Where(machine => run.State.Nodes.Find(machine.Id) is { IsRemoved: false });
         Require(
             CopiesOn(others, copy.Instance).Any(other => model.History.Contains(other, copy.Data)),
-            2, $"{copy} is deleted, and no other usable copy has its writes");
+            2,
+            $"{copy} is deleted, and no other usable copy has its writes"
+        );
     }
 
     /// <summary>A node is about to be decommissioned, and the command has not warned about these instances.</summary>
@@ -152,7 +163,9 @@ internal sealed class DataChecker(DataRun run)
             var remaining = CopiesOn(others.Where(other => !other.IsDestroyed || !run.IsKnownDead(other)), copy.Instance);
             Require(
                 !model.IsOn(model.Current, copy.Data) || remaining.Any(other => model.History.Contains(other, copy.Data)),
-                2, $"{machine} is decommissioned without a warning, although {copy} is the last copy with these writes");
+                2,
+                $"{machine} is decommissioned without a warning, although {copy} is the last copy with these writes"
+            );
         }
     }
 
@@ -162,8 +175,11 @@ internal sealed class DataChecker(DataRun run)
         foreach (var assignment in after.Running.Assignments.All)
         {
             var previous = before.Running.Assignments.Find(assignment.Instance);
-            if (previous is not null && previous.HomeJob != assignment.HomeJob
-                && _taken.TryGetValue(assignment.HomeJob, out var data))
+            if (
+                previous is not null
+                && previous.HomeJob != assignment.HomeJob
+                && _taken.TryGetValue(assignment.HomeJob, out var data)
+            )
             {
                 CheckFailover(after.Jobs[assignment.HomeJob], previous, data);
             }
@@ -199,9 +215,11 @@ internal sealed class DataChecker(DataRun run)
             }
 
             var home = run.MachineOf(assignment.Node);
-            if (home.ProgramOf(instance)?.FrozenSinceStartMs is { } startedMs
+            if (
+                home.ProgramOf(instance)?.FrozenSinceStartMs is { } startedMs
                 && run.State.Running.StatusOf(assignment) is { State: InstanceState.Healthy } status
-                && status.SinceMs > startedMs)
+                && status.SinceMs > startedMs
+            )
             {
                 throw Violation(6, $"{instance} serves on {home} before its frozen copy was thawed");
             }
@@ -251,7 +269,9 @@ internal sealed class DataChecker(DataRun run)
         var lost = model.History.Missing(branch.Head, data).Count(write => write.IsAcknowledged);
         Require(
             lost == 0 || !home.HadStandbysAtShutdown.Contains(instance) || model.HasLostDisk,
-            4, $"{home} was shut down cleanly, but the failover of {instance} loses {lost} acknowledged writes");
+            4,
+            $"{home} was shut down cleanly, but the failover of {instance} loses {lost} acknowledged writes"
+        );
         model.Alternatives.Clear();
         model.Current = branch with { Head = data };
     }
@@ -265,10 +285,14 @@ internal sealed class DataChecker(DataRun run)
         var newest = CopiesOn(members, instance).Where(copy => model.IsOn(branch, copy)).Append(data).Max();
         Require(
             model.HasLostDisk,
-            data == 0 ? 1 : 4, $"{start} with #{data} instead of #{branch.Head}, although no disk was lost");
+            data == 0 ? 1 : 4,
+            $"{start} with #{data} instead of #{branch.Head}, although no disk was lost"
+        );
         Require(
             model.History[newest].TimeMs - model.History[data].TimeMs <= ClockToleranceMs,
-            1, $"{start} with #{data}, although a copy with #{newest} exists");
+            1,
+            $"{start} with #{data}, although a copy with #{newest} exists"
+        );
         model.Current = branch with { Head = data };
     }
 
@@ -290,7 +314,8 @@ internal sealed class DataChecker(DataRun run)
     {
         var recordedMs = run.State.Backups.GetValueOrDefault($"{instance}");
         var backups = run.Backups.Where(backup => backup.Instance == instance && backup.SavedMs <= recordedMs);
-        return machines.SelectMany(machine => machine.FindCopies())
+        return machines
+            .SelectMany(machine => machine.FindCopies())
             .Where(copy => copy.Instance == instance && copy.IsComplete)
             .Select(copy => copy.Data)
             .Concat(backups.Select(backup => backup.Data));

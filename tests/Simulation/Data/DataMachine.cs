@@ -96,7 +96,8 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         catch (Exception failure) when (failure is DataLostException or IOException)
         {
             Node.ToAgent(
-                new AgentEvent.FolderFailed(order.Instance, order.Generation, failure.Message, failure is DataLostException));
+                new AgentEvent.FolderFailed(order.Instance, order.Generation, failure.Message, failure is DataLostException)
+            );
         }
     }
 
@@ -198,15 +199,16 @@ internal sealed class DataMachine : INodeStorage, IDisposable
             return standby.Complete is { } whole && (tree == whole.Tree || tree == whole.Kept?.Tree);
         }
 
-        var isStaged = folder.Contains(AgentPaths.StagingSuffix, StringComparison.Ordinal)
+        var isStaged =
+            folder.Contains(AgentPaths.StagingSuffix, StringComparison.Ordinal)
             || folder.Contains(AgentPaths.CopyingSuffix, StringComparison.Ordinal);
         var running = _run.State.Running;
         var homeJob = running.Assignments.Find(instance)?.HomeJob ?? running.OrphanedHomes.GetValueOrDefault(instance)?.Job ?? 0;
         return !isStaged || folder == Paths.Copied(instance, homeJob);
     }
 
-    private bool NeedsThaw(Assignment order) => order.Spec.Hooks.ContainsKey(HookNames.Thaw)
-        && new PendingThaws(Paths).Has(order.Instance);
+    private bool NeedsThaw(Assignment order) =>
+        order.Spec.Hooks.ContainsKey(HookNames.Thaw) && new PendingThaws(Paths).Has(order.Instance);
 
     private bool IsHomeOf(InstanceId instance) => _run.State.Running.Assignments.Find(instance)?.Node == Id;
 

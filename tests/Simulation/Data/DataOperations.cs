@@ -51,17 +51,17 @@ internal static class DataOperations
 
     /// <summary>The home fails for long enough. A person asks for the failover, unless it starts by itself.</summary>
     private static void Failover(DataRun run, InstanceId instance) => OnHome(run, instance, home =>
-    {
-        if (run.Options.Home == HomePolicy.Standby)
         {
-            run.Faults.CutPower(home, awayMs: 40_000);
-        }
-        else if (run.Faults.MayLoseMachine)
-        {
-            run.Faults.Destroy(home);
-            run.When(() => run.IsKnownDead(home), () => run.Operator.Failover(instance));
-        }
-    });
+            if (run.Options.Home == HomePolicy.Standby)
+            {
+                run.Faults.CutPower(home, awayMs: 40_000);
+            }
+            else if (run.Faults.MayLoseMachine)
+            {
+                run.Faults.Destroy(home);
+                run.When(() => run.IsKnownDead(home), () => run.Operator.Failover(instance));
+            }
+        });
 
     private static void DeleteAndUndo(DataRun run, InstanceId instance)
     {
@@ -73,7 +73,8 @@ internal static class DataOperations
     {
         run.Operator.Scale(instance.Number);
         After(run, run.Cluster.Delay(12_000), () =>
-            run.Operator.Scale(instance.Number + 1 + run.Cluster.Next(MaxCount - instance.Number)));
+            run.Operator.Scale(instance.Number + 1 + run.Cluster.Next(MaxCount - instance.Number))
+        );
     }
 
     private static void Restore(DataRun run, InstanceId instance)
@@ -102,20 +103,22 @@ internal static class DataOperations
 
     /// <summary>The home goes missing, and a person gives the instance that folder or another copy on the same node.</summary>
     private static void Adopt(DataRun run, InstanceId instance) => OnHome(run, instance, home =>
-    {
-        if (run.Faults.MisplaceHome(home, instance) is not { } misplaced)
         {
-            return;
-        }
+            if (run.Faults.MisplaceHome(home, instance) is not { } misplaced)
+            {
+                return;
+            }
 
-        var retired = Directory.GetDirectories(Path.GetDirectoryName(misplaced)!, $"{instance.Number}.moved-*")
-            .Order(StringComparer.Ordinal);
-        var folder = run.Pick(retired.Append(misplaced))!;
-        run.When(IsLost, () => run.Operator.Adopt(instance, home, folder));
+            var retired = Directory
+                .GetDirectories(Path.GetDirectoryName(misplaced)!, $"{instance.Number}.moved-*")
+                .Order(StringComparer.Ordinal);
+            var folder = run.Pick(retired.Append(misplaced))!;
+            run.When(IsLost, () => run.Operator.Adopt(instance, home, folder));
 
-        bool IsLost() => run.State.Running.Assignments.Find(instance) is { } assignment
-            && run.State.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
-    });
+            bool IsLost() =>
+                run.State.Running.Assignments.Find(instance) is { } assignment
+                && run.State.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
+        });
 
     /// <summary>Cancels a job. If none is open, it starts a move to cancel.</summary>
     private static void Cancel(DataRun run, InstanceId instance)
@@ -138,8 +141,10 @@ internal static class DataOperations
 
     private static void OnHome(DataRun run, InstanceId instance, Action<DataMachine> action)
     {
-        if (run.State.Running.Assignments.Find(instance) is { } assignment
-            && run.Faults.IsAvailable(run.MachineOf(assignment.Node)))
+        if (
+            run.State.Running.Assignments.Find(instance) is { } assignment
+            && run.Faults.IsAvailable(run.MachineOf(assignment.Node))
+        )
         {
             action(run.MachineOf(assignment.Node));
         }

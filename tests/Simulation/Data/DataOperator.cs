@@ -50,14 +50,19 @@ internal sealed class DataOperator(DataRun run)
         }
 
         var isOff = run.MachineOf(assignment.Node).IsDestroyed;
-        var isPossible = assignment.Standby is { } keeper && !JobPreemption.IsNodeDown(State, keeper)
-            && (isOff || assignment.IsLeased);
+        var isPossible =
+            assignment.Standby is { } keeper && !JobPreemption.IsNodeDown(State, keeper) && (isOff || assignment.IsLeased);
         if (isPossible && JobPreemption.BlockingJob(State, assignment) is { } blocking)
         {
             ChangeJob($"preempt job {blocking.Id}", JobPreemption.Preempt(State, blocking, assignment));
         }
 
-        var request = new MoveInstanceRequest { Instance = $"{instance}", FromStandby = true, MachineOff = isOff };
+        var request = new MoveInstanceRequest
+        {
+            Instance = $"{instance}",
+            FromStandby = true,
+            MachineOff = isOff,
+        };
         StartJob($"failover {instance}", () => MoveRequest.Start.JobOf(State, request));
     }
 
@@ -96,14 +101,23 @@ internal sealed class DataOperator(DataRun run)
 
     public void RollbackWithData()
     {
-        if (run.Component is not { } component || State.Running.Versions.DefaultRollbackTarget(component) is not { } version || !run.HasLeader)
+        if (
+            run.Component is not { } component
+            || State.Running.Versions.DefaultRollbackTarget(component) is not { } version
+            || !run.HasLeader
+        )
         {
             return;
         }
 
         var request = new ApplyComponentsRequest
         {
-            Former = new FormerVersion { Component = DataOptions.Name, Version = version.Version, WithData = true },
+            Former = new FormerVersion
+            {
+                Component = DataOptions.Name,
+                Version = version.Version,
+                WithData = true,
+            },
         };
         var isAccepted = Attempt($"rollback --data to version {version.Version}", () =>
         {
@@ -118,12 +132,20 @@ internal sealed class DataOperator(DataRun run)
     }
 
     public void Delete() =>
-        Send("delete",
-            new CommandEnvelope { DeleteComponent = new DeleteComponent { Name = DataOptions.Name, Data = "expires" } });
+        Send(
+            "delete",
+            new CommandEnvelope
+            {
+                DeleteComponent = new DeleteComponent { Name = DataOptions.Name, Data = "expires" },
+            }
+        );
 
     public void UndoDelete()
     {
-        if (run.Component is null or { Deleting: true } && State.Running.Versions.ForComponent(DataOptions.Name) is [.., var last])
+        if (
+            run.Component is null or { Deleting: true }
+            && State.Running.Versions.ForComponent(DataOptions.Name) is [.., var last]
+        )
         {
             Apply("undo the delete", last.Spec, returns: true);
         }
@@ -137,9 +159,12 @@ internal sealed class DataOperator(DataRun run)
         }
     }
 
-    public void Restore(SavedBackup backup) => WithHome(backup.Instance, to: null, () =>
-        StartJob(
-            $"restore {backup.Instance} to #{backup.Data}", () => RestoreJob.Create([backup.Instance], backup.Id, isTest: false)));
+    public void Restore(SavedBackup backup) =>
+        WithHome(backup.Instance, to: null, () =>
+            StartJob($"restore {backup.Instance} to #{backup.Data}", () =>
+                RestoreJob.Create([backup.Instance], backup.Id, isTest: false)
+            )
+        );
 
     public void Drain(DataMachine machine)
     {
@@ -153,9 +178,14 @@ internal sealed class DataOperator(DataRun run)
         }
     }
 
-    public void EndDrain(DataMachine machine) => Send(
-        $"end the drain of {machine}",
-        new CommandEnvelope { OperateNode = new OperateNode { Node = $"{machine}", Action = NodeActions.Restore } });
+    public void EndDrain(DataMachine machine) =>
+        Send(
+            $"end the drain of {machine}",
+            new CommandEnvelope
+            {
+                OperateNode = new OperateNode { Node = $"{machine}", Action = NodeActions.Restore },
+            }
+        );
 
     /// <summary>The person goes on whatever the command warns of. The checker requires that the warning was complete.</summary>
     public void Decommission(DataMachine machine)
@@ -166,11 +196,15 @@ internal sealed class DataOperator(DataRun run)
         }
 
         var warned = State.Running.Assignments.On(machine.Id).Select(item => item.Instance).ToList();
-        var catalog = run.Machines.Where(run.IsConnected).SelectMany(other => other.Catalog.Scan())
-            .Select(copy => CopyPolicy.Describe(copy, State, run.Cluster.NowMs)).ToList();
-        var lastCopies = run.IsConnected(machine) && !node.IsUnresponsive
-            ? CopyPolicy.LastCopiesOn(State, machine.Id, catalog)
-            : CopyPolicy.LastCopiesOn(State, machine.Id);
+        var catalog = run
+            .Machines.Where(run.IsConnected)
+            .SelectMany(other => other.Catalog.Scan())
+            .Select(copy => CopyPolicy.Describe(copy, State, run.Cluster.NowMs))
+            .ToList();
+        var lastCopies =
+            run.IsConnected(machine) && !node.IsUnresponsive
+                ? CopyPolicy.LastCopiesOn(State, machine.Id, catalog)
+                : CopyPolicy.LastCopiesOn(State, machine.Id);
         warned.AddRange(lastCopies.Select(copy => copy.Instance));
         run.Note($"== decommission {machine}; the warning names: {string.Join(' ', warned)}");
         run.Checker.OnRemovedWithoutWarning(machine, warned.Contains);
@@ -180,33 +214,42 @@ internal sealed class DataOperator(DataRun run)
         }
 
         var deadline = run.Cluster.Scheduler.Now + 15_000;
-        run.When(() => run.HasLeader && (!machine.Node.Alive.Any() || run.Cluster.Scheduler.Now > deadline), Dismiss, int.MaxValue);
+        run.When(
+            () => run.HasLeader && (!machine.Node.Alive.Any() || run.Cluster.Scheduler.Now > deadline),
+            Dismiss,
+            int.MaxValue
+        );
 
         void Dismiss()
         {
             run.Checker.OnDiskLost(machine);
-            Send($"dismiss {machine}",
-                new CommandEnvelope { DismissNode = new DismissNode { Node = $"{machine}", Why = "decommissioned" } });
+            Send(
+                $"dismiss {machine}",
+                new CommandEnvelope
+                {
+                    DismissNode = new DismissNode { Node = $"{machine}", Why = "decommissioned" },
+                }
+            );
             MachineFaults.SwitchOffForGood(machine);
         }
     }
 
-    public void Adopt(InstanceId instance, DataMachine machine, string folder) => WithHome(instance, machine, () =>
-        DecideOnData($"adopt {instance} from {machine}:{folder}", instance, (home, order) =>
-        {
-            bool IsHome(InstanceId other) => Find(other)?.Node == home.Id;
-            home.Folders.RequireAdoptable(order, folder, IsHome);
-            RecordReplacement(home, order);
-            home.Folders.Adopt(order, folder, IsHome, home.Folders.MarkerOf(order, folder));
-        }));
+    public void Adopt(InstanceId instance, DataMachine machine, string folder) =>
+        WithHome(instance, machine, () => DecideOnData($"adopt {instance} from {machine}:{folder}", instance, (home, order) =>
+            {
+                bool IsHome(InstanceId other) => Find(other)?.Node == home.Id;
+                home.Folders.RequireAdoptable(order, folder, IsHome);
+                RecordReplacement(home, order);
+                home.Folders.Adopt(order, folder, IsHome, home.Folders.MarkerOf(order, folder));
+            }));
 
-    public void ForgetData(InstanceId instance) => WithHome(instance, to: null, () =>
-        DecideOnData($"forget-data {instance}", instance, (home, order) =>
-        {
-            home.Folders.RequireLost(order);
-            RecordReplacement(home, order);
-            home.Folders.ResetToEmpty(order);
-        }));
+    public void ForgetData(InstanceId instance) =>
+        WithHome(instance, to: null, () => DecideOnData($"forget-data {instance}", instance, (home, order) =>
+            {
+                home.Folders.RequireLost(order);
+                RecordReplacement(home, order);
+                home.Folders.ResetToEmpty(order);
+            }));
 
     public void Cancel(Job job)
     {
@@ -226,7 +269,12 @@ internal sealed class DataOperator(DataRun run)
     /// <summary>An instance whose node is gone gets another node first.</summary>
     private void WithHome(InstanceId instance, DataMachine? to, Action then)
     {
-        var request = new MoveInstanceRequest { Instance = $"{instance}", To = to?.ToString() ?? "", WithoutData = true };
+        var request = new MoveInstanceRequest
+        {
+            Instance = $"{instance}",
+            To = to?.ToString() ?? "",
+            WithoutData = true,
+        };
         try
         {
             if (Find(instance) is null)
@@ -288,7 +336,12 @@ internal sealed class DataOperator(DataRun run)
 
     private bool Apply(string what, ComponentSpec spec, bool returns)
     {
-        var write = new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec), Returns = returns };
+        var write = new ComponentWrite
+        {
+            Name = spec.Name,
+            SpecJson = SpecJson.Write(spec),
+            Returns = returns,
+        };
         return Send(what, new CommandEnvelope { PutComponent = new PutComponent { Writes = { write } } });
     }
 

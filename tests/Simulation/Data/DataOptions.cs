@@ -20,23 +20,31 @@ internal sealed record DataOptions(HomePolicy Home, bool RollsDataBack, bool Fre
         return new DataOptions(homes[random.Next(homes.Length)], random.Next(4) > 0, random.Next(2) == 0, 1 + random.Next(2));
     }
 
-    public ComponentSpec CreateSpec() => new()
-    {
-        Name = Name,
-        Count = Count,
-        Command = CommandOf(format: 1, fails: false),
-        Home = Home,
-        StandbyMs = StandbyIntervalMs,
-        Checks = [new CheckSpec("check", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0)],
-        Restart = new RestartPolicy(FirstDelayMs: 500, LastDelayMs: 4_000, LoopCrashes: 3, LoopWindowMs: 9_000),
-        Update = new UpdatePolicy(Parallel: 1, Canary: 0, HealthyForMs: 1_000, DeadlineMs: 30_000, Rollback: true, Verify: null)
+    public ComponentSpec CreateSpec() =>
+        new()
         {
-            RollsBackData = RollsDataBack,
-        },
-        Hooks = Freezes
-            ? new SortedDictionary<string, HookSpec> { [HookNames.Freeze] = Hook, [HookNames.Thaw] = Hook }
-            : new SortedDictionary<string, HookSpec>(),
-    };
+            Name = Name,
+            Count = Count,
+            Command = CommandOf(format: 1, fails: false),
+            Home = Home,
+            StandbyMs = StandbyIntervalMs,
+            Checks = [new CheckSpec("check", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0)],
+            Restart = new RestartPolicy(FirstDelayMs: 500, LastDelayMs: 4_000, LoopCrashes: 3, LoopWindowMs: 9_000),
+            Update = new UpdatePolicy(
+                Parallel: 1,
+                Canary: 0,
+                HealthyForMs: 1_000,
+                DeadlineMs: 30_000,
+                Rollback: true,
+                Verify: null
+            )
+            {
+                RollsBackData = RollsDataBack,
+            },
+            Hooks = Freezes
+                ? new SortedDictionary<string, HookSpec> { [HookNames.Freeze] = Hook, [HookNames.Thaw] = Hook }
+                : new SortedDictionary<string, HookSpec>(),
+        };
 
     /// <param name="fails">The version migrates the data and then never becomes healthy.</param>
     public static string[] CommandOf(int format, bool fails) =>

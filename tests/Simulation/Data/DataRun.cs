@@ -111,7 +111,7 @@ internal sealed class DataRun : IDisposable
     /// <returns>False if the time ran out first.</returns>
     public bool PassUntil(Func<bool> condition, long timeoutMs)
     {
-        for (var end = Cluster.Scheduler.Now + timeoutMs; !condition();)
+        for (var end = Cluster.Scheduler.Now + timeoutMs; !condition(); )
         {
             if (Cluster.Scheduler.Now >= end)
             {
@@ -184,12 +184,25 @@ internal sealed class DataRun : IDisposable
         return _machines[^1];
     }
 
-    private void SetVariable(string key, string json) => Cluster.Commit(new CommandEnvelope
-    {
-        Cause = "test",
-        SetVars =
-            new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = key, Json = ByteString.CopyFromUtf8(json) } } },
-    });
+    private void SetVariable(string key, string json) =>
+        Cluster.Commit(
+            new CommandEnvelope
+            {
+                Cause = "test",
+                SetVars = new SetVars
+                {
+                    Writes =
+                    {
+                        new VarWrite
+                        {
+                            Scope = "cluster",
+                            Key = key,
+                            Json = ByteString.CopyFromUtf8(json),
+                        },
+                    },
+                },
+            }
+        );
 }
 
 /// <param name="SavedMs">The cluster's time at which it was complete.</param>

@@ -34,7 +34,12 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
         let result = Results.GetValueOrDefault(item.Work.Id)
         where result is not null || _running.Contains(item.Work.Id)
         let workState = result?.State ?? WorkState.Running
-        select new WorkReport { Id = item.Work.Id, State = workState.Word(), Detail = result?.Detail ?? "" };
+        select new WorkReport
+        {
+            Id = item.Work.Id,
+            State = workState.Word(),
+            Detail = result?.Detail ?? "",
+        };
 
     public void Look(ClusterState state)
     {
@@ -98,24 +103,25 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     }
 
     /// <summary>Yields null between two stages, and the detail of the result at the end.</summary>
-    private IEnumerable<string?> Stages(Job job, JobWork work) => work.Action switch
-    {
-        JobWork.Copy => Copy(job, work),
-        JobWork.Take => Take(job),
-        JobWork.Hook => Hook(job, work),
-        JobWork.Save => Save(work),
-        JobWork.Fetch => Fetch(job, work),
-        JobWork.Put => Put(job, work),
-        JobWork.Prune => [""],
-        _ => throw new SimulationException($"The simulator does not know the work '{work.Action}'."),
-    };
+    private IEnumerable<string?> Stages(Job job, JobWork work) =>
+        work.Action switch
+        {
+            JobWork.Copy => Copy(job, work),
+            JobWork.Take => Take(job),
+            JobWork.Hook => Hook(job, work),
+            JobWork.Save => Save(work),
+            JobWork.Fetch => Fetch(job, work),
+            JobWork.Put => Put(job, work),
+            JobWork.Prune => [""],
+            _ => throw new SimulationException($"The simulator does not know the work '{work.Action}'."),
+        };
 
     private IEnumerable<string?> Copy(Job job, JobWork work)
     {
         var instance = MoveJob.InstanceOf(job);
         var source = run.MachineOf((MoveJob.SourceOf(machine.State, job) ?? throw new WorkException("the source is gone")).Id);
         var folder = CopiedHome.CreateStaging(Paths, instance, job.Id);
-        for (var began = run.Cluster.Scheduler.Now; !Offers(source, job, work);)
+        for (var began = run.Cluster.Scheduler.Now; !Offers(source, job, work); )
         {
             if (work.Command == MoveJob.FinalPass && run.Cluster.Scheduler.Now - began > LastCopyTimeoutMs)
             {
@@ -139,8 +145,8 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
         }
 
         var instance = MoveJob.InstanceOf(job);
-        var hasStopped = source.State.Running.Assignments.Find(instance) is { Wanted: false }
-            && source.ProgramOf(instance) is null;
+        var hasStopped =
+            source.State.Running.Assignments.Find(instance) is { Wanted: false } && source.ProgramOf(instance) is null;
         return known.Work?.Id == work.Id && (!MoveJob.IsFinalPass(known) || hasStopped);
     }
 
@@ -202,9 +208,10 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     {
         var words = work.Command.Split(' ');
         var assignment = AssignmentOf(machine, ParseInstance(words[0]));
-        var image = words[^1] == RestoreJob.PreUpdate
-            ? ReadPreUpdateCopy(job, assignment)
-            : run.Backups.Single(backup => backup.Id == words[^1]).Image;
+        var image =
+            words[^1] == RestoreJob.PreUpdate
+                ? ReadPreUpdateCopy(job, assignment)
+                : run.Backups.Single(backup => backup.Id == words[^1]).Image;
         yield return null;
         image.WriteTo(Paths.Staging(assignment.Instance, job.Id));
         yield return "fetched";
@@ -217,7 +224,9 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
             : [machine];
         var tree = holders
             .Where(holder => run.CanTalk(machine, holder))
-            .Select(holder => new StandbyFolder(holder.Paths.Standby(assignment.Instance)).PreUpdateTreeOf(RestoreJob.SnapshotTimeOf(job)))
+            .Select(holder =>
+                new StandbyFolder(holder.Paths.Standby(assignment.Instance)).PreUpdateTreeOf(RestoreJob.SnapshotTimeOf(job))
+            )
             .FirstOrDefault(found => found is not null);
         return new FolderImage(tree ?? throw new WorkException("no node has the copy from before the update"));
     }
@@ -228,7 +237,9 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
         var assignment = AssignmentOf(machine, ParseInstance(words[^1]));
         var homes = new HomeSwapper(Paths, DataMachine.ClusterId);
         SimulationException.Require(
-            machine.ProgramOf(assignment.Instance) is null, $"Job {job.Id} replaces a home that is in use.");
+            machine.ProgramOf(assignment.Instance) is null,
+            $"Job {job.Id} replaces a home that is in use."
+        );
         if (words[0] == RestoreJob.Back)
         {
             homes.RollBack(assignment, job.Id, run.Now);

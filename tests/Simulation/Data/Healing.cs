@@ -84,7 +84,9 @@ internal sealed partial class Healing(DataRun run)
             return "the component is deleted, or its update has not ended";
         }
 
-        return component.Spec.Instances().Select(instance => Problem(component, instance))
+        return component
+            .Spec.Instances()
+            .Select(instance => Problem(component, instance))
             .FirstOrDefault(problem => problem is not null);
     }
 
@@ -97,7 +99,11 @@ internal sealed partial class Healing(DataRun run)
 
         var program = run.MachineOf(assignment.Node).ProgramOf(instance);
         var model = run.Checker[instance];
-        if (program is null || run.Cluster.Scheduler.Now - model.LastAcknowledgedMs > 500 || !run.State.Running.IsServing(assignment))
+        if (
+            program is null
+            || run.Cluster.Scheduler.Now - model.LastAcknowledgedMs > 500
+            || !run.State.Running.IsServing(assignment)
+        )
         {
             return $"{instance} takes no writes";
         }
@@ -109,7 +115,9 @@ internal sealed partial class Healing(DataRun run)
 
         var standby = assignment.Standby is { } keeper ? run.MachineOf(keeper) : null;
         var copy = standby is { Node.IsUp: true } ? standby.Standbys.FreshCopyOf(instance) : null;
-        var isCurrent = copy is { } data && model.IsOn(model.Current, data)
+        var isCurrent =
+            copy is { } data
+            && model.IsOn(model.Current, data)
             && run.Cluster.Scheduler.Now - model.History[data].TimeMs < 2 * DataOptions.StandbyIntervalMs;
         return isCurrent ? null : $"{instance} has no current standby";
     }
@@ -127,7 +135,8 @@ internal sealed partial class Healing(DataRun run)
 
         // The answer to a command that status named may name the next one.
         var failed = run.State.Jobs.Values.LastOrDefault() is { State: JobState.Failed, Cause: DataOperator.Cause } job
-            ? job.Message : "";
+            ? job.Message
+            : "";
         return _attempts.Count == 0 ? texts : [.. texts, run.Operator.LastRefusal, failed];
     }
 
@@ -135,8 +144,11 @@ internal sealed partial class Healing(DataRun run)
     /// <returns>False if status names no command that has not been tried.</returns>
     private bool FollowStatus()
     {
-        var commands = Status().SelectMany(text => NamedCommand().Matches(text)).Select(match => match.Groups[1].Value)
-            .Where(command => ActionOf(command) is not null).ToList();
+        var commands = Status()
+            .SelectMany(text => NamedCommand().Matches(text))
+            .Select(match => match.Groups[1].Value)
+            .Where(command => ActionOf(command) is not null)
+            .ToList();
         if (commands.MinBy(command => _attempts.GetValueOrDefault(command)) is not { } chosen)
         {
             return false;
@@ -149,23 +161,24 @@ internal sealed partial class Healing(DataRun run)
         return _attempts[chosen] == 1;
     }
 
-    private Action? ActionOf(string command) => command.Split(' ') switch
-    {
-        ["component", "failover", var name, ..] => () => Each(name, run.Operator.Failover),
-        ["backup", "restore", var name, ..] => () => Each(name, RestoreNewest),
-        ["component", "forget-data", var name, ..] => () => Each(name, run.Operator.ForgetData),
-        ["component", "adopt", var name, "--from", var from, ..] when from.Contains("homes/", StringComparison.Ordinal) =>
-            () => Each(name, instance => Adopt(instance, from)),
-        ["component", "rollback", _, "--data", ..] => run.Operator.RollbackWithData,
-        ["component", "rollback", _, "--to", var version] =>
-            () => run.Operator.Rollback(long.Parse(version, CultureInfo.InvariantCulture)),
-        ["component", "rollback", ..] => () => run.Operator.Rollback(),
-        ["node", "decommission", var name, ..] when FindMachine(name) is { IsDestroyed: true } machine =>
-            () => run.Operator.Decommission(machine),
-        ["job", "approve", var id] => () => run.Operator.Approve(JobOf(id)),
-        ["job", "cancel", var id, ..] => () => run.Operator.Cancel(JobOf(id)),
-        _ => null,
-    };
+    private Action? ActionOf(string command) =>
+        command.Split(' ') switch
+        {
+            ["component", "failover", var name, ..] => () => Each(name, run.Operator.Failover),
+            ["backup", "restore", var name, ..] => () => Each(name, RestoreNewest),
+            ["component", "forget-data", var name, ..] => () => Each(name, run.Operator.ForgetData),
+            ["component", "adopt", var name, "--from", var from, ..] when from.Contains("homes/", StringComparison.Ordinal) =>
+                () => Each(name, instance => Adopt(instance, from)),
+            ["component", "rollback", _, "--data", ..] => run.Operator.RollbackWithData,
+            ["component", "rollback", _, "--to", var version] => () =>
+                run.Operator.Rollback(long.Parse(version, CultureInfo.InvariantCulture)),
+            ["component", "rollback", ..] => () => run.Operator.Rollback(),
+            ["node", "decommission", var name, ..] when FindMachine(name) is { IsDestroyed: true } machine => () =>
+                run.Operator.Decommission(machine),
+            ["job", "approve", var id] => () => run.Operator.Approve(JobOf(id)),
+            ["job", "cancel", var id, ..] => () => run.Operator.Cancel(JobOf(id)),
+            _ => null,
+        };
 
     /// <summary>A placeholder such as <c>INSTANCE</c> or <c>--lost</c> stands for all instances that do not run.</summary>
     private void Each(string name, Action<InstanceId> action)

@@ -114,8 +114,12 @@ internal sealed class MachineFaults(DataRun run)
     public void TakeImage(DataMachine machine)
     {
         run.Note($"== an image of {machine} is taken");
-        _images[machine] =
-            new DiskImage(new FolderImage(machine.Paths.Data), machine.Node.Memory, machine.Work.Results, machine.DiskTimeMs);
+        _images[machine] = new DiskImage(
+            new FolderImage(machine.Paths.Data),
+            machine.Node.Memory,
+            machine.Work.Results,
+            machine.DiskTimeMs
+        );
     }
 
     /// <summary>The machine loses its power, and returns with the last image of its disk.</summary>
@@ -269,5 +273,9 @@ internal sealed class MachineFaults(DataRun run)
     }
 
     private sealed record DiskImage(
-        FolderImage Folder, AgentMemory Memory, ImmutableDictionary<string, WorkResult> Results, long TimeMs);
+        FolderImage Folder,
+        AgentMemory Memory,
+        ImmutableDictionary<string, WorkResult> Results,
+        long TimeMs
+    );
 }

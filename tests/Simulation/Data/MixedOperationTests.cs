@@ -22,8 +22,25 @@ public sealed class MixedOperationTests(ITestOutputHelper output)
     /// <summary>What must have happened in a run of many seeds, or the generator has stopped to reach it.</summary>
     private static readonly string[] ExpectedEvents =
     [
-        "move", "failover done", "update", "rollback", "data rollback done", "delete", "undo", "scale", "backup", "restore done",
-        "drain", "dismiss", "adopt", "cancel", "old disk", "machine destroyed", "reboot", "copy deleted", "command from status",
+        "move",
+        "failover done",
+        "update",
+        "rollback",
+        "data rollback done",
+        "delete",
+        "undo",
+        "scale",
+        "backup",
+        "restore done",
+        "drain",
+        "dismiss",
+        "adopt",
+        "cancel",
+        "old disk",
+        "machine destroyed",
+        "reboot",
+        "copy deleted",
+        "command from status",
     ];
 
     [Fact]
@@ -72,7 +89,8 @@ public sealed class MixedOperationTests(ITestOutputHelper output)
         {
             var (seed, (message, trace)) = failures.MinBy(item => item.Key);
             throw new SimulationException(
-                $"{message}\n{failures.Count} seeds failed. Repeat this one with SIM_DATA_SEED={seed}\n{trace}");
+                $"{message}\n{failures.Count} seeds failed. Repeat this one with SIM_DATA_SEED={seed}\n{trace}"
+            );
         }
 
         if (only is null && count >= DefaultSeeds)
@@ -140,14 +158,30 @@ public sealed class MixedOperationTests(ITestOutputHelper output)
         var durationMs = run.Cluster.Delay(run.Cluster.Next(2) == 0 ? 5_000 : 45_000);
         switch (run.Cluster.Next(10))
         {
-            case 0 or 1: run.Faults.CutPower(machine, durationMs); break;
-            case 2: run.Faults.KillDaemon(machine, durationMs); break;
-            case 3: run.Faults.Isolate(machine, durationMs); break;
-            case 4: run.Faults.Reboot(machine, durationMs); break;
-            case 5: run.Faults.Break(machine, durationMs); break;
-            case 6 when run.Faults.MayLoseMachine: run.Faults.Destroy(machine); break;
-            case 7: run.Faults.TakeImage(machine); break;
-            default: run.Faults.Rewind(machine, durationMs); break;
+            case 0 or 1:
+                run.Faults.CutPower(machine, durationMs);
+                break;
+            case 2:
+                run.Faults.KillDaemon(machine, durationMs);
+                break;
+            case 3:
+                run.Faults.Isolate(machine, durationMs);
+                break;
+            case 4:
+                run.Faults.Reboot(machine, durationMs);
+                break;
+            case 5:
+                run.Faults.Break(machine, durationMs);
+                break;
+            case 6 when run.Faults.MayLoseMachine:
+                run.Faults.Destroy(machine);
+                break;
+            case 7:
+                run.Faults.TakeImage(machine);
+                break;
+            default:
+                run.Faults.Rewind(machine, durationMs);
+                break;
         }
     }
 }

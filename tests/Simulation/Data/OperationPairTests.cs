@@ -32,8 +32,12 @@ public sealed class OperationPairTests(ITestOutputHelper output)
             from second in DataOperations.All.Index()
             where (step.Index + second.Index) % stride == 0
             select (Step: step.Item, Second: second.Item);
-        var failures = cases.AsParallel().AsOrdered()
-            .Select(item => Run(DataOperations.Named(first), item.Step, item.Second)).OfType<string>().ToList();
+        var failures = cases
+            .AsParallel()
+            .AsOrdered()
+            .Select(item => Run(DataOperations.Named(first), item.Step, item.Second))
+            .OfType<string>()
+            .ToList();
         failures.ForEach(failure => output.WriteLine(failure.Split('\n')[0]));
         if (Environment.GetEnvironmentVariable("SIM_TRACES") is { } folder)
         {
@@ -62,13 +66,15 @@ public sealed class OperationPairTests(ITestOutputHelper output)
                 var isDown = run.State.Running.Assignments.Find(Instance) is { } home && !run.MachineOf(home.Node).Node.IsUp;
                 return !isBusy && !isDown && elapsedMs - steps[^1].AfterMs > QuietMs;
             },
-            MaxDurationMs);
+            MaxDurationMs
+        );
         Assert.True(isOver || steps.Count > 1, run.Trace(60));
         return steps;
 
-        string Progress(DataRun current) => operation.Name == "standby round"
-            ? $"in a round: {current.Machines.Any(machine => machine.Standbys.IsInRound)}"
-            : $"{StateChanges.Progress(current.State)}; machines up: {current.Machines.Count(machine => machine.Node.IsUp)}";
+        string Progress(DataRun current) =>
+            operation.Name == "standby round"
+                ? $"in a round: {current.Machines.Any(machine => machine.Standbys.IsInRound)}"
+                : $"{StateChanges.Progress(current.State)}; machines up: {current.Machines.Count(machine => machine.Node.IsUp)}";
     }
 
     /// <returns>The failure with its trace; null if all rules held.</returns>
@@ -113,8 +119,8 @@ public sealed class OperationPairTests(ITestOutputHelper output)
             throw;
         }
 
-        bool IsServing() => run.State.Running.Assignments.Find(Instance) is { } assignment
-            && run.State.Running.IsServing(assignment);
+        bool IsServing() =>
+            run.State.Running.Assignments.Find(Instance) is { } assignment && run.State.Running.IsServing(assignment);
     }
 
     private sealed record Step(long AfterMs, string Progress);

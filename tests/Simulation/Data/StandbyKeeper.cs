@@ -35,8 +35,8 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
     public int? FreshCopyOf(InstanceId instance)
     {
         var folder = FolderOf(instance);
-        var isFresh = Book.Find(instance) is { } copy
-            && run.Cluster.NowMs - copy.MomentMs < TimeSpan.FromHours(1).TotalMilliseconds;
+        var isFresh =
+            Book.Find(instance) is { } copy && run.Cluster.NowMs - copy.MomentMs < TimeSpan.FromHours(1).TotalMilliseconds;
         return isFresh && folder.Complete is { } whole ? DataFile.Read(folder.TreeOf(whole.Tree)).Write : null;
     }
 
@@ -69,7 +69,11 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
             }
         }
 
-        foreach (var assignment in state.Running.Assignments.On(machine.Id).Where(item => item.Spec.EffectiveUpdatePolicy.RollsBackData))
+        foreach (
+            var assignment in state
+                .Running.Assignments.On(machine.Id)
+                .Where(item => item.Spec.EffectiveUpdatePolicy.RollsBackData)
+        )
         {
             if (Directory.Exists(FolderOf(assignment.Instance).Path))
             {
@@ -100,7 +104,8 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
         var source = run.MachineOf(round.Assignment.Node);
         var home = source.Paths.Home(instance);
         var known = source.State.Running.Assignments.Find(instance);
-        var isOffered = run.CanTalk(machine, source)
+        var isOffered =
+            run.CanTalk(machine, source)
             && known?.Node == source.Id
             && CopyPolicy.MayOverwriteStandby(known, machine.Id, isDiskVerified: true)
             && HomeFolders.FindDataError(known, home) is null;
@@ -117,7 +122,11 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
         File.WriteAllBytes(folder.FilesOf(tree), []);
         source.DiskTimeMs = run.Cluster.NowMs;
         var history = round.Assignment.History;
-        var whole = new CompleteCopy(tree, run.Cluster.NowMs, HeldMs: 1) { Lineage = history.Lineage, Term = history.StandbyTerm };
+        var whole = new CompleteCopy(tree, run.Cluster.NowMs, HeldMs: 1)
+        {
+            Lineage = history.Lineage,
+            Term = history.StandbyTerm,
+        };
         machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Complete(round, whole));
     }
 
@@ -130,8 +139,10 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
             folder.Release();
         }
 
-        if (folder.Kept is { } kept
-            && CopyPolicy.HasPreUpdateCopyExpired(round.State, instance, machine.Id, kept.MomentMs, run.Cluster.NowMs))
+        if (
+            folder.Kept is { } kept
+            && CopyPolicy.HasPreUpdateCopyExpired(round.State, instance, machine.Id, kept.MomentMs, run.Cluster.NowMs)
+        )
         {
             folder.ReleasePreUpdateCopy();
         }
@@ -178,12 +189,15 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
     private void Report(InstanceId instance, string problem)
     {
         var whole = FolderOf(instance).Complete;
-        Book.Put(instance, new StandbyCopy(whole?.MomentMs ?? 0, whole?.HeldMs ?? 0, problem)
-        {
-            PreUpdate = FolderOf(instance).Kept is { } kept ? new PreUpdateSnapshot(kept.Version, kept.MomentMs) : null,
-            Lineage = whole?.Lineage ?? 0,
-            Term = whole?.Term ?? 0,
-        });
+        Book.Put(
+            instance,
+            new StandbyCopy(whole?.MomentMs ?? 0, whole?.HeldMs ?? 0, problem)
+            {
+                PreUpdate = FolderOf(instance).Kept is { } kept ? new PreUpdateSnapshot(kept.Version, kept.MomentMs) : null,
+                Lineage = whole?.Lineage ?? 0,
+                Term = whole?.Term ?? 0,
+            }
+        );
     }
 
     /// <param name="State">The state when the round began.</param>

@@ -10,21 +10,26 @@ internal static class StateChanges
     public static IEnumerable<string> Describe(ClusterState before, ClusterState after) => Lines(after).Except(Lines(before));
 
     /// <summary>The parts of the state that tell how far operations are.</summary>
-    public static string Progress(ClusterState state) => string.Join("; ", [
-        .. state.Jobs.Values.Where(job => job.IsOpen).Select(job => $"{job.Kind} {job.Step} {job.State}"),
-        .. state.Running.Components.Values.Select(Describe),
-        .. state.Running.Assignments.All.Select(
-            item => $"{item.Node} version {item.SpecVersion} wanted {item.Wanted} {item.History.Lineage}"),
-        .. state.Nodes.Active.Where(node => node.State is NodeState.Dead or NodeState.Decommissioning).Select(Describe),
-    ]);
+    public static string Progress(ClusterState state) =>
+        string.Join(
+            "; ",
+            [
+                .. state.Jobs.Values.Where(job => job.IsOpen).Select(job => $"{job.Kind} {job.Step} {job.State}"),
+                .. state.Running.Components.Values.Select(Describe),
+                .. state.Running.Assignments.All.Select(item =>
+                    $"{item.Node} version {item.SpecVersion} wanted {item.Wanted} {item.History.Lineage}"
+                ),
+                .. state.Nodes.Active.Where(node => node.State is NodeState.Dead or NodeState.Decommissioning).Select(Describe),
+            ]
+        );
 
     private static IEnumerable<string> Lines(ClusterState state) =>
-    [
-        .. state.Nodes.Active.Select(Describe),
-        .. state.Running.Components.Values.Select(Describe),
-        .. state.Jobs.Values.Select(Describe),
-        .. state.Running.Assignments.All.Select(assignment => Describe(state, assignment)),
-    ];
+        [
+            .. state.Nodes.Active.Select(Describe),
+            .. state.Running.Components.Values.Select(Describe),
+            .. state.Jobs.Values.Select(Describe),
+            .. state.Running.Assignments.All.Select(assignment => Describe(state, assignment)),
+        ];
 
     private static string Describe(Node node) => $"node {node.Name} is {node.State}";
 

@@ -100,7 +100,8 @@ public sealed class SimDisk(int seed) : IDisk
         _pending.Add(change);
     }
 
-    private SimFile Find(string name) => _visible.TryGetValue(name, out var file)
-        ? file
-        : throw new DiskException($"Opening {name} failed: no such file (simulated).");
+    private SimFile Find(string name) =>
+        _visible.TryGetValue(name, out var file)
+            ? file
+            : throw new DiskException($"Opening {name} failed: no such file (simulated).");
 }

@@ -42,8 +42,6 @@ internal sealed class SimFileHandle(SimDisk disk, SimFile file, string name) : I
     private SimFile Open()
     {
         ObjectDisposedException.ThrowIf(_closed, this);
-        return disk.Boots == _boot
-            ? file
-            : throw new InvalidOperationException($"{name} was opened before the crash.");
+        return disk.Boots == _boot ? file : throw new InvalidOperationException($"{name} was opened before the crash.");
     }
 }

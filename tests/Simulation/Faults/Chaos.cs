@@ -57,9 +57,8 @@ public sealed class Chaos
 
     private void AddFault(int weight, Action fault) => _faults.AddRange(Enumerable.Repeat(fault, weight));
 
-    private Machine PickMachine() => Random.Next(3) == 0 && _cluster.Leader() is { } leader
-        ? leader
-        : _cluster.Machines[Random.Next(_cluster.Machines.Count)];
+    private Machine PickMachine() =>
+        Random.Next(3) == 0 && _cluster.Leader() is { } leader ? leader : _cluster.Machines[Random.Next(_cluster.Machines.Count)];
 
     private void Down(Action<Machine> how)
     {
@@ -112,8 +111,11 @@ public sealed class Chaos
 
     private void Join()
     {
-        if (!_cluster.Operator.IsBusy && _cluster.SettledConfiguration() is { } settled
-            && _cluster.Machines.FirstOrDefault(m => settled.Find(m.Member) is null) is { } spare)
+        if (
+            !_cluster.Operator.IsBusy
+            && _cluster.SettledConfiguration() is { } settled
+            && _cluster.Machines.FirstOrDefault(m => settled.Find(m.Member) is null) is { } spare
+        )
         {
             var wanted = Random.Next(4) == 0 ? (WantedRole)(1 + Random.Next(3)) : WantedRole.Auto;
             _cluster.Operator.Join(spare, wanted);

@@ -52,11 +52,25 @@ public sealed record FaultOptions
     public required double Drift { get; init; }
 
     /// <summary>No faults.</summary>
-    public static FaultOptions None { get; } = new()
-    {
-        MeanIntervalTicks = 1, PowerCuts = 0, Kills = 0, Pauses = 0, Partitions = 0, SlowDisks = 0, FailingFlushes = 0, Transfers = 0,
-        Joins = 0, Removals = 0, Wipes = 0, Blackouts = 0, Batching = 0, SnapshotFailure = 0, Drift = 0,
-    };
+    public static FaultOptions None { get; } =
+        new()
+        {
+            MeanIntervalTicks = 1,
+            PowerCuts = 0,
+            Kills = 0,
+            Pauses = 0,
+            Partitions = 0,
+            SlowDisks = 0,
+            FailingFlushes = 0,
+            Transfers = 0,
+            Joins = 0,
+            Removals = 0,
+            Wipes = 0,
+            Blackouts = 0,
+            Batching = 0,
+            SnapshotFailure = 0,
+            Drift = 0,
+        };
 
     public static FaultOptions Draw(SeededRandom random)
     {

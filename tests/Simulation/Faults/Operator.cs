@@ -29,11 +29,13 @@ public sealed class Operator(Cluster cluster)
         RetryUntilDone($"join {member.Id}", 200, c => c.Find(member.Id) is not null, _ => Put(member));
     }
 
-    public void Remove(MemberId member) => RetryUntilDone(
-        $"remove {member}",
-        50,
-        c => c.Find(member) is null,
-        _ => token => new ReplicaEvent.RemovalAsked(token, member));
+    public void Remove(MemberId member) =>
+        RetryUntilDone(
+            $"remove {member}",
+            50,
+            c => c.Find(member) is null,
+            _ => token => new ReplicaEvent.RemovalAsked(token, member)
+        );
 
     /// <summary>Wipes the disk and adds the machine as a new member, in the same change that removes the old member.</summary>
     public void Rejoin(Machine machine, Member lost)
@@ -44,7 +46,8 @@ public sealed class Operator(Cluster cluster)
             $"rejoin of {lost.Id} as {newcomer.Id}",
             int.MaxValue,
             c => c.Find(lost.Id) is null && c.Find(newcomer.Id) is not null,
-            _ => token => new ReplicaEvent.ChangeAsked(token, [new MemberChange.Remove(lost.Id), new MemberChange.Put(newcomer)]));
+            _ => token => new ReplicaEvent.ChangeAsked(token, [new MemberChange.Remove(lost.Id), new MemberChange.Put(newcomer)])
+        );
     }
 
     /// <summary>
@@ -71,7 +74,8 @@ public sealed class Operator(Cluster cluster)
                 }
 
                 return token => new ReplicaEvent.RemovalAsked(token, lost.Id);
-            });
+            }
+        );
     }
 
     private static Member Newcomer(Machine machine, WantedRole wanted) =>
@@ -87,7 +91,12 @@ public sealed class Operator(Cluster cluster)
         return Newcomer(machine, lost.Wanted);
     }
 
-    private void RetryUntilDone(string what, int attempts, Func<Configuration, bool> isDone, Func<Configuration, Func<long, ReplicaEvent>?> step)
+    private void RetryUntilDone(
+        string what,
+        int attempts,
+        Func<Configuration, bool> isDone,
+        Func<Configuration, Func<long, ReplicaEvent>?> step
+    )
     {
         Goal = what;
         cluster.Trace.Add("op", $"wants: {what}");
@@ -97,7 +106,8 @@ public sealed class Operator(Cluster cluster)
         {
             var machine = cluster.Leader();
             var leader = machine?.Process;
-            var isSettled = leader is not null && !leader.Core.Configuration.IsJoint && leader.Core.ConfigurationIndex <= leader.Core.Commit;
+            var isSettled =
+                leader is not null && !leader.Core.Configuration.IsJoint && leader.Core.ConfigurationIndex <= leader.Core.Commit;
             if (attemptsLeft == 0 || (isSettled && isDone(leader!.Core.Configuration)))
             {
                 Goal = null;
@@ -110,7 +120,9 @@ public sealed class Operator(Cluster cluster)
                 machine!.Now(() => leader.Submit(request, _ => { }));
             }
 
-            cluster.Scheduler.After((RetryIntervalTicks * SimOptions.Tick) + Random.Next((int)SimOptions.Tick), () => Poll(attemptsLeft - 1));
+            cluster.Scheduler.After((RetryIntervalTicks * SimOptions.Tick) + Random.Next((int)SimOptions.Tick), () =>
+                Poll(attemptsLeft - 1)
+            );
         }
     }
 }

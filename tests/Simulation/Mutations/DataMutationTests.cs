@@ -21,7 +21,8 @@ public sealed class DataMutationTests(ITestOutputHelper output)
         {
             var rule = DataMutants.All.ToList().IndexOf(mutant) + 1;
             var test = rule <= LastRuleOfFaults ? nameof(MixedOperationTests) : nameof(OperationPairTests);
-            var finding = copy.Run(mutant, test, Seeds).Split('\n')
+            var finding = copy.Run(mutant, test, Seeds)
+                .Split('\n')
                 .FirstOrDefault(line => line.Contains(DataChecker.Heading(rule), StringComparison.Ordinal));
             output.WriteLine($"{mutant.Name}: {finding?.Trim() ?? "not found"}");
             if (finding is null)

@@ -26,7 +26,10 @@ public sealed class MutatedCopy : IDisposable
         }
 
         CopyFolder(AppContext.BaseDirectory, Path.Combine(_root, Tests));
-        foreach (var file in (string[])["Directory.Build.props", "Directory.Packages.props", ".editorconfig", "global.json", "src/BannedSymbols.txt"])
+        foreach (
+            var file in (string[])
+                ["Directory.Build.props", "Directory.Packages.props", ".editorconfig", "global.json", "src/BannedSymbols.txt"]
+        )
         {
             File.Copy(Path.Combine(Repository, file), Path.Combine(_root, file));
         }

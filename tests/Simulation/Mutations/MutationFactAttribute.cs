@@ -8,10 +8,17 @@ namespace Simulation.Mutations;
 /// </summary>
 public sealed class MutationFactAttribute : FactAttribute
 {
-    private static readonly int[] _requested = [.. (Environment.GetEnvironmentVariable("SIM_MUTATIONS") ?? "").Split('/', StringSplitOptions.RemoveEmptyEntries).Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
+    private static readonly int[] _requested =
+    [
+        .. (Environment.GetEnvironmentVariable("SIM_MUTATIONS") ?? "")
+            .Split('/', StringSplitOptions.RemoveEmptyEntries)
+            .Select(number => int.Parse(number, CultureInfo.InvariantCulture)),
+    ];
 
-    public MutationFactAttribute() => Skip = _requested.Length > 0 ? null : "it builds a copy of the sources for each planted bug: set SIM_MUTATIONS=1";
+    public MutationFactAttribute() =>
+        Skip = _requested.Length > 0 ? null : "it builds a copy of the sources for each planted bug: set SIM_MUTATIONS=1";
 
     /// <summary>Returns the mutants that SIM_MUTATIONS selects.</summary>
-    public static IEnumerable<Mutant> Selected(IReadOnlyList<Mutant> all) => _requested is [var shard, var shards] ? all.Where((_, number) => number % shards == shard % shards) : all;
+    public static IEnumerable<Mutant> Selected(IReadOnlyList<Mutant> all) =>
+        _requested is [var shard, var shards] ? all.Where((_, number) => number % shards == shard % shards) : all;
 }

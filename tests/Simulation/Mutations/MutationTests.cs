@@ -19,7 +19,9 @@ public sealed partial class MutationTests(ITestOutputHelper output)
     /// </summary>
     [Fact]
     public void Each_bug_can_be_planted() =>
-        Assert.All([.. Mutant.All, .. LeaseMutants.All, .. MoveMutants.All, .. ReplicaMutants.All, .. DataMutants.All], mutant => Assert.Equal(2, MutatedCopy.Source(mutant).Split(mutant.Original).Length));
+        Assert.All([.. Mutant.All, .. LeaseMutants.All, .. MoveMutants.All, .. ReplicaMutants.All, .. DataMutants.All], mutant =>
+            Assert.Equal(2, MutatedCopy.Source(mutant).Split(mutant.Original).Length)
+        );
 
     /// <summary>
     /// Plants the bugs one at a time. A run uses one core, so each kind of bug has its own test class, and the classes run in
@@ -34,7 +36,9 @@ public sealed partial class MutationTests(ITestOutputHelper output)
         foreach (var mutant in MutationFactAttribute.Selected(mutants))
         {
             var found = FailedSeed().Match(copy.Run(mutant, test, seeds));
-            output.WriteLine($"{mutant.Name}: {(found.Success ? $"found by seed {found.Groups["seed"]}: {found.Groups["what"].Value.Trim()}" : $"not found in {seeds} seeds")}");
+            output.WriteLine(
+                $"{mutant.Name}: {(found.Success ? $"found by seed {found.Groups["seed"]}: {found.Groups["what"].Value.Trim()}" : $"not found in {seeds} seeds")}"
+            );
             if (!found.Success)
             {
                 missed.Add(mutant.Name);

@@ -13,10 +13,12 @@ public sealed record NetworkOptions(double Loss, double Duplication, double Stra
     /// <summary>No messages are lost or very late, but they may still be reordered.</summary>
     public static readonly NetworkOptions Healthy = new(0, 0, 0, SimOptions.Tick / 4, 0);
 
-    public static NetworkOptions Draw(SeededRandom random) => new(
-        random.Next(3) == 0 ? 0 : random.NextDouble() * 0.2,
-        random.Next(3) == 0 ? 0 : random.NextDouble() * 0.2,
-        random.Next(3) == 0 ? 0 : random.NextDouble() * 0.1,
-        SimOptions.Tick / 10 * (1 + random.Next(20)),
-        SimOptions.Tick * (5 + random.Next(60)));
+    public static NetworkOptions Draw(SeededRandom random) =>
+        new(
+            random.Next(3) == 0 ? 0 : random.NextDouble() * 0.2,
+            random.Next(3) == 0 ? 0 : random.NextDouble() * 0.2,
+            random.Next(3) == 0 ? 0 : random.NextDouble() * 0.1,
+            SimOptions.Tick / 10 * (1 + random.Next(20)),
+            SimOptions.Tick * (5 + random.Next(60))
+        );
 }

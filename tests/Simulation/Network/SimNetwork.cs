@@ -49,9 +49,8 @@ public sealed class SimNetwork(EventScheduler scheduler, SeededRandom random, Tr
         }
     }
 
-    private long Delay() => random.NextDouble() < Options.Straggling
-        ? random.Next((int)Options.StragglerDelay)
-        : 1 + random.Next((int)Options.Delay);
+    private long Delay() =>
+        random.NextDouble() < Options.Straggling ? random.Next((int)Options.StragglerDelay) : 1 + random.Next((int)Options.Delay);
 
     private void Arrive(int from, int to, byte[] bytes)
     {

@@ -65,7 +65,9 @@ public sealed class DurableRecord
             matched = matched.Next();
         }
 
-        var sameState = other.HardState.Term >= HardState.Term && (other.HardState.Term > HardState.Term || other.HardState.VotedFor == HardState.VotedFor);
+        var sameState =
+            other.HardState.Term >= HardState.Term
+            && (other.HardState.Term > HardState.Term || other.HardState.VotedFor == HardState.VotedFor);
         return (matched == Last && sameState, matched >= LogIndex.Min(_beforeLastFlush, Last));
     }
 
@@ -73,5 +75,9 @@ public sealed class DurableRecord
     public bool Contains(LogPosition position) =>
         position.Index < _base.Index
         || position == _base
-        || (position.Index > _base.Index && position.Index <= Last && _terms[(int)(position.Index - _base.Index) - 1] == position.Term);
+        || (
+            position.Index > _base.Index
+            && position.Index <= Last
+            && _terms[(int)(position.Index - _base.Index) - 1] == position.Term
+        );
 }

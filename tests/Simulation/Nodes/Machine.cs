@@ -60,7 +60,13 @@ public sealed class Machine(int number, Cluster cluster)
         Store = new StateStore(KeyValueState.Initial(configuration));
         Snapshots = new SnapshotFolder();
         var start = new LogBase(LogPosition.Zero, configuration);
-        using var log = DurableLog.Create(Disk, new LogIdentity(ClusterId, Member, Epoch.First), start, default, cluster.Options.Log);
+        using var log = DurableLog.Create(
+            Disk,
+            new LogIdentity(ClusterId, Member, Epoch.First),
+            start,
+            default,
+            cluster.Options.Log
+        );
         Durable = DurableRecord.From(log);
         cluster.Network.Register(Member, number);
     }
@@ -75,9 +81,14 @@ public sealed class Machine(int number, Cluster cluster)
         FinishInstall(log);
         var alone = new Configuration([new Member(Member, Name, $"{Name}:7411", MemberRole.Voter)], []);
         log.Rebase(
-            log.Identity with { Member = Member, Epoch = log.Identity.Epoch.Next() },
+            log.Identity with
+            {
+                Member = Member,
+                Epoch = log.Identity.Epoch.Next(),
+            },
             new HardState(log.HardState.Term.Next(), MemberId.None, log.HardState.Commit),
-            Pryv.Consensus.Wire.ConfigurationCodec.Encode(alone));
+            Pryv.Consensus.Wire.ConfigurationCodec.Encode(alone)
+        );
         cluster.Network.Register(Member, number);
     }
 
@@ -141,7 +152,10 @@ public sealed class Machine(int number, Cluster cluster)
         {
             using var log = DurableLog.Open(Disk, cluster.Options.Log);
             var (all, allButTheLastFlush) = Durable.ContainedIn(DurableRecord.From(log));
-            SimulationException.Require(allButTheLastFlush, $"{Name}'s log opens after a bit flipped, and lacks more than its last flush");
+            SimulationException.Require(
+                allButTheLastFlush,
+                $"{Name}'s log opens after a bit flipped, and lacks more than its last flush"
+            );
             cluster.Log(this, all ? "has a flipped bit that harms nothing" : "has a flipped bit in its last flush");
             return all;
         }
@@ -187,16 +201,16 @@ public sealed class Machine(int number, Cluster cluster)
 
     /// <summary>Runs an action in the process after a flush completes.</summary>
     public void AfterFlush(Action action) => Later(1 + cluster.Random.Next((int)FlushDelay), () =>
-    {
-        if (DiskHangs)
         {
-            _hung.Enqueue(action);
-        }
-        else
-        {
-            action();
-        }
-    });
+            if (DiskHangs)
+            {
+                _hung.Enqueue(action);
+            }
+            else
+            {
+                action();
+            }
+        });
 
     /// <summary>Runs an action in the process later, unless the process has died by then.</summary>
     public void Later(long delay, Action action)
@@ -252,7 +266,10 @@ public sealed class Machine(int number, Cluster cluster)
         FinishInstall(log);
         Durable = DurableRecord.From(log);
         Process = new SimProcess(this, cluster, log);
-        cluster.Log(this, $"starts as {Member}: {Describe.Format(log.HardState)}, log {log.First}..{log.Last}, applied {Store.Current.Applied.Index}");
+        cluster.Log(
+            this,
+            $"starts as {Member}: {Describe.Format(log.HardState)}, log {log.First}..{log.Last}, applied {Store.Current.Applied.Index}"
+        );
         cluster.Checks.Started(this);
         Later(TickLength, Tick);
     }

@@ -19,7 +19,10 @@ public sealed partial class SimProcess
             _cluster.Checks.Persisted(_machine, write.Entries);
             if (_cluster.Trace.IsOn)
             {
-                _cluster.Log(_machine, $"has on disk {Describe.Format(write.HardState)} [{string.Join(" ", write.Entries.Select(Describe.Format))}]");
+                _cluster.Log(
+                    _machine,
+                    $"has on disk {Describe.Format(write.HardState)} [{string.Join(" ", write.Entries.Select(Describe.Format))}]"
+                );
             }
 
             done();
@@ -28,68 +31,70 @@ public sealed partial class SimProcess
     }
 
     private void Compact(ReplicaEffect.Compact cut, Action done) => _machine.Later(RandomDelay, () =>
-    {
-        _log.CompactTo(cut.Index);
-        _cluster.Log(_machine, $"compacts to {cut.Index}");
-        done();
-    });
+        {
+            _log.CompactTo(cut.Index);
+            _cluster.Log(_machine, $"compacts to {cut.Index}");
+            done();
+        });
 
     private void Apply(ReplicaEffect.Apply apply, Action done) => _machine.Later(RandomDelay, () =>
-    {
-        var results = new List<object?>();
-        foreach (var entry in apply.Entries)
         {
-            results.Add(_machine.Store.Apply(entry));
-            _cluster.Checks.Applied(_machine, entry);
-        }
+            var results = new List<object?>();
+            foreach (var entry in apply.Entries)
+            {
+                results.Add(_machine.Store.Apply(entry));
+                _cluster.Checks.Applied(_machine, entry);
+            }
 
-        done();
-        foreach (var answer in apply.Answers(results))
-        {
-            Answer(answer);
-        }
+            done();
+            foreach (var answer in apply.Answers(results))
+            {
+                Answer(answer);
+            }
 
-        Step(new ReplicaEvent.Applied(apply.Entries[^1].Index));
-    });
+            Step(new ReplicaEvent.Applied(apply.Entries[^1].Index));
+        });
 
     /// <summary>Runs concurrently with the state machine's work, as in production.</summary>
-    private void Checkpoint() => _machine.AfterFlush(() =>
-    {
-        _machine.Store.Checkpoint();
-        Step(new ReplicaEvent.Checkpointed(_machine.Store.Current.Applied.Index));
-    });
+    private void Checkpoint() =>
+        _machine.AfterFlush(() =>
+        {
+            _machine.Store.Checkpoint();
+            Step(new ReplicaEvent.Checkpointed(_machine.Store.Current.Applied.Index));
+        });
 
     private void TakeSnapshot(Action done) => _machine.Later(RandomDelay, () =>
-    {
-        done();
-        if (Random.NextDouble() < _cluster.Options.Faults.SnapshotFailure && !_cluster.IsHealed)
         {
-            Step(new ReplicaEvent.SnapshotFailed());
-            return;
-        }
+            done();
+            if (Random.NextDouble() < _cluster.Options.Faults.SnapshotFailure && !_cluster.IsHealed)
+            {
+                Step(new ReplicaEvent.SnapshotFailed());
+                return;
+            }
 
-        var state = _machine.Store.Current;
-        var bytes = state.Encode();
-        var configuration = Pryv.Consensus.Wire.ConfigurationCodec.Decode(state.Configuration);
-        var meta = new SnapshotMeta(state.Applied, configuration, bytes.Length, (long)(Random.NextUnsigned() >> 1));
-        _machine.Snapshots.Keep(meta, bytes);
-        _cluster.Log(_machine, $"takes a snapshot at {Describe.Format(meta.Position)}");
-        Step(new ReplicaEvent.SnapshotTaken(meta));
-    });
+            var state = _machine.Store.Current;
+            var bytes = state.Encode();
+            var configuration = Pryv.Consensus.Wire.ConfigurationCodec.Decode(state.Configuration);
+            var meta = new SnapshotMeta(state.Applied, configuration, bytes.Length, (long)(Random.NextUnsigned() >> 1));
+            _machine.Snapshots.Keep(meta, bytes);
+            _cluster.Log(_machine, $"takes a snapshot at {Describe.Format(meta.Position)}");
+            Step(new ReplicaEvent.SnapshotTaken(meta));
+        });
 
     private void Load(ReplicaEffect.LoadChunk load) => _machine.Later(RandomDelay, () =>
-    {
-        if (_machine.Snapshots.Load(load.Snapshot, load.Offset, load.Length) is { } data)
         {
-            Step(new ReplicaEvent.ChunkLoaded(load.To, load.Snapshot, load.Offset, data));
-        }
-    });
+            if (_machine.Snapshots.Load(load.Snapshot, load.Offset, load.Length) is { } data)
+            {
+                Step(new ReplicaEvent.ChunkLoaded(load.To, load.Snapshot, load.Offset, data));
+            }
+        });
 
     private void Store(ReplicaEffect.StoreChunk store)
     {
         var data = store.Data.ToArray();
         _machine.Later(RandomDelay, () =>
-            Step(new ReplicaEvent.ChunkStored(store.Snapshot, _machine.Snapshots.Store(store.Snapshot, store.Offset, data))));
+            Step(new ReplicaEvent.ChunkStored(store.Snapshot, _machine.Snapshots.Store(store.Snapshot, store.Offset, data)))
+        );
     }
 
     /// <summary>
@@ -111,24 +116,31 @@ public sealed partial class SimProcess
         _stateWorker.Do(Join);
     }
 
-    private void InstallState(SnapshotMeta meta, Action done) => _machine.AfterFlush(() =>
-    {
-        var bytes = _machine.Snapshots.Incoming();
-        if (bytes.Length != meta.Size || (Random.NextDouble() < _cluster.Options.Faults.SnapshotFailure && !_cluster.IsHealed))
+    private void InstallState(SnapshotMeta meta, Action done) =>
+        _machine.AfterFlush(() =>
         {
-            _machine.Snapshots.DropIncoming();
-            done();
-            Step(new ReplicaEvent.SnapshotRejected(meta));
-            return;
-        }
+            var bytes = _machine.Snapshots.Incoming();
+            if (
+                bytes.Length != meta.Size
+                || (Random.NextDouble() < _cluster.Options.Faults.SnapshotFailure && !_cluster.IsHealed)
+            )
+            {
+                _machine.Snapshots.DropIncoming();
+                done();
+                Step(new ReplicaEvent.SnapshotRejected(meta));
+                return;
+            }
 
-        var state = KeyValueState.Decode(bytes);
-        SimulationException.Require(state.Applied == meta.Position, $"the snapshot is of {state.Applied}, not of {meta.Position}");
-        _machine.Store.Replace(state);
-        _cluster.Log(_machine, $"has the state of {Describe.Format(meta.Position)}");
-        _cluster.Checks.Replaced(_machine);
-        _machine.AfterFlush(() => ResetLog(meta, done));
-    });
+            var state = KeyValueState.Decode(bytes);
+            SimulationException.Require(
+                state.Applied == meta.Position,
+                $"the snapshot is of {state.Applied}, not of {meta.Position}"
+            );
+            _machine.Store.Replace(state);
+            _cluster.Log(_machine, $"has the state of {Describe.Format(meta.Position)}");
+            _cluster.Checks.Replaced(_machine);
+            _machine.AfterFlush(() => ResetLog(meta, done));
+        });
 
     private void ResetLog(SnapshotMeta meta, Action done)
     {

@@ -24,8 +24,15 @@ public sealed partial class SimProcess : IDisposable
     {
         (_machine, _cluster, _log) = (machine, cluster, log);
         Replica = new Replica(
-            log.Identity, log, log.Base, log.Configurations, log.HardState, machine.Store.Current.Applied.Index,
-            cluster.Options.Replica, cluster.Random.NextUnsigned());
+            log.Identity,
+            log,
+            log.Base,
+            log.Configurations,
+            log.HardState,
+            machine.Store.Current.Applied.Index,
+            cluster.Options.Replica,
+            cluster.Random.NextUnsigned()
+        );
         Replica.Step(new ReplicaEvent.PolicyChanged(cluster.Options.Policy));
     }
 
@@ -102,18 +109,41 @@ public sealed partial class SimProcess : IDisposable
     {
         switch (effect)
         {
-            case ReplicaEffect.Send e: Send(e.Message); break;
-            case ReplicaEffect.Persist e: _logWorker.Do(done => Persist(e, done)); break;
-            case ReplicaEffect.Compact e: _logWorker.Do(done => Compact(e, done)); break;
-            case ReplicaEffect.Apply e: _stateWorker.Do(done => Apply(e, done)); break;
-            case ReplicaEffect.Checkpoint: Checkpoint(); break;
-            case ReplicaEffect.TakeSnapshot: _stateWorker.Do(TakeSnapshot); break;
-            case ReplicaEffect.LoadChunk e: Load(e); break;
-            case ReplicaEffect.StoreChunk e: Store(e); break;
-            case ReplicaEffect.InstallSnapshot e: Install(e); break;
-            case ReplicaEffect.ProposalDone e: Answer(e); break;
-            case ReplicaEffect.ReadDone e: Answer(e); break;
-            default: throw new SimulationException($"no hand for {effect.GetType().Name}");
+            case ReplicaEffect.Send e:
+                Send(e.Message);
+                break;
+            case ReplicaEffect.Persist e:
+                _logWorker.Do(done => Persist(e, done));
+                break;
+            case ReplicaEffect.Compact e:
+                _logWorker.Do(done => Compact(e, done));
+                break;
+            case ReplicaEffect.Apply e:
+                _stateWorker.Do(done => Apply(e, done));
+                break;
+            case ReplicaEffect.Checkpoint:
+                Checkpoint();
+                break;
+            case ReplicaEffect.TakeSnapshot:
+                _stateWorker.Do(TakeSnapshot);
+                break;
+            case ReplicaEffect.LoadChunk e:
+                Load(e);
+                break;
+            case ReplicaEffect.StoreChunk e:
+                Store(e);
+                break;
+            case ReplicaEffect.InstallSnapshot e:
+                Install(e);
+                break;
+            case ReplicaEffect.ProposalDone e:
+                Answer(e);
+                break;
+            case ReplicaEffect.ReadDone e:
+                Answer(e);
+                break;
+            default:
+                throw new SimulationException($"no hand for {effect.GetType().Name}");
         }
     }
 

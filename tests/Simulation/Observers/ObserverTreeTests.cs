@@ -76,7 +76,9 @@ public sealed class ObserverTreeTests(ITestOutputHelper output)
         return run;
     }
 
-    private void Show(TreeRun run, int observers) => output.WriteLine(
-        $"MEASURED {observers} observers, {run.Members.Count()} members: at the leader {run.LeaderState.Messages / 60.0:F1} messages/s, {run.LeaderState.Bytes / 60.0 / 1024:F1} KiB/s, "
-        + $"{run.LeaderState.Children.Count} children, depth {run.Observers.Max(run.DepthOf)}");
+    private void Show(TreeRun run, int observers) =>
+        output.WriteLine(
+            $"MEASURED {observers} observers, {run.Members.Count()} members: at the leader {run.LeaderState.Messages / 60.0:F1} messages/s, {run.LeaderState.Bytes / 60.0 / 1024:F1} KiB/s, "
+                + $"{run.LeaderState.Children.Count} children, depth {run.Observers.Max(run.DepthOf)}"
+        );
 }

@@ -40,13 +40,12 @@ internal sealed class TreeRun
     public long Now => _scheduler.Now;
 
     /// <summary>Whether all running observers have the recently committed entries, through upstreams that are up.</summary>
-    public bool IsCaughtUp => Observers.Where(n => n.IsUp).All(n => DepthOf(n) is not null && n.Applied >= _commit - (TreeOptions.WritesEach * 2));
+    public bool IsCaughtUp =>
+        Observers.Where(n => n.IsUp).All(n => DepthOf(n) is not null && n.Applied >= _commit - (TreeOptions.WritesEach * 2));
 
     public void RunFor(int milliseconds)
     {
-        for (var end = Now + milliseconds; Now < end && _scheduler.RunNext();)
-        {
-        }
+        for (var end = Now + milliseconds; Now < end && _scheduler.RunNext(); ) { }
     }
 
     /// <summary>Runs until the condition holds, checking it ten times a second, and returns the elapsed time.</summary>
@@ -171,7 +170,8 @@ internal sealed class TreeRun
         }
     }
 
-    private IReadOnlyList<TreeNode> Candidates(TreeNodeState node) => UpstreamPlan.Candidates(node.Node.Node, node.Node.Zone, _known, Leader);
+    private IReadOnlyList<TreeNode> Candidates(TreeNodeState node) =>
+        UpstreamPlan.Candidates(node.Node.Node, node.Node.Zone, _known, Leader);
 
     private void Leave(TreeNodeState node, string upstream)
     {
@@ -184,7 +184,8 @@ internal sealed class TreeRun
     {
         upstream.Count(Costs.PullRequest);
         var capacity = TreeShape.Capacity(upstream.Node.Node == Leader, Members.Count());
-        var serves = upstream.IsUp && (upstream.Node.IsMember || upstream.Upstream is not null) && upstream.Children.Count < capacity;
+        var serves =
+            upstream.IsUp && (upstream.Node.IsMember || upstream.Upstream is not null) && upstream.Children.Count < capacity;
         if (!serves)
         {
             node.Choice.Failed(upstream.Node.Node, Clock, _random.NextDouble());
@@ -212,5 +213,10 @@ internal sealed class TreeRun
     private TimeSpan Clock => TimeSpan.FromMilliseconds(Now);
 
     private TreeNode NewNode(int number) =>
-        new($"{(uint)_random.Next(int.MaxValue):x8}{number:x8}", $"10.0.0.{number}:7411", $"dc{number % _options.Zones}", number < _options.Members);
+        new(
+            $"{(uint)_random.Next(int.MaxValue):x8}{number:x8}",
+            $"10.0.0.{number}:7411",
+            $"dc{number % _options.Zones}",
+            number < _options.Members
+        );
 }

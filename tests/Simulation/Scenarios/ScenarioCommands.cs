@@ -15,8 +15,14 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
     public IReadOnlyList<string> Run(string line)
     {
         var tokens = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        var options = tokens.Where(w => w.Contains('=', StringComparison.Ordinal)).ToDictionary(w => w.Split('=')[0], w => w.Split('=')[1]);
-        var numbers = tokens.Skip(1).Where(w => int.TryParse(w, out _)).Select(w => int.Parse(w, CultureInfo.InvariantCulture)).ToArray();
+        var options = tokens
+            .Where(w => w.Contains('=', StringComparison.Ordinal))
+            .ToDictionary(w => w.Split('=')[0], w => w.Split('=')[1]);
+        var numbers = tokens
+            .Skip(1)
+            .Where(w => int.TryParse(w, out _))
+            .Select(w => int.Parse(w, CultureInfo.InvariantCulture))
+            .ToArray();
         Do(tokens[0], numbers, options);
         var output = world.TakeOutput();
         return output.Count == 0 ? ["ok"] : output;
@@ -26,28 +32,72 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
     {
         switch (command)
         {
-            case "add-nodes": AddNodes(members[0], options); break;
-            case "join": world.Add(members[0], ReadOnlyMemory<byte>.Empty, [], 0); break;
-            case "campaign": Campaign(members[0]); break;
-            case "tick": Tick(members, options); break;
-            case "propose": Propose(members[0], int.Parse(options.GetValueOrDefault("count", "1"), CultureInfo.InvariantCulture)); break;
-            case "read": world[members[0]].Step(new ReplicaEvent.ReadAsked(++_tokens)); break;
-            case "change": Change(members[0], options); break;
-            case "remove": world[members[0]].Step(new ReplicaEvent.RemovalAsked(++_tokens, Id(members[1]))); break;
-            case "transfer": world[members[0]].Step(new ReplicaEvent.TransferAsked(++_tokens, members.Length > 1 ? Id(members[1]) : MemberId.None)); break;
-            case "stabilize": world.Stabilize(); break;
-            case "deliver": world.Deliver(members.ElementAtOrDefault(0), members.ElementAtOrDefault(1), drop: false); break;
-            case "drop": world.Deliver(members.ElementAtOrDefault(0), members.ElementAtOrDefault(1), drop: true); break;
-            case "isolate": world.Links.Partition(members, [.. world.Nodes.Select(n => n.Number).Except(members)]); break;
-            case "cut": world.Links.CutOneWay(members[0], members[1]); break;
-            case "heal": world.Links.Heal(); break;
-            case "crash": world[members[0]].Crash(); break;
-            case "restart": world[members[0]].Start(); break;
-            case "hold-disk": world[members[0]].IsDiskBlocked = true; break;
-            case "flush": world[members[0]].Flush(); break;
-            case "status": Status(members, n => n.Status()); break;
-            case "log": Status(members, n => n.Entries()); break;
-            default: throw new SimulationException($"no scenario knows the command {command}");
+            case "add-nodes":
+                AddNodes(members[0], options);
+                break;
+            case "join":
+                world.Add(members[0], ReadOnlyMemory<byte>.Empty, [], 0);
+                break;
+            case "campaign":
+                Campaign(members[0]);
+                break;
+            case "tick":
+                Tick(members, options);
+                break;
+            case "propose":
+                Propose(members[0], int.Parse(options.GetValueOrDefault("count", "1"), CultureInfo.InvariantCulture));
+                break;
+            case "read":
+                world[members[0]].Step(new ReplicaEvent.ReadAsked(++_tokens));
+                break;
+            case "change":
+                Change(members[0], options);
+                break;
+            case "remove":
+                world[members[0]].Step(new ReplicaEvent.RemovalAsked(++_tokens, Id(members[1])));
+                break;
+            case "transfer":
+                world[members[0]]
+                    .Step(new ReplicaEvent.TransferAsked(++_tokens, members.Length > 1 ? Id(members[1]) : MemberId.None));
+                break;
+            case "stabilize":
+                world.Stabilize();
+                break;
+            case "deliver":
+                world.Deliver(members.ElementAtOrDefault(0), members.ElementAtOrDefault(1), drop: false);
+                break;
+            case "drop":
+                world.Deliver(members.ElementAtOrDefault(0), members.ElementAtOrDefault(1), drop: true);
+                break;
+            case "isolate":
+                world.Links.Partition(members, [.. world.Nodes.Select(n => n.Number).Except(members)]);
+                break;
+            case "cut":
+                world.Links.CutOneWay(members[0], members[1]);
+                break;
+            case "heal":
+                world.Links.Heal();
+                break;
+            case "crash":
+                world[members[0]].Crash();
+                break;
+            case "restart":
+                world[members[0]].Start();
+                break;
+            case "hold-disk":
+                world[members[0]].IsDiskBlocked = true;
+                break;
+            case "flush":
+                world[members[0]].Flush();
+                break;
+            case "status":
+                Status(members, n => n.Status());
+                break;
+            case "log":
+                Status(members, n => n.Entries());
+                break;
+            default:
+                throw new SimulationException($"no scenario knows the command {command}");
         }
     }
 
@@ -100,7 +150,11 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
         var count = int.Parse(options.GetValueOrDefault("count", "1"), CultureInfo.InvariantCulture);
         for (var i = 0; i < count; i++)
         {
-            foreach (var node in world.Nodes.Where(n => n.Replica is not null && (members.Length == 0 || members.Contains(n.Number))).ToList())
+            foreach (
+                var node in world
+                    .Nodes.Where(n => n.Replica is not null && (members.Length == 0 || members.Contains(n.Number)))
+                    .ToList()
+            )
             {
                 node.Step(new ReplicaEvent.Ticked());
             }
@@ -124,7 +178,8 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
     /// <summary>Example: change 1 voters=2,3 learners=4 remove=5</summary>
     private void Change(int member, Dictionary<string, string> options)
     {
-        var changes = Numbers(options.GetValueOrDefault("voters")).Select(n => Put(n, MemberRole.Voter))
+        var changes = Numbers(options.GetValueOrDefault("voters"))
+            .Select(n => Put(n, MemberRole.Voter))
             .Concat(Numbers(options.GetValueOrDefault("learners")).Select(n => Put(n, MemberRole.Learner)))
             .Concat(Numbers(options.GetValueOrDefault("remove")).Select(n => new MemberChange.Remove(Id((int)n))));
         world[member].Step(new ReplicaEvent.ChangeAsked(++_tokens, [.. changes]));

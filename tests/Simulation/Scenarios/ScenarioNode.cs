@@ -46,8 +46,15 @@ internal sealed class ScenarioNode
     {
         _log = DurableLog.Open(_disk, new LogOptions(8192));
         Replica = new Replica(
-            _log.Identity, _log, _log.Base, _log.Configurations, _log.HardState, _state.Applied.Index, _world.Options,
-            (ulong)((Number * 100) + _starts++));
+            _log.Identity,
+            _log,
+            _log.Base,
+            _log.Configurations,
+            _log.HardState,
+            _state.Applied.Index,
+            _world.Options,
+            (ulong)((Number * 100) + _starts++)
+        );
         Replica.Step(new ReplicaEvent.PolicyChanged(_world.Policy));
     }
 
@@ -113,8 +120,7 @@ internal sealed class ScenarioNode
             {
                 Execute(effect);
             }
-        }
-        while (effects.Count > 0 && Replica is not null);
+        } while (effects.Count > 0 && Replica is not null);
         _world.PrintRoleChange(this);
     }
 
@@ -122,19 +128,44 @@ internal sealed class ScenarioNode
     {
         switch (effect)
         {
-            case ReplicaEffect.Send e: _world.Post(e.Message); break;
-            case ReplicaEffect.Persist e when IsDiskBlocked: _pendingWrites.Enqueue(e); break;
-            case ReplicaEffect.Persist e: Persist(e); break;
-            case ReplicaEffect.Compact e: Compact(e.Index); break;
-            case ReplicaEffect.Apply e: Apply(e); break;
-            case ReplicaEffect.Checkpoint: Replica!.Step(new ReplicaEvent.Checkpointed(_state.Applied.Index)); break;
-            case ReplicaEffect.TakeSnapshot: TakeSnapshot(); break;
-            case ReplicaEffect.LoadChunk e: Load(e); break;
-            case ReplicaEffect.StoreChunk e: Store(e); break;
-            case ReplicaEffect.InstallSnapshot e: Install(e.Snapshot); break;
-            case ReplicaEffect.ProposalDone e: Answer(e); break;
-            case ReplicaEffect.ReadDone e: _world.Print($"{Number} read {e.Token}: {(e.Index is null ? "failed" : $"as of {e.Index}")}"); break;
-            default: throw new SimulationException($"no hand for {effect.GetType().Name}");
+            case ReplicaEffect.Send e:
+                _world.Post(e.Message);
+                break;
+            case ReplicaEffect.Persist e when IsDiskBlocked:
+                _pendingWrites.Enqueue(e);
+                break;
+            case ReplicaEffect.Persist e:
+                Persist(e);
+                break;
+            case ReplicaEffect.Compact e:
+                Compact(e.Index);
+                break;
+            case ReplicaEffect.Apply e:
+                Apply(e);
+                break;
+            case ReplicaEffect.Checkpoint:
+                Replica!.Step(new ReplicaEvent.Checkpointed(_state.Applied.Index));
+                break;
+            case ReplicaEffect.TakeSnapshot:
+                TakeSnapshot();
+                break;
+            case ReplicaEffect.LoadChunk e:
+                Load(e);
+                break;
+            case ReplicaEffect.StoreChunk e:
+                Store(e);
+                break;
+            case ReplicaEffect.InstallSnapshot e:
+                Install(e.Snapshot);
+                break;
+            case ReplicaEffect.ProposalDone e:
+                Answer(e);
+                break;
+            case ReplicaEffect.ReadDone e:
+                _world.Print($"{Number} read {e.Token}: {(e.Index is null ? "failed" : $"as of {e.Index}")}");
+                break;
+            default:
+                throw new SimulationException($"no hand for {effect.GetType().Name}");
         }
     }
 
@@ -176,11 +207,20 @@ internal sealed class ScenarioNode
         Replica!.Step(new ReplicaEvent.SnapshotTaken(meta));
     }
 
-    private void Load(ReplicaEffect.LoadChunk load) => Replica!.Step(new ReplicaEvent.ChunkLoaded(
-        load.To, load.Snapshot, load.Offset, _snapshots.Load(load.Snapshot, load.Offset, load.Length)));
+    private void Load(ReplicaEffect.LoadChunk load) =>
+        Replica!.Step(
+            new ReplicaEvent.ChunkLoaded(
+                load.To,
+                load.Snapshot,
+                load.Offset,
+                _snapshots.Load(load.Snapshot, load.Offset, load.Length)
+            )
+        );
 
-    private void Store(ReplicaEffect.StoreChunk store) => Replica!.Step(new ReplicaEvent.ChunkStored(
-        store.Snapshot, _snapshots.Store(store.Snapshot, store.Offset, store.Data.Span)));
+    private void Store(ReplicaEffect.StoreChunk store) =>
+        Replica!.Step(
+            new ReplicaEvent.ChunkStored(store.Snapshot, _snapshots.Store(store.Snapshot, store.Offset, store.Data.Span))
+        );
 
     private void Install(SnapshotMeta meta)
     {

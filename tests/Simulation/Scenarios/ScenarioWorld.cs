@@ -16,16 +16,23 @@ internal sealed class ScenarioWorld
     private readonly Dictionary<int, string> _roles = [];
     private readonly Links _links = new();
 
-    public ReplicaOptions Options { get; set; } = new()
-    {
-        Raft = new RaftOptions { HeartbeatTicks = 1, ElectionTicks = 10 },
-        CheckpointEntries = 1000,
-        KeepEntries = 0,
-        ChunkBytes = 64,
-        AutopilotTicks = int.MaxValue,
-    };
+    public ReplicaOptions Options { get; set; } =
+        new()
+        {
+            Raft = new RaftOptions { HeartbeatTicks = 1, ElectionTicks = 10 },
+            CheckpointEntries = 1000,
+            KeepEntries = 0,
+            ChunkBytes = 64,
+            AutopilotTicks = int.MaxValue,
+        };
 
-    public AutopilotPolicy Policy { get; set; } = new() { StableTicks = 3, DeadTicks = 20, CaughtUpEntries = 5 };
+    public AutopilotPolicy Policy { get; set; } =
+        new()
+        {
+            StableTicks = 3,
+            DeadTicks = 20,
+            CaughtUpEntries = 5,
+        };
 
     public Links Links => _links;
 

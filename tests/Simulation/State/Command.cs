@@ -20,9 +20,11 @@ public readonly record struct Command(long Client, long Number, int Key, long Va
         return bytes;
     }
 
-    public static Command Decode(ReadOnlySpan<byte> bytes) => new(
-        BinaryPrimitives.ReadInt64LittleEndian(bytes),
-        BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]),
-        BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]),
-        BinaryPrimitives.ReadInt64LittleEndian(bytes[20..]));
+    public static Command Decode(ReadOnlySpan<byte> bytes) =>
+        new(
+            BinaryPrimitives.ReadInt64LittleEndian(bytes),
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]),
+            BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]),
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[20..])
+        );
 }

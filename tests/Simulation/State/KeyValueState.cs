@@ -25,7 +25,9 @@ public sealed class KeyValueState
     public object? Apply(Entry entry)
     {
         SimulationException.Require(
-            entry.Index == Applied.Index.Next(), $"entry {entry.Index} was to be applied after {Applied.Index}");
+            entry.Index == Applied.Index.Next(),
+            $"entry {entry.Index} was to be applied after {Applied.Index}"
+        );
         Applied = new LogPosition(entry.Index, entry.Term);
         switch (entry.Kind)
         {
@@ -41,7 +43,12 @@ public sealed class KeyValueState
 
     public KeyValueState Clone()
     {
-        var clone = new KeyValueState { Applied = Applied, Configuration = Configuration, Digest = Digest };
+        var clone = new KeyValueState
+        {
+            Applied = Applied,
+            Configuration = Configuration,
+            Digest = Digest,
+        };
         foreach (var (key, value) in _values)
         {
             clone._values[key] = value;

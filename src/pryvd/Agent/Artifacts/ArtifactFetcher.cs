@@ -90,10 +90,17 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
 
         throw new ArtifactException(
             $"The artifact {artifact.Name} ({artifact.Sha256[..12]}) could not be fetched: {(failures.Count > 0 ? string.Join("; ", failures.Take(3)) : $"none of {candidates.Count} peers has it")}. "
-            + "If no node has it any more, apply the component again from the machine that has its file.");
+                + "If no node has it any more, apply the component again from the machine that has its file."
+        );
     }
 
-    private static async Task<bool> TryFetchAsync(ArtifactPeer peer, ArtifactRef artifact, ArtifactWriter writer, List<string> failures, CancellationToken cancel)
+    private static async Task<bool> TryFetchAsync(
+        ArtifactPeer peer,
+        ArtifactRef artifact,
+        ArtifactWriter writer,
+        List<string> failures,
+        CancellationToken cancel
+    )
     {
         try
         {
@@ -111,7 +118,10 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
         {
             return false;
         }
-        catch (Exception failure) when (failure is RpcException or IOException or InvalidOperationException || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
+        catch (Exception failure)
+            when (failure is RpcException or IOException or InvalidOperationException
+                || (failure is OperationCanceledException && !cancel.IsCancellationRequested)
+            )
         {
             failures.Add($"{peer.Name}: {(failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message)}");
             return false;
@@ -124,12 +134,20 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
         }
     }
 
-    private static async Task ReceiveAsync(ArtifactPeer peer, ArtifactRef artifact, ArtifactWriter writer, CancellationToken cancel)
+    private static async Task ReceiveAsync(
+        ArtifactPeer peer,
+        ArtifactRef artifact,
+        ArtifactWriter writer,
+        CancellationToken cancel
+    )
     {
         using var idleTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         idleTimeout.CancelAfter(IdleTimeout);
-        using var call = peer.Client().FetchArtifact(
-            new FetchArtifactRequest { Sha256 = artifact.Sha256, Offset = writer.Offset }, cancellationToken: idleTimeout.Token);
+        using var call = peer.Client()
+            .FetchArtifact(
+                new FetchArtifactRequest { Sha256 = artifact.Sha256, Offset = writer.Offset },
+                cancellationToken: idleTimeout.Token
+            );
         while (await call.ResponseStream.MoveNext(idleTimeout.Token))
         {
             idleTimeout.CancelAfter(IdleTimeout);

@@ -14,7 +14,12 @@ internal static class ArtifactMirror
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(30);
 
-    public static async Task RunAsync(ClusterSession session, ArtifactStore store, ArtifactFetcher fetcher, CancellationToken cancel)
+    public static async Task RunAsync(
+        ClusterSession session,
+        ArtifactStore store,
+        ArtifactFetcher fetcher,
+        CancellationToken cancel
+    )
     {
         var cleanup = Deadline.In(CleanupInterval);
         while (true)
@@ -43,7 +48,12 @@ internal static class ArtifactMirror
     }
 
     /// <summary>Fetches the missing artifacts. Returns true if all artifacts are now stored on this node.</summary>
-    private static async Task<bool> CopyAsync(ClusterSession session, ArtifactStore store, ArtifactFetcher fetcher, CancellationToken cancel)
+    private static async Task<bool> CopyAsync(
+        ClusterSession session,
+        ArtifactStore store,
+        ArtifactFetcher fetcher,
+        CancellationToken cancel
+    )
     {
         var wanted = session.Store.Read().State.Running.Components.Values.SelectMany(c => c.Spec.Artifacts);
         var failures = 0;
@@ -56,7 +66,11 @@ internal static class ArtifactMirror
             catch (ArtifactException failure)
             {
                 failures++;
-                session.Context.Logger.LogInformation("{Artifact} could not be copied to this node yet: {Reason}", artifact.Name, failure.Message);
+                session.Context.Logger.LogInformation(
+                    "{Artifact} could not be copied to this node yet: {Reason}",
+                    artifact.Name,
+                    failure.Message
+                );
             }
         }
 

@@ -17,23 +17,47 @@ internal sealed class ArtifactSender(ArtifactStore store)
 
     private int _count;
 
-    public async Task SendAsync(FetchArtifactRequest request, IServerStreamWriter<ArtifactPiece> stream, ServerCallContext context)
+    public async Task SendAsync(
+        FetchArtifactRequest request,
+        IServerStreamWriter<ArtifactPiece> stream,
+        ServerCallContext context
+    )
     {
         if (!ArtifactStore.IsHash(request.Sha256) || request.Offset < 0)
         {
-            throw Errors.Invalid("An artifact request needs a SHA-256 of 64 lower-case hexadecimal digits and an offset of at least 0.");
+            throw Errors.Invalid(
+                "An artifact request needs a SHA-256 of 64 lower-case hexadecimal digits and an offset of at least 0."
+            );
         }
 
-        var path = store.Find(request.Sha256) ?? throw Errors.NotFound($"The artifact {request.Sha256[..12]} is not stored here.");
+        var path = store.Find(request.Sha256)
+            ?? throw Errors.NotFound($"The artifact {request.Sha256[..12]} is not stored here.");
         try
         {
             if (Interlocked.Increment(ref _count) > MaxConcurrentTransfers)
             {
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"This node is already sending {MaxConcurrentTransfers} artifacts; try another node, or retry later."));
+                throw new RpcException(
+                    new Status(
+                        StatusCode.ResourceExhausted,
+                        $"This node is already sending {MaxConcurrentTransfers} artifacts; try another node, or retry later."
+                    )
+                );
             }
 
-            await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 1, FileOptions.Asynchronous);
-            await SendAsync(file, request.Offset, new TimeoutStreamWriter<ArtifactPiece>(stream, WriteTimeout, context), context.CancellationToken);
+            await using var file = new FileStream(
+                path,
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.Read | FileShare.Delete,
+                1,
+                FileOptions.Asynchronous
+            );
+            await SendAsync(
+                file,
+                request.Offset,
+                new TimeoutStreamWriter<ArtifactPiece>(stream, WriteTimeout, context),
+                context.CancellationToken
+            );
         }
         catch (FileNotFoundException)
         {
@@ -45,11 +69,16 @@ internal sealed class ArtifactSender(ArtifactStore store)
         }
     }
 
-    private static async Task SendAsync(FileStream file, long offset, TimeoutStreamWriter<ArtifactPiece> writer, CancellationToken cancel)
+    private static async Task SendAsync(
+        FileStream file,
+        long offset,
+        TimeoutStreamWriter<ArtifactPiece> writer,
+        CancellationToken cancel
+    )
     {
         file.Seek(Math.Min(offset, file.Length), SeekOrigin.Begin);
         var buffer = new byte[ChunkBytes];
-        for (int read; (read = await file.ReadAsync(buffer, cancel)) > 0;)
+        for (int read; (read = await file.ReadAsync(buffer, cancel)) > 0; )
         {
             await writer.WriteAsync(new ArtifactPiece { Size = file.Length, Data = ByteString.CopyFrom(buffer, 0, read) }, "");
         }

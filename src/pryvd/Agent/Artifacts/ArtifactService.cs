@@ -18,10 +18,15 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
             store.Touch(request.Sha256);
         }
 
-        return Task.FromResult(path is null ? new FindArtifactReply() : new FindArtifactReply { Found = true, Size = new FileInfo(path).Length });
+        return Task.FromResult(
+            path is null ? new FindArtifactReply() : new FindArtifactReply { Found = true, Size = new FileInfo(path).Length }
+        );
     }
 
-    public override async Task<PutArtifactReply> PutArtifact(IAsyncStreamReader<PutArtifactRequest> requestStream, ServerCallContext context)
+    public override async Task<PutArtifactReply> PutArtifact(
+        IAsyncStreamReader<PutArtifactRequest> requestStream,
+        ServerCallContext context
+    )
     {
         var cancel = context.CancellationToken;
         if (!await requestStream.MoveNext(cancel))
@@ -47,14 +52,15 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
             do
             {
                 writer.Write(requestStream.Current.Data.Span);
-            }
-            while (await requestStream.MoveNext(cancel));
+            } while (await requestStream.MoveNext(cancel));
             await writer.FinishAsync(cancel);
             return new PutArtifactReply();
         }
         catch (ArtifactException failure)
         {
-            throw new RpcException(new Status(failure.IsPermanent ? StatusCode.InvalidArgument : StatusCode.ResourceExhausted, failure.Message));
+            throw new RpcException(
+                new Status(failure.IsPermanent ? StatusCode.InvalidArgument : StatusCode.ResourceExhausted, failure.Message)
+            );
         }
     }
 
@@ -66,10 +72,15 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
         }
         catch (Exception failure) when (failure is ArtifactException or GuardException or IOException)
         {
-            throw new RpcException(new Status(
-                StatusCode.ResourceExhausted, $"The image {Model.Clip.To(request.Name, 128)} could not be exported from this node's container engine: {failure.Message}"));
+            throw new RpcException(
+                new Status(
+                    StatusCode.ResourceExhausted,
+                    $"The image {Model.Clip.To(request.Name, 128)} could not be exported from this node's container engine: {failure.Message}"
+                )
+            );
         }
     }
 
-    private static RpcException InvalidHash() => Errors.Invalid("An artifact is named by the 64 lower-case hexadecimal digits of its SHA-256.");
+    private static RpcException InvalidHash() =>
+        Errors.Invalid("An artifact is named by the 64 lower-case hexadecimal digits of its SHA-256.");
 }

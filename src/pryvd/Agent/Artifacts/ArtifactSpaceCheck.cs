@@ -21,7 +21,11 @@ internal sealed class ArtifactSpaceCheck(string folder)
         {
             throw new ArtifactException(
                 $"No space for {Mebibytes(bytes)} MiB on the disk of {folder}: {Mebibytes(free)} MiB are free, and the last {Mebibytes(FreeSpaceGuard.MinFreeBytes)} MiB are reserved for the log and the state of this node. "
-                + "Free some space there, or lower artifact_space_mb; pryvd will retry.") { IsDiskFull = true };
+                    + "Free some space there, or lower artifact_space_mb; pryvd will retry."
+            )
+            {
+                IsDiskFull = true,
+            };
         }
     }
 

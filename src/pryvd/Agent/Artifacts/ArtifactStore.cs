@@ -1,9 +1,9 @@
+using System.Security.Cryptography;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
-using System.Security.Cryptography;
 
 namespace Pryvd.Agent.Artifacts;
 
@@ -16,7 +16,12 @@ namespace Pryvd.Agent.Artifacts;
 /// <param name="isNeeded">Whether a component or an assignment references the hash.</param>
 /// <param name="isInPreviousVersion">Whether a previous version of a component references the hash. Such artifacts are evicted last, because
 /// a rollback may need them.</param>
-public sealed class ArtifactStore(string folder, long limitBytes, Func<string, bool> isNeeded, Func<string, bool>? isInPreviousVersion = null)
+public sealed class ArtifactStore(
+    string folder,
+    long limitBytes,
+    Func<string, bool> isNeeded,
+    Func<string, bool>? isInPreviousVersion = null
+)
 {
     private const string PartSuffix = ".part";
     private const int HashDigits = 64;
@@ -35,11 +40,16 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     private long _reserved;
 
     /// <summary>Creates the store of a node. It retains the artifacts that the node's cluster references.</summary>
-    public static ArtifactStore Create(NodeHost host) => new(
-        new AgentPaths(host.Folder.Path).Artifacts, (long)host.Options.ArtifactSpaceMb << 20, sha256 => host.Session is { } session && AgentContext.IsNeeded(session, sha256),
-        sha256 => host.Session is { } session && AgentContext.IsInPreviousVersion(session, sha256));
+    public static ArtifactStore Create(NodeHost host) =>
+        new(
+            new AgentPaths(host.Folder.Path).Artifacts,
+            (long)host.Options.ArtifactSpaceMb << 20,
+            sha256 => host.Session is { } session && AgentContext.IsNeeded(session, sha256),
+            sha256 => host.Session is { } session && AgentContext.IsInPreviousVersion(session, sha256)
+        );
 
-    public static bool IsHash(string text) => text.Length == HashDigits && Names.IsHex(text, HashDigits, HashDigits) && text.All(c => !char.IsUpper(c));
+    public static bool IsHash(string text) =>
+        text.Length == HashDigits && Names.IsHex(text, HashDigits, HashDigits) && text.All(c => !char.IsUpper(c));
 
     /// <summary>Whether unused data should be deleted before <paramref name="size"/> bytes are written below the path.</summary>
     public static bool IsGettingFull(string path, long size)
@@ -65,7 +75,10 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     {
         if (!IsHash(sha256) || size < 0)
         {
-            throw new ArtifactException("An artifact needs a SHA-256 of 64 lower-case hexadecimal digits and a size.", isPermanent: true);
+            throw new ArtifactException(
+                "An artifact needs a SHA-256 of 64 lower-case hexadecimal digits and a size.",
+                isPermanent: true
+            );
         }
 
         lock (_gate)
@@ -73,7 +86,9 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
             DurableFile.CreateFolder(folder);
             if (!_busy.Add(sha256))
             {
-                throw new ArtifactException($"The artifact {sha256[..12]} is already being received; wait until that transfer is done.");
+                throw new ArtifactException(
+                    $"The artifact {sha256[..12]} is already being received; wait until that transfer is done."
+                );
             }
 
             try
@@ -197,7 +212,9 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     {
         foreach (var file in Deletable())
         {
-            var mustGo = IsFormer(file) ? new DriveInfo(folder).AvailableFreeSpace < size + FreeSpaceGuard.MinFreeBytes : IsGettingFull(folder, size);
+            var mustGo = IsFormer(file)
+                ? new DriveInfo(folder).AvailableFreeSpace < size + FreeSpaceGuard.MinFreeBytes
+                : IsGettingFull(folder, size);
             if (!mustGo)
             {
                 return;
@@ -208,8 +225,18 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     }
 
     /// <summary>In the order in which they are deleted.</summary>
-    private List<FileInfo> Deletable() => !Directory.Exists(folder) ? []
-        : [.. new DirectoryInfo(folder).GetFiles().Where(IsEvictable).Where(file => SinceUse(file) > MinRetention).OrderBy(IsFormer).ThenByDescending(SinceUse)];
+    private List<FileInfo> Deletable() =>
+        !Directory.Exists(folder)
+            ? []
+            :
+            [
+                .. new DirectoryInfo(folder)
+                    .GetFiles()
+                    .Where(IsEvictable)
+                    .Where(file => SinceUse(file) > MinRetention)
+                    .OrderBy(IsFormer)
+                    .ThenByDescending(SinceUse),
+            ];
 
     private bool IsFormer(FileInfo file) => isInPreviousVersion?.Invoke(file.Name) == true;
 
@@ -220,7 +247,12 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         FreeDisk(size);
         var files = new DirectoryInfo(folder).GetFiles();
         var used = files.Sum(f => f.Length) + _reserved;
-        foreach (var file in files.Where(IsEvictable).OrderBy(f => isInPreviousVersion?.Invoke(f.Name) == true).ThenBy(f => f.LastAccessTimeUtc))
+        foreach (
+            var file in files
+                .Where(IsEvictable)
+                .OrderBy(f => isInPreviousVersion?.Invoke(f.Name) == true)
+                .ThenBy(f => f.LastAccessTimeUtc)
+        )
         {
             if (used + size <= limitBytes)
             {
@@ -235,13 +267,16 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         {
             throw new ArtifactException(
                 $"No space for an artifact of {size} bytes: {used} of {limitBytes} bytes in {folder} are needed by components or were uploaded in the last hour. "
-                + "Delete components that are not used any more, or raise artifact_space_mb of this node.");
+                    + "Delete components that are not used any more, or raise artifact_space_mb of this node."
+            );
         }
     }
 
     private bool IsEvictable(FileInfo file)
     {
         var hash = file.Name.EndsWith(PartSuffix, StringComparison.Ordinal) ? file.Name[..^PartSuffix.Length] : file.Name;
-        return !_busy.Contains(hash) && (hash != file.Name || !isNeeded(hash)) && (DateTime.UtcNow - file.LastWriteTimeUtc).Duration() > MinRetention;
+        return !_busy.Contains(hash)
+            && (hash != file.Name || !isNeeded(hash))
+            && (DateTime.UtcNow - file.LastWriteTimeUtc).Duration() > MinRetention;
     }
 }

@@ -23,13 +23,19 @@ public sealed class ArtifactWriter : IDisposable
         _freeSpace = new ArtifactSpaceCheck(Path.GetDirectoryName(partPath)!);
         try
         {
-            _file = new FileStream(partPath, new FileStreamOptions
-            {
-                Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.None, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            _file = new FileStream(
+                partPath,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.OpenOrCreate,
+                    Access = FileAccess.ReadWrite,
+                    Share = FileShare.None,
+                    UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
 
-                // Unbuffered, so that closing the file does not retry a write that failed on a full disk.
-                BufferSize = 0,
-            });
+                    // Unbuffered, so that closing the file does not retry a write that failed on a full disk.
+                    BufferSize = 0,
+                }
+            );
             if (_file.Length > size)
             {
                 _file.SetLength(0);
@@ -66,7 +72,10 @@ public sealed class ArtifactWriter : IDisposable
         if (Offset + data.Length > _size)
         {
             Restart();
-            throw new ArtifactException($"More bytes arrived for the artifact {_sha256[..12]} than the {_size} that were announced; nothing was kept.", isPermanent: true);
+            throw new ArtifactException(
+                $"More bytes arrived for the artifact {_sha256[..12]} than the {_size} that were announced; nothing was kept.",
+                isPermanent: true
+            );
         }
 
         _freeSpace.BeforeWrite(data.Length);
@@ -99,7 +108,8 @@ public sealed class ArtifactWriter : IDisposable
             {
                 Restart();
                 throw new ArtifactException(
-                    $"The checksum of the artifact is wrong: expected SHA-256 {_sha256}, but the {_size} bytes received have {hash}. Nothing was kept; upload the file again.");
+                    $"The checksum of the artifact is wrong: expected SHA-256 {_sha256}, but the {_size} bytes received have {hash}. Nothing was kept; upload the file again."
+                );
             }
 
             _file.Flush();

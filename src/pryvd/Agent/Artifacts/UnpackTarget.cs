@@ -10,8 +10,14 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     private const int MaxPath = 2_048;
     private const int MaxName = 255;
 
-    private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+    private const UnixFileMode FolderMode =
+        UnixFileMode.UserRead
+        | UnixFileMode.UserWrite
+        | UnixFileMode.UserExecute
+        | UnixFileMode.GroupRead
+        | UnixFileMode.GroupExecute
+        | UnixFileMode.OtherRead
+        | UnixFileMode.OtherExecute;
 
     /// <summary>Only the owner may write. Set-user-id and sticky bits are dropped.</summary>
     private const UnixFileMode FileModes = FolderMode & ~UnixFileMode.UserWrite;
@@ -106,8 +112,14 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
             throw Rejected(name, "its name leads out of the folder");
         }
 
-        return segments.Count > MaxDepth || name.Length > MaxPath || segments.Any(p => System.Text.Encoding.UTF8.GetByteCount(p) > MaxName)
-            ? throw Rejected(name, $"its name is longer than {MaxPath} characters, deeper than {MaxDepth} folders, or has a part of more than {MaxName} bytes")
+        return
+            segments.Count > MaxDepth
+            || name.Length > MaxPath
+            || segments.Any(p => System.Text.Encoding.UTF8.GetByteCount(p) > MaxName)
+            ? throw Rejected(
+                name,
+                $"its name is longer than {MaxPath} characters, deeper than {MaxDepth} folders, or has a part of more than {MaxName} bytes"
+            )
             : string.Join('/', segments);
     }
 
@@ -161,21 +173,33 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     {
         var segments = target.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(p => p != ".").ToList();
         var parentSteps = segments.TakeWhile(p => p == "..").Count();
-        if (target.Length is 0 or > MaxPath || target.StartsWith('/') || target.Any(char.IsControl) || parentSteps > path.Count(c => c == '/') || segments.Skip(parentSteps).Contains(".."))
+        if (
+            target.Length is 0 or > MaxPath
+            || target.StartsWith('/')
+            || target.Any(char.IsControl)
+            || parentSteps > path.Count(c => c == '/')
+            || segments.Skip(parentSteps).Contains("..")
+        )
         {
-            throw Rejected(name, $"it is a link to '{Sanitize(target)}', which leads out of the folder or has '..' in the middle");
+            throw Rejected(
+                name,
+                $"it is a link to '{Sanitize(target)}', which leads out of the folder or has '..' in the middle"
+            );
         }
     }
 
     private void Copy(Stream content, string path, UnixFileMode mode, string name)
     {
-        using var file = new FileStream(Path.Combine(folder, path), new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            UnixCreateMode = (mode & FileModes) | UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        });
-        for (int read; (read = content.Read(_buffer)) > 0;)
+        using var file = new FileStream(
+            Path.Combine(folder, path),
+            new FileStreamOptions
+            {
+                Mode = FileMode.CreateNew,
+                Access = FileAccess.Write,
+                UnixCreateMode = (mode & FileModes) | UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            }
+        );
+        for (int read; (read = content.Read(_buffer)) > 0; )
         {
             _bytes += read;
             if (_bytes > _maxBytes)
@@ -188,5 +212,6 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         }
     }
 
-    private static string Sanitize(string name) => string.Concat(Model.Clip.To(name, 120).Select(c => char.IsControl(c) ? '?' : c));
+    private static string Sanitize(string name) =>
+        string.Concat(Model.Clip.To(name, 120).Select(c => char.IsControl(c) ? '?' : c));
 }

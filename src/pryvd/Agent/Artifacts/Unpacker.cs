@@ -14,8 +14,10 @@ internal static class Unpacker
     private const int LinkType = 0xA000;
     private const int MaxLinkBytes = 4_096;
 
-    private const UnixFileMode DefaultMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
-    private const UnixFileMode ExecutableMode = DefaultMode | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode DefaultMode =
+        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode ExecutableMode =
+        DefaultMode | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     /// <summary>Unpacks the artifact according to its format.</summary>
     /// <param name="artifact">Path of the stored artifact.</param>
@@ -29,20 +31,41 @@ internal static class Unpacker
             var target = new UnpackTarget(folder, limits, content.Length);
             switch (reference.Format)
             {
-                case ArtifactFormat.TarGz: UnpackTar(content, target); break;
-                case ArtifactFormat.Zip: UnpackZip(content, target); break;
-                default: PutFile(content, reference.Name, target); break;
+                case ArtifactFormat.TarGz:
+                    UnpackTar(content, target);
+                    break;
+                case ArtifactFormat.Zip:
+                    UnpackZip(content, target);
+                    break;
+                default:
+                    PutFile(content, reference.Name, target);
+                    break;
             }
 
             target.Finish();
         }
-        catch (Exception damage) when (damage is InvalidDataException or EndOfStreamException or FormatException or NotSupportedException or ArgumentException)
+        catch (Exception damage)
+            when (damage
+                    is InvalidDataException
+                        or EndOfStreamException
+                        or FormatException
+                        or NotSupportedException
+                        or ArgumentException
+            )
         {
-            throw new ArtifactException($"The archive {Clip.To(reference.Name, Names.MaxName)} is damaged or not a valid {FormatName(reference.Format)}: {damage.Message}", isPermanent: true, damage);
+            throw new ArtifactException(
+                $"The archive {Clip.To(reference.Name, Names.MaxName)} is damaged or not a valid {FormatName(reference.Format)}: {damage.Message}",
+                isPermanent: true,
+                damage
+            );
         }
         catch (IOException failure)
         {
-            throw ArtifactException.FromWriteFailure(failure, $"The archive {Clip.To(reference.Name, Names.MaxName)} could not be unpacked", folder);
+            throw ArtifactException.FromWriteFailure(
+                failure,
+                $"The archive {Clip.To(reference.Name, Names.MaxName)} could not be unpacked",
+                folder
+            );
         }
     }
 
@@ -70,14 +93,22 @@ internal static class Unpacker
     {
         switch (entry.EntryType)
         {
-            case TarEntryType.Directory: target.Folder(entry.Name); break;
+            case TarEntryType.Directory:
+                target.Folder(entry.Name);
+                break;
             case TarEntryType.RegularFile or TarEntryType.V7RegularFile or TarEntryType.ContiguousFile:
                 target.File(entry.Name, entry.DataStream ?? Stream.Null, entry.Mode);
                 break;
-            case TarEntryType.SymbolicLink: target.Link(entry.Name, entry.LinkName); break;
-            case TarEntryType.HardLink: target.HardLink(entry.Name, entry.LinkName, entry.Mode); break;
-            case TarEntryType.GlobalExtendedAttributes: break;
-            default: throw UnpackTarget.Rejected(entry.Name, $"it is a {entry.EntryType}, not a file, folder or link");
+            case TarEntryType.SymbolicLink:
+                target.Link(entry.Name, entry.LinkName);
+                break;
+            case TarEntryType.HardLink:
+                target.HardLink(entry.Name, entry.LinkName, entry.Mode);
+                break;
+            case TarEntryType.GlobalExtendedAttributes:
+                break;
+            default:
+                throw UnpackTarget.Rejected(entry.Name, $"it is a {entry.EntryType}, not a file, folder or link");
         }
     }
 
@@ -107,10 +138,17 @@ internal static class Unpacker
         using var data = entry.Open();
         switch (attributes & FileTypeMask)
         {
-            case 0 or RegularFile: target.File(entry.FullName, data, attributes == 0 ? DefaultMode : (UnixFileMode)(attributes & 0x1FF)); break;
-            case LinkType: target.Link(entry.FullName, ReadLink(entry, data)); break;
-            case FolderType: target.Folder(entry.FullName); break;
-            default: throw UnpackTarget.Rejected(entry.FullName, "it is not a file, folder or link");
+            case 0 or RegularFile:
+                target.File(entry.FullName, data, attributes == 0 ? DefaultMode : (UnixFileMode)(attributes & 0x1FF));
+                break;
+            case LinkType:
+                target.Link(entry.FullName, ReadLink(entry, data));
+                break;
+            case FolderType:
+                target.Folder(entry.FullName);
+                break;
+            default:
+                throw UnpackTarget.Rejected(entry.FullName, "it is not a file, folder or link");
         }
     }
 
@@ -118,14 +156,17 @@ internal static class Unpacker
     {
         var bytes = new byte[MaxLinkBytes + 1];
         var length = data.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-        return length <= MaxLinkBytes ? System.Text.Encoding.UTF8.GetString(bytes, 0, length) : throw UnpackTarget.Rejected(entry.FullName, "its link is too long");
+        return length <= MaxLinkBytes
+            ? System.Text.Encoding.UTF8.GetString(bytes, 0, length)
+            : throw UnpackTarget.Rejected(entry.FullName, "its link is too long");
     }
 
-    private static string FormatName(ArtifactFormat format) => format switch
-    {
-        ArtifactFormat.TarGz => "tar.gz",
-        ArtifactFormat.Zip => "zip",
-        ArtifactFormat.Image => "image",
-        _ => "file",
-    };
+    private static string FormatName(ArtifactFormat format) =>
+        format switch
+        {
+            ArtifactFormat.TarGz => "tar.gz",
+            ArtifactFormat.Zip => "zip",
+            ArtifactFormat.Image => "image",
+            _ => "file",
+        };
 }

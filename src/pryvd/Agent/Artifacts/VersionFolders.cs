@@ -48,7 +48,10 @@ internal sealed class VersionFolders(AgentPaths paths)
                 return true;
             }
 
-            var sameContent = Folders($"{paths.Versions}/{key.Component}").FirstOrDefault(other => other.EndsWith($"-{key.Content}", StringComparison.Ordinal) && IsReady(other) && !IsInUse(other));
+            var sameContent = Folders($"{paths.Versions}/{key.Component}")
+                .FirstOrDefault(other =>
+                    other.EndsWith($"-{key.Content}", StringComparison.Ordinal) && IsReady(other) && !IsInUse(other)
+                );
             if (sameContent is null || Path.Exists(folder))
             {
                 return false;
@@ -61,7 +64,8 @@ internal sealed class VersionFolders(AgentPaths paths)
         }
     }
 
-    public void MarkReady(VersionKey key) => DurableFile.Write(paths.Version(key) + ReadySuffix, [], UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    public void MarkReady(VersionKey key) =>
+        DurableFile.Write(paths.Version(key) + ReadySuffix, [], UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
     public void Release(VersionKey key)
     {
@@ -110,8 +114,13 @@ internal sealed class VersionFolders(AgentPaths paths)
             }
 
             _unneededSince.TryAdd(folder, Stopwatch.GetTimestamp());
-            var retention = IsReady(folder) ? retentionOf(component, name[(name.IndexOf('-', StringComparison.Ordinal) + 1)..]) : VersionRetention.None;
-            if (retention == VersionRetention.UntilSettled || (retention == VersionRetention.Short && Stopwatch.GetElapsedTime(_unneededSince[folder]) < ShortRetention))
+            var retention = IsReady(folder)
+                ? retentionOf(component, name[(name.IndexOf('-', StringComparison.Ordinal) + 1)..])
+                : VersionRetention.None;
+            if (
+                retention == VersionRetention.UntilSettled
+                || (retention == VersionRetention.Short && Stopwatch.GetElapsedTime(_unneededSince[folder]) < ShortRetention)
+            )
             {
                 return null;
             }
@@ -130,11 +139,22 @@ internal sealed class VersionFolders(AgentPaths paths)
     /// </summary>
     private bool IsInUse(string folder)
     {
-        var (component, finalPath) = (Path.GetDirectoryName(folder)!, folder.EndsWith(StagingSuffix, StringComparison.Ordinal) ? folder[..^StagingSuffix.Length] : folder);
+        var (component, finalPath) = (
+            Path.GetDirectoryName(folder)!,
+            folder.EndsWith(StagingSuffix, StringComparison.Ordinal) ? folder[..^StagingSuffix.Length] : folder
+        );
         var name = Path.GetFileName(finalPath);
         return _acquired.Contains(finalPath)
-            || (_needed is { } needed && (needed.Needed.Any(key => paths.Version(key) == finalPath)
-                || needed.Running.Any(run => run.Component == Path.GetFileName(component) && name.StartsWith($"{run.Version}-", StringComparison.Ordinal))))
+            || (
+                _needed is { } needed
+                && (
+                    needed.Needed.Any(key => paths.Version(key) == finalPath)
+                    || needed.Running.Any(run =>
+                        run.Component == Path.GetFileName(component)
+                        && name.StartsWith($"{run.Version}-", StringComparison.Ordinal)
+                    )
+                )
+            )
             || Folders(component).Any(other => new DirectoryInfo(other).LinkTarget == name);
     }
 

@@ -12,7 +12,13 @@ namespace Pryvd.Agent.Artifacts;
 /// <summary>Installs a version on this node: fetches, unpacks and prepares it, each step once.</summary>
 /// <param name="driver">Runs prepare steps. If null, the daemon runs them itself.</param>
 /// <param name="images">Loads container images.</param>
-internal sealed class VersionInstaller(AgentSelf self, ArtifactFetcher fetcher, UnpackLimits limits, IDriver? driver = null, NodeImages? images = null)
+internal sealed class VersionInstaller(
+    AgentSelf self,
+    ArtifactFetcher fetcher,
+    UnpackLimits limits,
+    IDriver? driver = null,
+    NodeImages? images = null
+)
 {
     private const int MaxPrepareOutput = 1 << 20;
 
@@ -27,7 +33,13 @@ internal sealed class VersionInstaller(AgentSelf self, ArtifactFetcher fetcher, 
     /// <param name="configuration">Used by prepare steps.</param>
     /// <param name="onStage">Called when fetching starts and when preparing starts.</param>
     /// <exception cref="ArtifactException">The version could not be installed.</exception>
-    public async Task InstallAsync(VersionKey key, ComponentSpec spec, Configuration configuration, Action<VersionStage> onStage, CancellationToken cancel)
+    public async Task InstallAsync(
+        VersionKey key,
+        ComponentSpec spec,
+        Configuration configuration,
+        Action<VersionStage> onStage,
+        CancellationToken cancel
+    )
     {
         try
         {
@@ -54,7 +66,14 @@ internal sealed class VersionInstaller(AgentSelf self, ArtifactFetcher fetcher, 
         }
     }
 
-    private async Task InstallAsync(VersionKey key, ComponentSpec spec, Configuration configuration, string folder, Action<VersionStage> onStage, CancellationToken cancel)
+    private async Task InstallAsync(
+        VersionKey key,
+        ComponentSpec spec,
+        Configuration configuration,
+        string folder,
+        Action<VersionStage> onStage,
+        CancellationToken cancel
+    )
     {
         try
         {
@@ -63,7 +82,9 @@ internal sealed class VersionInstaller(AgentSelf self, ArtifactFetcher fetcher, 
                 await Task.Run(() => Prune(retentionOf), cancel);
             }
 
-            var artifact = spec.Artifact is { } reference ? await fetcher.FetchAsync(reference, () => onStage(VersionStage.Fetching), cancel) : null;
+            var artifact = spec.Artifact is { } reference
+                ? await fetcher.FetchAsync(reference, () => onStage(VersionStage.Fetching), cancel)
+                : null;
             if (spec.Image is not null)
             {
                 onStage(VersionStage.Preparing);
@@ -114,7 +135,11 @@ internal sealed class VersionInstaller(AgentSelf self, ArtifactFetcher fetcher, 
         {
             var image = images!.Load(artifact!, spec);
             new OwnedImages(self.Paths).MarkUsed(image.Id);
-            var dataPaths = ImageData.Collect(artifact!, NodeImages.Targets(spec.Image.Data, image.Volumes, spec.Folders), staging);
+            var dataPaths = ImageData.Collect(
+                artifact!,
+                NodeImages.Targets(spec.Image.Data, image.Volumes, spec.Folders),
+                staging
+            );
             (image with { Places = dataPaths }).Write(staging);
             return;
         }
@@ -145,8 +170,13 @@ internal sealed class VersionInstaller(AgentSelf self, ArtifactFetcher fetcher, 
     private void RequireExecutable(VersionKey key, ComponentSpec spec, Configuration configuration, string folder)
     {
         var environment = StartRequestBuilder.EnvironmentOfPrepare(key, spec, self, configuration);
-        var executable = spec.Command.Count > 0 ? StartRequestBuilder.Interpolate(spec.Command[0], environment, configuration.Values) : "";
-        if (spec.Image is not null || executable.Contains("${", StringComparison.Ordinal) || !(executable.StartsWith('/') || (spec.Artifact is not null && executable.Length > 0)))
+        var executable =
+            spec.Command.Count > 0 ? StartRequestBuilder.Interpolate(spec.Command[0], environment, configuration.Values) : "";
+        if (
+            spec.Image is not null
+            || executable.Contains("${", StringComparison.Ordinal)
+            || !(executable.StartsWith('/') || (spec.Artifact is not null && executable.Length > 0))
+        )
         {
             return;
         }
@@ -161,7 +191,13 @@ internal sealed class VersionInstaller(AgentSelf self, ArtifactFetcher fetcher, 
         }
     }
 
-    private async Task PrepareAsync(VersionKey key, ComponentSpec spec, Configuration configuration, string folder, CancellationToken cancel)
+    private async Task PrepareAsync(
+        VersionKey key,
+        ComponentSpec spec,
+        Configuration configuration,
+        string folder,
+        CancellationToken cancel
+    )
     {
         var environment = StartRequestBuilder.EnvironmentOfPrepare(key, spec, self, configuration);
         environment.TryAdd("HOME", folder);
@@ -170,16 +206,26 @@ internal sealed class VersionInstaller(AgentSelf self, ArtifactFetcher fetcher, 
         {
             var step = spec.Prepare[number - 1];
             var output = $"{self.Paths.Logs}/{key.Component}/prepare-{key.Version}-{number}.log";
-            var command = step.Command.Select(argument => StartRequestBuilder.Interpolate(argument, environment, configuration.Values));
+            var command = step.Command.Select(argument =>
+                StartRequestBuilder.Interpolate(argument, environment, configuration.Values)
+            );
             if (await RunAsync(step with { Command = [.. command] }, environment, folder, spec.User, output, cancel) is { } error)
             {
-                throw new ArtifactException($"Prepare step {number} of {spec.Prepare.Count} ({step.Command[0]}) {Redactor.Create(spec, environment, configuration).Redact(error)}. Its output is in {output} on this node.");
+                throw new ArtifactException(
+                    $"Prepare step {number} of {spec.Prepare.Count} ({step.Command[0]}) {Redactor.Create(spec, environment, configuration).Redact(error)}. Its output is in {output} on this node."
+                );
             }
         }
     }
 
     private async Task<string?> RunAsync(
-        PrepareStep step, SortedDictionary<string, string> environment, string folder, string? user, string output, CancellationToken cancel)
+        PrepareStep step,
+        SortedDictionary<string, string> environment,
+        string folder,
+        string? user,
+        string output,
+        CancellationToken cancel
+    )
     {
         try
         {
@@ -187,7 +233,11 @@ internal sealed class VersionInstaller(AgentSelf self, ArtifactFetcher fetcher, 
             command[0] = ExecutablePath.Find(command[0], folder, environment["PATH"]);
             var outcome = await new BoundedCommand(command, environment, folder)
             {
-                Driver = driver, User = user, Timeout = TimeSpan.FromMilliseconds(step.TimeoutMs), OutputFile = output, MaxOutput = MaxPrepareOutput,
+                Driver = driver,
+                User = user,
+                Timeout = TimeSpan.FromMilliseconds(step.TimeoutMs),
+                OutputFile = output,
+                MaxOutput = MaxPrepareOutput,
             }.RunAsync(cancel);
             return outcome.ExitCode switch
             {

@@ -14,7 +14,11 @@ namespace Pryvd.Agent.Checks;
 /// <param name="bootMs">Reads CLOCK_BOOTTIME.</param>
 /// <param name="onFailing">Called with each new reason why the checks have not passed yet.</param>
 internal sealed class CheckRunner(
-    Func<AgentEvent.HealthChanged, ValueTask> onHealthChanged, Func<long> bootMs, Func<AgentEvent.CheckFailing, ValueTask>? onFailing = null, InstanceCounts? counts = null) : IAsyncDisposable
+    Func<AgentEvent.HealthChanged, ValueTask> onHealthChanged,
+    Func<long> bootMs,
+    Func<AgentEvent.CheckFailing, ValueTask>? onFailing = null,
+    InstanceCounts? counts = null
+) : IAsyncDisposable
 {
     /// <summary>Maximum interval between checks until the first result, so that a successful start is noticed quickly.</summary>
     private const int StartupIntervalMs = 200;
@@ -94,8 +98,13 @@ internal sealed class CheckRunner(
                 while (!_stop.IsCancellationRequested)
                 {
                     await ProbeAsync(number);
-                    var startupInterval = check.Kind == CheckKind.Command && target.Container is not null ? ContainerStartupIntervalMs : StartupIntervalMs;
-                    var delay = _results[number].Tally.IsHealthy is null ? Math.Min(startupInterval, check.IntervalMs) : check.IntervalMs;
+                    var startupInterval =
+                        check.Kind == CheckKind.Command && target.Container is not null
+                            ? ContainerStartupIntervalMs
+                            : StartupIntervalMs;
+                    var delay = _results[number].Tally.IsHealthy is null
+                        ? Math.Min(startupInterval, check.IntervalMs)
+                        : check.IntervalMs;
                     await Task.Delay(delay, _stop.Token);
                 }
             }
@@ -117,7 +126,11 @@ internal sealed class CheckRunner(
                 }
 
                 runner.Counts?.Checked(run.Instance.Component, error is null);
-                await RecordResultAsync(number, error, _results[number].Tally.With(error is null, runner.IsStarting(run, checks[number]), checks[number]));
+                await RecordResultAsync(
+                    number,
+                    error,
+                    _results[number].Tally.With(error is null, runner.IsStarting(run, checks[number]), checks[number])
+                );
             }
             catch (DriverException failure) when (failure.IsEngineUnresponsive)
             {
@@ -135,7 +148,10 @@ internal sealed class CheckRunner(
         {
             try
             {
-                return target.Driver is { } driver && (await driver.ListAsync(_stop.Token)).Any(known => known.Instance == run.Instance && known.Run == run.Run && known.FrozenUntilBootMs >= bootMs);
+                return target.Driver is { } driver
+                    && (await driver.ListAsync(_stop.Token)).Any(known =>
+                        known.Instance == run.Instance && known.Run == run.Run && known.FrozenUntilBootMs >= bootMs
+                    );
             }
             catch (DriverException)
             {
@@ -148,7 +164,12 @@ internal sealed class CheckRunner(
         /// </summary>
         private async Task<string?> FindPortConflictAsync(int number)
         {
-            if (_results[number].Tally.IsHealthy == true || target.Driver is not { } driver || !target.Ports.TryGetValue(checks[number].Port, out var port) || target.Published.Any(item => item.Name == checks[number].Port))
+            if (
+                _results[number].Tally.IsHealthy == true
+                || target.Driver is not { } driver
+                || !target.Ports.TryGetValue(checks[number].Port, out var port)
+                || target.Published.Any(item => item.Name == checks[number].Port)
+            )
             {
                 return null;
             }
@@ -177,7 +198,13 @@ internal sealed class CheckRunner(
                     _reportedHealth = verdict;
                     await runner.ReportChangeAsync(run, verdict, verdict ? "" : UnhealthyErrors());
                 }
-                else if (_reportedHealth is null && AllErrors() is { Length: > 0 } errors && errors != _reportedError && CanReport() && runner.OnFailing is { } report)
+                else if (
+                    _reportedHealth is null
+                    && AllErrors() is { Length: > 0 } errors
+                    && errors != _reportedError
+                    && CanReport()
+                    && runner.OnFailing is { } report
+                )
                 {
                     (_reportedError, _reportCount, _lastReportMs) = (errors, _reportCount + 1, runner.BootMs());
                     await report(new AgentEvent.CheckFailing(run.Instance, run.Run, _reportedError));
@@ -208,7 +235,8 @@ internal sealed class CheckRunner(
 
         private string AllErrors() => string.Join("; ", _results.Where(r => r.Detail.Length > 0).Select(r => r.Detail));
 
-        private string UnhealthyErrors() => string.Join("; ", _results.Where(r => r.Tally.IsHealthy == false && r.Detail.Length > 0).Select(r => r.Detail));
+        private string UnhealthyErrors() =>
+            string.Join("; ", _results.Where(r => r.Tally.IsHealthy == false && r.Detail.Length > 0).Select(r => r.Detail));
     }
 
     private Func<AgentEvent.CheckFailing, ValueTask>? OnFailing => onFailing;
@@ -219,5 +247,6 @@ internal sealed class CheckRunner(
 
     private bool IsStarting(DriverInstance run, CheckSpec check) => bootMs() - run.StartedBootMs < check.StartupMs;
 
-    private ValueTask ReportChangeAsync(DriverInstance run, bool healthy, string detail) => onHealthChanged(new AgentEvent.HealthChanged(run.Instance, run.Run, healthy, detail));
+    private ValueTask ReportChangeAsync(DriverInstance run, bool healthy, string detail) =>
+        onHealthChanged(new AgentEvent.HealthChanged(run.Instance, run.Run, healthy, detail));
 }

@@ -16,7 +16,13 @@ namespace Pryvd.Agent.Checks;
 /// <param name="NodeAddress">Returns this machine's advertised address, which may change.</param>
 /// <param name="Environment">The instance's environment, for command checks.</param>
 internal sealed record ProbeTarget(
-    Func<string> NodeAddress, IReadOnlyDictionary<string, int> Ports, IReadOnlyDictionary<string, string> Environment, string Folder, string Artifact, string? User)
+    Func<string> NodeAddress,
+    IReadOnlyDictionary<string, int> Ports,
+    IReadOnlyDictionary<string, string> Environment,
+    string Folder,
+    string Artifact,
+    string? User
+)
 {
     /// <summary>Ports that a container engine publishes.</summary>
     public IReadOnlyList<PortSpec> Published { get; init; } = [];
@@ -71,13 +77,19 @@ internal static class Probes
 
     private const int MaxErrorLength = 200;
 
-    private static readonly HttpClient Http = new(new SocketsHttpHandler
-    {
-        AllowAutoRedirect = false, UseCookies = false, UseProxy = false, PooledConnectionLifetime = TimeSpan.FromSeconds(1), MaxResponseHeadersLength = 64,
+    private static readonly HttpClient Http = new(
+        new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            UseProxy = false,
+            PooledConnectionLifetime = TimeSpan.FromSeconds(1),
+            MaxResponseHeadersLength = 64,
 
-        // Certificates are not validated: the instance is contacted by address, and only its health matters.
-        SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true },
-    })
+            // Certificates are not validated: the instance is contacted by address, and only its health matters.
+            SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true },
+        }
+    )
     {
         Timeout = Timeout.InfiniteTimeSpan,
     };
@@ -102,13 +114,23 @@ internal static class Probes
         {
             return $"no answer within {check.TimeoutMs} ms";
         }
-        catch (Exception failure) when (failure is SocketException or HttpRequestException or IOException or RpcException or Win32Exception or DriverException { IsEngineUnresponsive: false })
+        catch (Exception failure)
+            when (failure
+                    is SocketException
+                        or HttpRequestException
+                        or IOException
+                        or RpcException
+                        or Win32Exception
+                        or DriverException { IsEngineUnresponsive: false }
+            )
         {
             return failure switch
             {
                 HttpRequestException { InnerException: SocketException inner } => DescribeSocketError(inner, check, target),
                 SocketException socket => DescribeSocketError(socket, check, target),
-                RpcException rpc => rpc.StatusCode == StatusCode.DeadlineExceeded ? $"no answer within {check.TimeoutMs} ms" : $"the call failed: {rpc.StatusCode}",
+                RpcException rpc => rpc.StatusCode == StatusCode.DeadlineExceeded
+                    ? $"no answer within {check.TimeoutMs} ms"
+                    : $"the call failed: {rpc.StatusCode}",
                 HttpRequestException => $"the request failed: no {(check.Kind == CheckKind.Https ? "HTTPS" : "HTTP")} answer",
                 _ => target.Redactor.Redact(failure.Message),
             };
@@ -124,7 +146,10 @@ internal static class Probes
 
     private static async Task<string?> HttpAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, BaseUrl(check, target) + (check.Path.StartsWith('/') ? check.Path : "/" + check.Path));
+        using var request = new HttpRequestMessage(
+            HttpMethod.Get,
+            BaseUrl(check, target) + (check.Path.StartsWith('/') ? check.Path : "/" + check.Path)
+        );
         request.Headers.Host = check.Host;
         using var reply = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
         return (int)reply.StatusCode is >= 200 and < 400 ? null : $"HTTP status {(int)reply.StatusCode}";
@@ -133,13 +158,20 @@ internal static class Probes
     private static async Task<string?> GrpcAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
         using var channel = GrpcChannel.ForAddress(BaseUrl(check, target));
-        var reply = await new HealthService.HealthClient(channel).CheckAsync(new HealthCheckRequest { Service = check.Path }, cancellationToken: cancel).ResponseAsync;
+        var reply = await new HealthService.HealthClient(channel)
+            .CheckAsync(new HealthCheckRequest { Service = check.Path }, cancellationToken: cancel)
+            .ResponseAsync;
         return reply.Status == HealthCheckResponse.Types.ServingStatus.Serving ? null : $"gRPC health is {reply.Status}";
     }
 
     private static async Task<string?> CommandAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
-        List<string> command = [.. check.Command.Select(argument => Core.StartRequestBuilder.Interpolate(argument, target.Environment, target.Variables))];
+        List<string> command =
+        [
+            .. check.Command.Select(argument =>
+                Core.StartRequestBuilder.Interpolate(argument, target.Environment, target.Variables)
+            ),
+        ];
         if (target.Container is null)
         {
             command[0] = ExecutablePath.Find(command[0], target.Artifact, target.Environment["PATH"], target.Redactor);
@@ -147,10 +179,17 @@ internal static class Probes
 
         var outcome = await new BoundedCommand(command, target.Environment, target.Folder)
         {
-            Driver = target.Driver, Inside = target.Container, User = target.User, Timeout = TimeSpan.FromMilliseconds(check.TimeoutMs),
-            MaxOutput = target.CanQuoteOutput ? MaxOutput : 0, IncludesStderr = true,
+            Driver = target.Driver,
+            Inside = target.Container,
+            User = target.User,
+            Timeout = TimeSpan.FromMilliseconds(check.TimeoutMs),
+            MaxOutput = target.CanQuoteOutput ? MaxOutput : 0,
+            IncludesStderr = true,
         }.RunAsync(cancel);
-        var lastLine = outcome.ExitCode == 0 ? "" : Clip.To((outcome with { Output = target.Redactor.Redact(outcome.Output) }).LastLine, MaxErrorLength);
+        var lastLine =
+            outcome.ExitCode == 0
+                ? ""
+                : Clip.To((outcome with { Output = target.Redactor.Redact(outcome.Output) }).LastLine, MaxErrorLength);
         return outcome.ExitCode switch
         {
             0 => null,
@@ -160,7 +199,8 @@ internal static class Probes
         };
     }
 
-    private static int Port(CheckSpec check, ProbeTarget target) => target.Ports.TryGetValue(check.Port, out var port) ? port : throw new IOException($"there is no port '{check.Port}'");
+    private static int Port(CheckSpec check, ProbeTarget target) =>
+        target.Ports.TryGetValue(check.Port, out var port) ? port : throw new IOException($"there is no port '{check.Port}'");
 
     private static string BaseUrl(CheckSpec check, ProbeTarget target)
     {
@@ -168,7 +208,8 @@ internal static class Probes
         return $"{(check.Kind == CheckKind.Https ? "https" : "http")}://{(address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address)}:{Port(check, target)}";
     }
 
-    private static string DescribeSocketError(SocketException failure, CheckSpec check, ProbeTarget target) => failure.SocketErrorCode == SocketError.ConnectionRefused
-        ? $"nothing listens on port {Port(check, target)} of {target.AddressOf(check.Port)}"
-        : $"port {Port(check, target)} of {target.AddressOf(check.Port)} cannot be reached: {failure.SocketErrorCode}";
+    private static string DescribeSocketError(SocketException failure, CheckSpec check, ProbeTarget target) =>
+        failure.SocketErrorCode == SocketError.ConnectionRefused
+            ? $"nothing listens on port {Port(check, target)} of {target.AddressOf(check.Port)}"
+            : $"port {Port(check, target)} of {target.AddressOf(check.Port)} cannot be reached: {failure.SocketErrorCode}";
 }

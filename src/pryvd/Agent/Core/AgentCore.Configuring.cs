@@ -25,26 +25,36 @@ public sealed partial class AgentCore
 
     private void OnConfigured(AgentEvent.Configured configured)
     {
-        if (_instances.TryGetValue(configured.Instance, out var runtime) && runtime.Assignment is { } assignment && configured.Configuration.IsFor(assignment))
+        if (
+            _instances.TryGetValue(configured.Instance, out var runtime)
+            && runtime.Assignment is { } assignment
+            && configured.Configuration.IsFor(assignment)
+        )
         {
             _instances[configured.Instance] = runtime with { LastConfiguration = configured.Configuration };
         }
     }
 
     /// <summary>Redacts the driver's messages about a run, because they may quote its command line.</summary>
-    private DriverInstance Redact(DriverInstance run) => run.Error.Length == 0 && run.End is not { Reason.Length: > 0 } ? run : run with
-    {
-        Error = Redact(run.Instance, run.Error),
-        End = run.End is { } end ? end with { Reason = Redact(run.Instance, end.Reason) } : null,
-    };
+    private DriverInstance Redact(DriverInstance run) =>
+        run.Error.Length == 0 && run.End is not { Reason.Length: > 0 }
+            ? run
+            : run with
+            {
+                Error = Redact(run.Instance, run.Error),
+                End = run.End is { } end ? end with { Reason = Redact(run.Instance, end.Reason) } : null,
+            };
 
-    private string Redact(InstanceId instance, string reason) => RuntimeOf(instance) switch
-    {
-        _ when reason.Length == 0 => reason,
-        { Assignment: { } assignment, LastConfiguration: { } configuration } => StartRequestBuilder.RedactorFor(assignment, _self, _assignments.Epoch, configuration).Redact(reason),
-        { Assignment: { } assignment } when !Configuration.IsNeededBy(assignment.Spec) => reason,
-        _ => "the reason will be shown once its variables have been read",
-    };
+    private string Redact(InstanceId instance, string reason) =>
+        RuntimeOf(instance) switch
+        {
+            _ when reason.Length == 0 => reason,
+            { Assignment: { } assignment, LastConfiguration: { } configuration } => StartRequestBuilder
+                .RedactorFor(assignment, _self, _assignments.Epoch, configuration)
+                .Redact(reason),
+            { Assignment: { } assignment } when !Configuration.IsNeededBy(assignment.Spec) => reason,
+            _ => "the reason will be shown once its variables have been read",
+        };
 
     /// <summary>
     /// Notifies a run of files that changed since its start or the last notification. After a daemon crash the notification may
@@ -52,13 +62,28 @@ public sealed partial class AgentCore
     /// </summary>
     private void NotifyReload(InstanceRuntime runtime)
     {
-        if (runtime is not { Assignment: { } assignment, Configuration: { ContentHashes.Count: > 0 } configuration, Current: { } run, ReloadingRun: null, Status.State: InstanceState.Healthy or InstanceState.Unhealthy }
-            || !runtime.IsUpToDate(run) || runtime.StopRequested.Contains(run.Run) || _stopsAtMs is not null)
+        if (
+            runtime
+                is not {
+                    Assignment: { } assignment,
+                    Configuration: { ContentHashes.Count: > 0 } configuration,
+                    Current: { } run,
+                    ReloadingRun: null,
+                    Status.State: InstanceState.Healthy or InstanceState.Unhealthy
+                }
+            || !runtime.IsUpToDate(run)
+            || runtime.StopRequested.Contains(run.Run)
+            || _stopsAtMs is not null
+        )
         {
             return;
         }
 
-        var changed = assignment.Spec.Files.Where(file => configuration.ContentHashes.GetValueOrDefault(file.Path) != runtime.NotifiedHashes.GetValueOrDefault(file.Path)).ToList();
+        var changed = assignment
+            .Spec.Files.Where(file =>
+                configuration.ContentHashes.GetValueOrDefault(file.Path) != runtime.NotifiedHashes.GetValueOrDefault(file.Path)
+            )
+            .ToList();
         if (changed.Count > 0)
         {
             _instances[runtime.Instance] = runtime with { ReloadingRun = run.Run };

@@ -19,13 +19,19 @@ public sealed partial class AgentCore
     public bool IsShutdownComplete { get; private set; }
 
     /// <summary>Maximum time that the shutdown of all instances may take.</summary>
-    public int MaxShutdownMs => ShutdownSteps.TimeoutMs + ReassignWaitMs + _instances.Values
-        .Where(runtime => !runtime.IsIdle).Select(runtime => StopOf(runtime).GraceMs).DefaultIfEmpty(0).Max();
+    public int MaxShutdownMs =>
+        ShutdownSteps.TimeoutMs
+        + ReassignWaitMs
+        + _instances.Values.Where(runtime => !runtime.IsIdle).Select(runtime => StopOf(runtime).GraceMs).DefaultIfEmpty(0).Max();
 
     /// <summary>Passes a changed stop policy to the driver. The instance does not need a restart for it.</summary>
     private void SyncStopPolicy(InstanceRuntime runtime)
     {
-        foreach (var run in runtime.Alive.Where(run => runtime.BelongsToAssignment(run) && run.Stop is { } policy && policy != runtime.Assignment!.Spec.Stop))
+        foreach (
+            var run in runtime.Alive.Where(run =>
+                runtime.BelongsToAssignment(run) && run.Stop is { } policy && policy != runtime.Assignment!.Spec.Stop
+            )
+        )
         {
             _effects.Add(new AgentEffect.SetStop(runtime.Instance, run.Run, runtime.Assignment!.Spec.Stop));
             Change(runtime.Instance, f => f.WithAlive(run with { Stop = runtime.Assignment.Spec.Stop }));
@@ -47,7 +53,8 @@ public sealed partial class AgentCore
 
         _idleSinceMs ??= _nowMs;
         var isReassigned = _instances.Values.All(runtime => runtime.Assignment is not { Spec.MayRunElsewhere: true });
-        IsShutdownComplete = _reporting is { IsUrgent: false, IsInFlight: false } && (isReassigned || _nowMs >= _idleSinceMs + ReassignWaitMs);
+        IsShutdownComplete =
+            _reporting is { IsUrgent: false, IsInFlight: false } && (isReassigned || _nowMs >= _idleSinceMs + ReassignWaitMs);
         Wake(_nowMs < _idleSinceMs + ReassignWaitMs ? _idleSinceMs.Value + ReassignWaitMs : long.MaxValue);
     }
 }

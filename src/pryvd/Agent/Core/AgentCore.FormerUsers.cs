@@ -13,14 +13,23 @@ public sealed partial class AgentCore
         Change(instance, runtime => runtime with { HasRemovedUsers = hasRemovedUsers, DeleteFailure = null });
         if (_memory.Accepted.GetValueOrDefault(instance) is { } accepted && accepted.HasRemovedUsers != hasRemovedUsers)
         {
-            _memory = _memory with { Accepted = _memory.Accepted.SetItem(instance, accepted with { HasRemovedUsers = hasRemovedUsers }) };
+            _memory = _memory with
+            {
+                Accepted = _memory.Accepted.SetItem(instance, accepted with { HasRemovedUsers = hasRemovedUsers }),
+            };
         }
     }
 
     /// <summary>In an instance with several parts, the part that has the delete hook blocks traffic for all of them.</summary>
     private void OnRemovedUsersFound(InstanceId instance)
     {
-        foreach (var part in _instances.Values.Where(runtime => runtime.Instance.Parent == instance && runtime.Assignment?.Spec.Hooks.ContainsKey(HookNames.Delete) == true).ToList())
+        foreach (
+            var part in _instances
+                .Values.Where(runtime =>
+                    runtime.Instance.Parent == instance && runtime.Assignment?.Spec.Hooks.ContainsKey(HookNames.Delete) == true
+                )
+                .ToList()
+        )
         {
             SetHasRemovedUsers(part.Instance, hasRemovedUsers: true);
         }
@@ -34,7 +43,13 @@ public sealed partial class AgentCore
             return;
         }
 
-        _instances[deleted.Instance] = runtime with { Deleting = null, DeleteFailure = deleted.Error is null ? null : NextFailure(runtime with { StartFailure = runtime.DeleteFailure }, deleted.Error) };
+        _instances[deleted.Instance] = runtime with
+        {
+            Deleting = null,
+            DeleteFailure = deleted.Error is null
+                ? null
+                : NextFailure(runtime with { StartFailure = runtime.DeleteFailure }, deleted.Error),
+        };
         if (deleted.Error is { } error)
         {
             Log(true, $"{deleted.Instance} has data of removed users and will not serve until that data is deleted: {error}");

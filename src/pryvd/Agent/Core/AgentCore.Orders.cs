@@ -29,7 +29,10 @@ public sealed partial class AgentCore
             AcceptAssignment(RuntimeOf(instance), _assignments.Mine.GetValueOrDefault(instance), isNew);
         }
 
-        var newest = new AssignmentStamp(_assignments.Epoch, _assignments.Mine.Values.Select(a => a.Generation).DefaultIfEmpty(0).Max());
+        var newest = new AssignmentStamp(
+            _assignments.Epoch,
+            _assignments.Mine.Values.Select(a => a.Generation).DefaultIfEmpty(0).Max()
+        );
         _memory = _memory with { Through = newest > _memory.Through ? newest : _memory.Through };
     }
 
@@ -47,22 +50,52 @@ public sealed partial class AgentCore
 
         if (_memory.Accepted.TryGetValue(runtime.Instance, out var accepted) && StampOf(assignment) < accepted.Stamp)
         {
-            Log(true, $"{runtime.Instance}: the assignment of {StampOf(assignment)} is rejected, because the newer one of {accepted.Stamp} was already accepted.");
+            Log(
+                true,
+                $"{runtime.Instance}: the assignment of {StampOf(assignment)} is rejected, because the newer one of {accepted.Stamp} was already accepted."
+            );
             return;
         }
 
         var recorded = _assignments.Recorded.GetValueOrDefault(runtime.Instance);
-        var next = runtime.Assignment is { } previous ? ApplyCheckChange(ApplyAssignmentChange(runtime, previous, assignment), previous, assignment) : InitializeRuntime(runtime, assignment, recorded);
+        var next = runtime.Assignment is { } previous
+            ? ApplyCheckChange(ApplyAssignmentChange(runtime, previous, assignment), previous, assignment)
+            : InitializeRuntime(runtime, assignment, recorded);
         var unchanged = accepted?.Stamp == StampOf(assignment) ? accepted : null;
         var lease = isNew ? PreviousLeaseOf(runtime, assignment) : unchanged?.PreviousLease?.ClampTo(_nowMs);
-        _instances[runtime.Instance] = next with { Assignment = assignment, PreviousLease = lease, Recorded = recorded, NotifiedHashes = accepted?.NotifiedHashes ?? Configuration.NoHashes, HasRemovedUsers = accepted is { HasRemovedUsers: true } };
+        _instances[runtime.Instance] = next with
+        {
+            Assignment = assignment,
+            PreviousLease = lease,
+            Recorded = recorded,
+            NotifiedHashes = accepted?.NotifiedHashes ?? Configuration.NoHashes,
+            HasRemovedUsers = accepted is { HasRemovedUsers: true },
+        };
         if (!ReferenceEquals(runtime.Assignment, assignment))
         {
-            Change(runtime.Instance, f => f with { Version = VersionKey.For(assignment), LastConfiguration = Configure(f, assignment) });
+            Change(runtime.Instance, f =>
+                f with
+                {
+                    Version = VersionKey.For(assignment),
+                    LastConfiguration = Configure(f, assignment),
+                }
+            );
         }
 
-        _memory = _memory with { Accepted = _memory.Accepted.SetItem(runtime.Instance, new AcceptedAssignment(StampOf(assignment), assignment.Spec.Stop, unchanged is { HomeMade: true }, lease) { NotifiedHashes = accepted?.NotifiedHashes ?? Configuration.NoHashes, HasRemovedUsers = accepted is { HasRemovedUsers: true } }) };
-        var needsLease = assignment is { Wanted: true, IsLeased: true } && (runtime.Assignment is not { Wanted: true } || runtime.Assignment.Generation != assignment.Generation);
+        _memory = _memory with
+        {
+            Accepted = _memory.Accepted.SetItem(
+                runtime.Instance,
+                new AcceptedAssignment(StampOf(assignment), assignment.Spec.Stop, unchanged is { HomeMade: true }, lease)
+                {
+                    NotifiedHashes = accepted?.NotifiedHashes ?? Configuration.NoHashes,
+                    HasRemovedUsers = accepted is { HasRemovedUsers: true },
+                }
+            ),
+        };
+        var needsLease =
+            assignment is { Wanted: true, IsLeased: true }
+            && (runtime.Assignment is not { Wanted: true } || runtime.Assignment.Generation != assignment.Generation);
         if (needsLease || HasNowStopped(runtime, assignment, recorded))
         {
             _reporting = _reporting with { IsUrgent = true };
@@ -74,14 +107,17 @@ public sealed partial class AgentCore
     /// for that report.
     /// </summary>
     private static bool HasNowStopped(InstanceRuntime runtime, Assignment assignment, InstanceStatus? recorded) =>
-        !assignment.Wanted && recorded is { State: InstanceState.Stopped } && runtime.Recorded is not { State: InstanceState.Stopped };
+        !assignment.Wanted
+        && recorded is { State: InstanceState.Stopped }
+        && runtime.Recorded is not { State: InstanceState.Stopped };
 
     /// <summary>
     /// Returns the lease that an earlier incarnation of this node may still hold. Null if none was granted, or if the driver
     /// knows the run.
     /// </summary>
     private InheritedLease? PreviousLeaseOf(InstanceRuntime runtime, Assignment assignment) =>
-        assignment.IsLeased && assignment.Generation <= _confirmed!.Value.Applied.Value
+        assignment.IsLeased
+        && assignment.Generation <= _confirmed!.Value.Applied.Value
         && !runtime.Alive.Concat(runtime.LastEnd is { } last ? [last] : []).Any(run => run.Generation == assignment.Generation)
             ? new InheritedLease(_nowMs + _assignments.MaxLeaseMs, _assignments.MaxLeaseMs)
             : null;
@@ -89,9 +125,14 @@ public sealed partial class AgentCore
     /// <summary>Restores the backoff and the recorded crash loop, in case the daemon restarted during a crash loop.</summary>
     private static InstanceRuntime InitializeRuntime(InstanceRuntime runtime, Assignment assignment, InstanceStatus? recorded)
     {
-        var crashes = runtime.LastEnd is { } end && end.Generation == assignment.Generation && end.SpecVersion == assignment.RunVersion && end.Restart >= assignment.Restart && IsCrash(end)
-            ? CrashHistory.Empty.Crashed(end, assignment.Spec.Restart)
-            : CrashHistory.Empty;
+        var crashes =
+            runtime.LastEnd is { } end
+            && end.Generation == assignment.Generation
+            && end.SpecVersion == assignment.RunVersion
+            && end.Restart >= assignment.Restart
+            && IsCrash(end)
+                ? CrashHistory.Empty.Crashed(end, assignment.Spec.Restart)
+                : CrashHistory.Empty;
         var isLoop = recorded is { State: InstanceState.CrashLoop } && recorded.SpecVersion == assignment.RunVersion;
         return runtime with
         {
@@ -107,18 +148,36 @@ public sealed partial class AgentCore
     private InstanceRuntime ApplyAssignmentChange(InstanceRuntime runtime, Assignment previous, Assignment assignment)
     {
         var isNewGeneration = previous.Generation != assignment.Generation;
-        if (!isNewGeneration && previous.RunVersion == assignment.RunVersion && previous.Restart == assignment.Restart && previous.Wanted == assignment.Wanted && previous.Spec.Checks.SequenceEqual(assignment.Spec.Checks))
+        if (
+            !isNewGeneration
+            && previous.RunVersion == assignment.RunVersion
+            && previous.Restart == assignment.Restart
+            && previous.Wanted == assignment.Wanted
+            && previous.Spec.Checks.SequenceEqual(assignment.Spec.Checks)
+        )
         {
             return runtime;
         }
 
-        if (previous.Restart != assignment.Restart && runtime.Version is { } version && _versions.GetValueOrDefault(version) is { Stage: VersionStage.Failed })
+        if (
+            previous.Restart != assignment.Restart
+            && runtime.Version is { } version
+            && _versions.GetValueOrDefault(version) is { Stage: VersionStage.Failed }
+        )
         {
             _versions.Remove(version);
         }
 
-        var keepsFolder = !isNewGeneration && runtime.Folder.Stage is FolderStage.Ready or FolderStage.Creating && previous.Spec.KeepsData == assignment.Spec.KeepsData;
-        return runtime with { Crashes = CrashHistory.Empty, StartFailure = null, Folder = keepsFolder ? runtime.Folder : FolderStatus.Unknown };
+        var keepsFolder =
+            !isNewGeneration
+            && runtime.Folder.Stage is FolderStage.Ready or FolderStage.Creating
+            && previous.Spec.KeepsData == assignment.Spec.KeepsData;
+        return runtime with
+        {
+            Crashes = CrashHistory.Empty,
+            StartFailure = null,
+            Folder = keepsFolder ? runtime.Folder : FolderStatus.Unknown,
+        };
     }
 
     /// <summary>
@@ -138,13 +197,23 @@ public sealed partial class AgentCore
         }
 
         _reporting = _reporting with { IsUrgent = true };
-        return runtime.Status is { State: InstanceState.Healthy } ? unwatched with { Health = new HealthResult(run.Run, true, StatusReason.ChecksAwaited.Sentence()) { Note = StatusReason.ChecksAwaited } } : unwatched;
+        return runtime.Status is { State: InstanceState.Healthy }
+            ? unwatched with
+            {
+                Health = new HealthResult(run.Run, true, StatusReason.ChecksAwaited.Sentence())
+                {
+                    Note = StatusReason.ChecksAwaited,
+                },
+            }
+            : unwatched;
     }
 
     /// <summary>An instance that has run since the machine booted may start again: its disk cannot have been exchanged since.</summary>
     private LocalStep? AwaitedDisk(InstanceRuntime runtime)
     {
-        var hasRunSinceBoot = runtime.LastEnd is { End: { EndedBootMs: > 0 } end } last && runtime.BelongsToAssignment(last)
+        var hasRunSinceBoot =
+            runtime.LastEnd is { End: { EndedBootMs: > 0 } end } last
+            && runtime.BelongsToAssignment(last)
             && (end.Cause is RunEndCause.Exited or RunEndCause.OutOfMemory || runtime.StoppedUnhealthy?.Run == last.Run);
         return _assignments.Unverified.Contains(runtime.Instance.Parent) && !hasRunSinceBoot
             ? LocalStep.Status(InstanceState.Pending, "waits until its node has verified that its disk is not an older copy")
@@ -169,13 +238,23 @@ public sealed partial class AgentCore
         var sentAtMs = _reporting.SentAtMs;
         _reporting = _reporting.Answered(reply.IntervalMs, reply.HomesMark);
         _confirmed = (new Epoch(reply.Epoch), new LogIndex(reply.Applied));
-        var grants = reply.Leases.Where(_ => reply.Epoch == _assignments.Epoch.Value).ToLookup(grant => InstanceId.FromNumber(grant.Component, grant.Ordinal));
+        var grants = reply
+            .Leases.Where(_ => reply.Epoch == _assignments.Epoch.Value)
+            .ToLookup(grant => InstanceId.FromNumber(grant.Component, grant.Ordinal));
         foreach (var runtime in _instances.Values.Where(runtime => runtime.Assignment is not null).ToList())
         {
             // All parts run under the lease of their instance.
-            foreach (var grant in grants[runtime.Instance.Parent].Where(grant => grant.Generation == runtime.Assignment!.Generation))
+            foreach (
+                var grant in grants[runtime.Instance.Parent].Where(grant => grant.Generation == runtime.Assignment!.Generation)
+            )
             {
-                _instances[runtime.Instance] = runtime with { Lease = LaterLease(runtime.Lease, new GrantedLease(StampOf(runtime.Assignment!), sentAtMs + grant.TtlMs, grant.TtlMs)) };
+                _instances[runtime.Instance] = runtime with
+                {
+                    Lease = LaterLease(
+                        runtime.Lease,
+                        new GrantedLease(StampOf(runtime.Assignment!), sentAtMs + grant.TtlMs, grant.TtlMs)
+                    ),
+                };
             }
         }
     }

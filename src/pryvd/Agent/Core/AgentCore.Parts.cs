@@ -16,13 +16,25 @@ public sealed partial class AgentCore
 
     /// <summary>Returns the state of the parts of a component's instances, for display.</summary>
     public IReadOnlyList<InstanceRuntime> PartsOf(string component) =>
-        [.. _instances.Values.Where(runtime => runtime.Instance.Component == component && runtime.Assignment is { Parent: not null, IsRelease: false }).OrderBy(runtime => runtime.Instance)];
+        [
+            .. _instances
+                .Values.Where(runtime =>
+                    runtime.Instance.Component == component && runtime.Assignment is { Parent: not null, IsRelease: false }
+                )
+                .OrderBy(runtime => runtime.Instance),
+        ];
 
-    private bool IsRestartRequested(InstanceRuntime runtime) => _stopsAtMs is null && runtime is { Assignment.Wanted: true, RunToRestart: { } again, Current: { } run } && run.Run == again && !runtime.StopRequested.Contains(again);
+    private bool IsRestartRequested(InstanceRuntime runtime) =>
+        _stopsAtMs is null
+        && runtime is { Assignment.Wanted: true, RunToRestart: { } again, Current: { } run }
+        && run.Run == again
+        && !runtime.StopRequested.Contains(again);
 
     /// <summary>Returns the other known parts of the same instance, including those of a previous version.</summary>
     private IEnumerable<InstanceRuntime> Siblings(InstanceRuntime runtime) =>
-        _parts[runtime.Instance.Parent].Where(other => other != runtime.Instance && _instances.ContainsKey(other)).Select(RuntimeOf);
+        _parts[runtime.Instance.Parent]
+            .Where(other => other != runtime.Instance && _instances.ContainsKey(other))
+            .Select(RuntimeOf);
 
     /// <summary>Returns the parts in the instance's current assignment.</summary>
     private IEnumerable<InstanceRuntime> Parts(InstanceRuntime runtime) =>
@@ -35,7 +47,14 @@ public sealed partial class AgentCore
     private VersionInstallState VersionOf(InstanceRuntime runtime)
     {
         var own = VersionAt(runtime);
-        if (own.Stage == VersionStage.Ready && Parts(runtime).Where(part => !MatchesAssignment(part)).Select(VersionAt).FirstOrDefault(version => version.Stage == VersionStage.Failed) is { } failed)
+        if (
+            own.Stage == VersionStage.Ready
+            && Parts(runtime)
+                .Where(part => !MatchesAssignment(part))
+                .Select(VersionAt)
+                .FirstOrDefault(version => version.Stage == VersionStage.Failed)
+                is { } failed
+        )
         {
             // Only the part whose version failed retries.
             return failed with { RetryAtMs = failed.RetryAtMs is null ? null : long.MaxValue };
@@ -54,9 +73,11 @@ public sealed partial class AgentCore
         return PendingRelease(runtime) ?? own;
     }
 
-    private static bool MatchesAssignment(InstanceRuntime part) => part.Current is { } run ? part.IsUpToDate(run) : part.Status is { State: InstanceState.GaveUp } || LocalDiff.IsDone(part);
+    private static bool MatchesAssignment(InstanceRuntime part) =>
+        part.Current is { } run ? part.IsUpToDate(run) : part.Status is { State: InstanceState.GaveUp } || LocalDiff.IsDone(part);
 
-    private VersionInstallState VersionAt(InstanceRuntime runtime) => runtime.Version is { } key ? _versions.GetValueOrDefault(key, VersionInstallState.Unknown) : VersionInstallState.Unknown;
+    private VersionInstallState VersionAt(InstanceRuntime runtime) =>
+        runtime.Version is { } key ? _versions.GetValueOrDefault(key, VersionInstallState.Unknown) : VersionInstallState.Unknown;
 
     /// <summary>Returns a waiting step if the part cannot start yet, and otherwise null.</summary>
     private LocalStep? WaitForParts(InstanceRuntime runtime)
@@ -66,47 +87,86 @@ public sealed partial class AgentCore
             return WaitForReleaseDependencies(runtime);
         }
 
-        if (Siblings(runtime).FirstOrDefault(other => other is { Assignment: null, IsIdle: false } || (other.Current is { } run && !other.IsUpToDate(run))) is { } outdated)
+        if (
+            Siblings(runtime)
+                .FirstOrDefault(other =>
+                    other is { Assignment: null, IsIdle: false } || (other.Current is { } run && !other.IsUpToDate(run))
+                ) is
+            { } outdated
+        )
         {
             return LocalStep.Status(InstanceState.Starting, $"waits for the previous run to exit ({outdated.Instance})");
         }
 
         var spec = runtime.Assignment!.Spec;
-        var awaited = spec.After.Select(item => (Name: item.Key, Stage: item.Value)).Where(item => !HasReached(RuntimeOf(runtime.Instance with { Part = item.Name }), item.Stage)).ToList();
+        var awaited = spec
+            .After.Select(item => (Name: item.Key, Stage: item.Value))
+            .Where(item => !HasReached(RuntimeOf(runtime.Instance with { Part = item.Name }), item.Stage))
+            .ToList();
         if (awaited.Count == 0 && OwnerOfNetwork(runtime) is { } owner && !HasReached(owner, PartStage.Running))
         {
             awaited.Add((spec.Network, PartStage.Running));
         }
 
-        return awaited.Count == 0 ? null : LocalStep.Status(InstanceState.Starting, $"waits until {string.Join(" and ", awaited.Select(item => $"{item.Name} is {item.Stage.Word()}"))}");
+        return awaited.Count == 0
+            ? null
+            : LocalStep.Status(
+                InstanceState.Starting,
+                $"waits until {string.Join(" and ", awaited.Select(item => $"{item.Name} is {item.Stage.Word()}"))}"
+            );
     }
 
     /// <summary>Returns the part whose network this part shares, or null.</summary>
     private InstanceRuntime? OwnerOfNetwork(InstanceRuntime runtime) =>
-        runtime.Assignment is { Parent: not null, Spec.Network: not ("" or PartNetwork.Node or PartNetwork.None) and var owner } ? RuntimeOf(runtime.Instance with { Part = owner }) : null;
+        runtime.Assignment is { Parent: not null, Spec.Network: not ("" or PartNetwork.Node or PartNetwork.None) and var owner }
+            ? RuntimeOf(runtime.Instance with { Part = owner })
+            : null;
 
     /// <summary>
     /// A container that shares another container's network becomes unreachable when that owner exits, and podman cannot remove
     /// the owner while it is shared. Runs are numbered in start order, so a higher run number of the owner shows the same loss
     /// after a daemon restart.
     /// </summary>
-    private bool HasLostNetwork(InstanceRuntime runtime) => _stopsAtMs is null && runtime is { Assignment.Wanted: true, Current: { } run } && !runtime.StopRequested.Contains(run.Run)
-        && OwnerOfNetwork(runtime) is { } owner && (owner.Current is null || owner.Current.Run > run.Run);
+    private bool HasLostNetwork(InstanceRuntime runtime) =>
+        _stopsAtMs is null
+        && runtime is { Assignment.Wanted: true, Current: { } run }
+        && !runtime.StopRequested.Contains(run.Run)
+        && OwnerOfNetwork(runtime) is { } owner
+        && (owner.Current is null || owner.Current.Run > run.Run);
 
     private static LocalStep RestartForLostNetwork(InstanceRuntime runtime) =>
-        LocalStep.Status(InstanceState.Starting, $"restarts because it uses the network of {runtime.Assignment!.Spec.Network}, which restarted") with { Action = LocalAction.Stop, Run = runtime.Current!.Run };
+        LocalStep.Status(
+            InstanceState.Starting,
+            $"restarts because it uses the network of {runtime.Assignment!.Spec.Network}, which restarted"
+        ) with
+        {
+            Action = LocalAction.Stop,
+            Run = runtime.Current!.Run,
+        };
 
-    private static bool HasReached(InstanceRuntime part, PartStage stage) => LocalDiff.IsDone(part) || (part.Current is { IsStarting: false } run && part.IsUpToDate(run)
-        && (stage == PartStage.Running || (stage == PartStage.Healthy && part.Status is { State: InstanceState.Healthy })));
+    private static bool HasReached(InstanceRuntime part, PartStage stage) =>
+        LocalDiff.IsDone(part)
+        || (
+            part.Current is { IsStarting: false } run
+            && part.IsUpToDate(run)
+            && (stage == PartStage.Running || (stage == PartStage.Healthy && part.Status is { State: InstanceState.Healthy }))
+        );
 
     /// <summary>
     /// Delays the stop of a part until the dependent parts that are also stopping have exited. A part that fails its checks is
     /// stopped immediately.
     /// </summary>
-    private bool IsStillNeeded(InstanceRuntime runtime, long run) => _stopsAtMs is null && !IsUnhealthy(runtime, run) && Parts(runtime).Any(other =>
-        other is { IsIdle: false, Current: not { HasProcessExited: true }, Assignment: { } assignment } && (assignment.Spec.After.ContainsKey(runtime.Instance.Part) || assignment.Spec.Network == runtime.Instance.Part)
-        && (!assignment.Wanted || (other.Current is { } alive && !other.IsUpToDate(alive))));
+    private bool IsStillNeeded(InstanceRuntime runtime, long run) =>
+        _stopsAtMs is null
+        && !IsUnhealthy(runtime, run)
+        && Parts(runtime)
+            .Any(other =>
+                other is { IsIdle: false, Current: not { HasProcessExited: true }, Assignment: { } assignment }
+                && (assignment.Spec.After.ContainsKey(runtime.Instance.Part) || assignment.Spec.Network == runtime.Instance.Part)
+                && (!assignment.Wanted || (other.Current is { } alive && !other.IsUpToDate(alive)))
+            );
 
     /// <summary>Once another part has stopped, clients of the instance have already been routed elsewhere.</summary>
-    private bool HasSiblingStopped(InstanceRuntime runtime) => Parts(runtime).Any(other => other.Instance != runtime.Instance && other.IsIdle && !LocalDiff.IsDone(other));
+    private bool HasSiblingStopped(InstanceRuntime runtime) =>
+        Parts(runtime).Any(other => other.Instance != runtime.Instance && other.IsIdle && !LocalDiff.IsDone(other));
 }

@@ -7,7 +7,11 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>The hook uses the folder that its instance creates, so the folder is treated as ready.</summary>
-    private static readonly FolderStatus _sharedFolder = FolderStatus.Unknown with { Stage = FolderStage.Ready, RecheckAtMs = long.MaxValue };
+    private static readonly FolderStatus _sharedFolder = FolderStatus.Unknown with
+    {
+        Stage = FolderStage.Ready,
+        RecheckAtMs = long.MaxValue,
+    };
 
     /// <summary>Marks a release hook as failed when it exceeds its timeout.</summary>
     private void EnforceReleaseTimeout(InstanceRuntime runtime)
@@ -21,7 +25,14 @@ public sealed partial class AgentCore
         var timeoutMs = assignment.Spec.Hooks[HookNames.Release].TimeoutMs;
         if (runtime.Current is { } run && _nowMs >= run.StartedBootMs + timeoutMs)
         {
-            _instances[runtime.Instance] = runtime with { Health = new HealthResult(run.Run, false, string.Create(CultureInfo.InvariantCulture, $"it did not finish within {timeoutMs / 1_000.0:0.#} s")) };
+            _instances[runtime.Instance] = runtime with
+            {
+                Health = new HealthResult(
+                    run.Run,
+                    false,
+                    string.Create(CultureInfo.InvariantCulture, $"it did not finish within {timeoutMs / 1_000.0:0.#} s")
+                ),
+            };
         }
         else if (runtime.Current is { } running)
         {
@@ -35,12 +46,18 @@ public sealed partial class AgentCore
     /// </summary>
     private VersionInstallState? PendingRelease(InstanceRuntime runtime)
     {
-        if (runtime.Assignment!.IsRelease || Siblings(runtime).FirstOrDefault(other => other.Assignment is { IsRelease: true }) is not { } release || LocalDiff.IsDone(release))
+        if (
+            runtime.Assignment!.IsRelease
+            || Siblings(runtime).FirstOrDefault(other => other.Assignment is { IsRelease: true }) is not { } release
+            || LocalDiff.IsDone(release)
+        )
         {
             return null;
         }
 
-        var isUpdate = Siblings(runtime).Append(runtime).Any(part => part.Assignment is not { IsRelease: true } && part.Current is { } run && !part.IsUpToDate(run));
+        var isUpdate = Siblings(runtime)
+            .Append(runtime)
+            .Any(part => part.Assignment is not { IsRelease: true } && part.Current is { } run && !part.IsUpToDate(run));
         if (!isUpdate && release.Assignment!.Owner != runtime.Instance)
         {
             return null;
@@ -48,11 +65,19 @@ public sealed partial class AgentCore
 
         if (release.Status is { State: InstanceState.GaveUp } failed)
         {
-            return new VersionInstallState(VersionStage.Failed, $"hook {HookNames.Release} failed: {failed.Detail}; 'pryvd logs {release.Instance}' has its output", 1, null);
+            return new VersionInstallState(
+                VersionStage.Failed,
+                $"hook {HookNames.Release} failed: {failed.Detail}; 'pryvd logs {release.Instance}' has its output",
+                1,
+                null
+            );
         }
 
         // The update's timeout is paused only while the hook runs, because the hook may wait for a part that cannot become healthy before the update.
-        return VersionInstallState.Unknown with { Stage = release is { Current: null, Starting: null, LastEnd: null } ? VersionStage.Preparing : VersionStage.Releasing };
+        return VersionInstallState.Unknown with
+        {
+            Stage = release is { Current: null, Starting: null, LastEnd: null } ? VersionStage.Preparing : VersionStage.Releasing,
+        };
     }
 
     /// <summary>
@@ -61,12 +86,21 @@ public sealed partial class AgentCore
     private LocalStep? WaitForReleaseDependencies(InstanceRuntime runtime)
     {
         var owner = RuntimeOf(runtime.Assignment!.Owner);
-        var awaited = runtime.Assignment.Spec.After.Where(item => item.Value != PartStage.Done && RuntimeOf(runtime.Instance with { Part = item.Key }) is not { Current.IsStarting: false, Status.State: InstanceState.Healthy }).Select(item => item.Key).ToList();
+        var awaited = runtime
+            .Assignment.Spec.After.Where(item =>
+                item.Value != PartStage.Done
+                && RuntimeOf(runtime.Instance with { Part = item.Key })
+                    is not { Current.IsStarting: false, Status.State: InstanceState.Healthy }
+            )
+            .Select(item => item.Key)
+            .ToList();
         if (owner is { Current: null, Folder.Stage: not FolderStage.Ready })
         {
             return LocalStep.Status(InstanceState.Starting, "waits until the folder of its instance exists");
         }
 
-        return awaited.Count > 0 ? LocalStep.Status(InstanceState.Starting, $"waits until {string.Join(" and ", awaited)} is healthy") : null;
+        return awaited.Count > 0
+            ? LocalStep.Status(InstanceState.Starting, $"waits until {string.Join(" and ", awaited)} is healthy")
+            : null;
     }
 }

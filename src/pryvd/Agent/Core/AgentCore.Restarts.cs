@@ -14,10 +14,24 @@ public sealed partial class AgentCore
     /// </summary>
     private void SkipUnneededRestart(InstanceRuntime runtime)
     {
-        if (runtime is { Assignment: { Wanted: true, RestartsChanged: true } assignment, Configuration: not null, NeedsRestart: false } && (runtime.Current ?? runtime.LastEnd) is { } run && !runtime.StopRequested.Contains(run.Run)
-            && runtime.BelongsToAssignment(run) && run.SpecVersion == assignment.RunVersion && !runtime.IsUpToDate(run))
+        if (
+            runtime
+                is {
+                    Assignment: { Wanted: true, RestartsChanged: true } assignment,
+                    Configuration: not null,
+                    NeedsRestart: false
+                }
+            && (runtime.Current ?? runtime.LastEnd) is { } run
+            && !runtime.StopRequested.Contains(run.Run)
+            && runtime.BelongsToAssignment(run)
+            && run.SpecVersion == assignment.RunVersion
+            && !runtime.IsUpToDate(run)
+        )
         {
-            SetNotifiedHashes(runtime.Instance, runtime.NotifiedHashes.SetItem(Configuration.SkippedRestartKey, InstanceRuntime.RestartKey(assignment)));
+            SetNotifiedHashes(
+                runtime.Instance,
+                runtime.NotifiedHashes.SetItem(Configuration.SkippedRestartKey, InstanceRuntime.RestartKey(assignment))
+            );
         }
     }
 
@@ -35,11 +49,12 @@ public sealed partial class AgentCore
         }
     }
 
-    private static bool WasUnexpectedExit(InstanceRuntime runtime, DriverInstance last, Assignment assignment) => last.End!.Cause switch
-    {
-        RunEndCause.NotStarted => false,
-        RunEndCause.Stopped => runtime.StoppedUnhealthy?.Run == last.Run,
-        RunEndCause.Exited => last.End.ExitCode != 0 || !RunOnce.AppliesTo(assignment.Spec),
-        _ => true,
-    };
+    private static bool WasUnexpectedExit(InstanceRuntime runtime, DriverInstance last, Assignment assignment) =>
+        last.End!.Cause switch
+        {
+            RunEndCause.NotStarted => false,
+            RunEndCause.Stopped => runtime.StoppedUnhealthy?.Run == last.Run,
+            RunEndCause.Exited => last.End.ExitCode != 0 || !RunOnce.AppliesTo(assignment.Spec),
+            _ => true,
+        };
 }

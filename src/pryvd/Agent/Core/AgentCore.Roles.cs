@@ -29,7 +29,11 @@ public sealed partial class AgentCore
     private static ImmutableSortedDictionary<string, string> StartHashesOf(InstanceRuntime runtime)
     {
         var hashes = runtime.Configuration!.ContentHashes;
-        return hashes.GetValueOrDefault(Configuration.RoleKey) == "" && runtime.NotifiedHashes.TryGetValue(Configuration.RoleKey, out var known) ? hashes.SetItem(Configuration.RoleKey, known) : hashes;
+        return
+            hashes.GetValueOrDefault(Configuration.RoleKey) == ""
+            && runtime.NotifiedHashes.TryGetValue(Configuration.RoleKey, out var known)
+            ? hashes.SetItem(Configuration.RoleKey, known)
+            : hashes;
     }
 
     private void Follow(InstanceRuntime runtime)
@@ -44,14 +48,20 @@ public sealed partial class AgentCore
         var (roleKey, end) = (runtime.Configuration!.Role!.Fingerprint, LeaseEndOf(runtime, runtime.Assignment!)!.Value);
 
         // From now on the lease is renewed like any other.
-        _instances[runtime.Instance] = runtime.WithAlive(runtime.Current! with { LeaseEndBootMs = end }) with { PendingRole = roleKey };
+        _instances[runtime.Instance] = runtime.WithAlive(runtime.Current! with { LeaseEndBootMs = end }) with
+        {
+            PendingRole = roleKey,
+        };
         _effects.Add(new AgentEffect.ChangeRole(runtime.Current!, runtime.Assignment!, roleKey, end));
     }
 
     private void OnRoleTaken(AgentEvent.RoleTaken taken)
     {
         var runtime = RuntimeOf(taken.Instance);
-        _instances[taken.Instance] = runtime = runtime with { PendingRole = runtime.PendingRole == taken.RoleKey ? null : runtime.PendingRole };
+        _instances[taken.Instance] = runtime = runtime with
+        {
+            PendingRole = runtime.PendingRole == taken.RoleKey ? null : runtime.PendingRole,
+        };
         if (taken.Error is { } error)
         {
             Log(true, $"{taken.Instance}: {error}");
@@ -60,21 +70,47 @@ public sealed partial class AgentCore
         if (taken.Run is not { } run)
         {
             _instances[taken.Instance] = taken.Error is null
-                ? runtime with { SyncedRole = taken.RoleKey, StartFailure = null }
-                : runtime with { StartFailure = NextFailure(runtime, taken.Error) };
+                ? runtime with
+                {
+                    SyncedRole = taken.RoleKey,
+                    StartFailure = null,
+                }
+                : runtime with
+                {
+                    StartFailure = NextFailure(runtime, taken.Error),
+                };
         }
         else if (runtime.Current?.Run == run)
         {
             // The checks are restarted, because their environment includes the role.
-            _instances[taken.Instance] = runtime = taken.Error is null ? StopChecks(runtime) : runtime with { RoleChangeFailedRun = run };
-            SetNotifiedHashes(taken.Instance, taken.Error is null ? runtime.NotifiedHashes.SetItem(Configuration.RoleKey, taken.RoleKey) : runtime.NotifiedHashes);
+            _instances[taken.Instance] = runtime = taken.Error is null
+                ? StopChecks(runtime)
+                : runtime with
+                {
+                    RoleChangeFailedRun = run,
+                };
+            SetNotifiedHashes(
+                taken.Instance,
+                taken.Error is null
+                    ? runtime.NotifiedHashes.SetItem(Configuration.RoleKey, taken.RoleKey)
+                    : runtime.NotifiedHashes
+            );
         }
     }
 
     private FailedAttempt NextFailure(InstanceRuntime runtime, string reason)
     {
         var failures = (runtime.StartFailure?.Failures ?? 0) + 1;
-        return new FailedAttempt(Clip(reason), failures, _nowMs + Backoff.Delay(failures, runtime.Assignment?.Spec.Restart.FirstDelayMs ?? 1_000, runtime.Assignment?.Spec.Restart.LastDelayMs ?? 30_000));
+        return new FailedAttempt(
+            Clip(reason),
+            failures,
+            _nowMs
+                + Backoff.Delay(
+                    failures,
+                    runtime.Assignment?.Spec.Restart.FirstDelayMs ?? 1_000,
+                    runtime.Assignment?.Spec.Restart.LastDelayMs ?? 30_000
+                )
+        );
     }
 
     private void OnPositionRead(AgentEvent.PositionRead read)

@@ -72,7 +72,10 @@ public sealed partial class AgentCore
         catch (Exception failure) when (failure is not InvariantException)
         {
             _memory = memory;
-            _instances[runtime.Instance] = runtime with { StartFailure = NextFailure(runtime, $"internal error in pryvd: {failure.Message}") };
+            _instances[runtime.Instance] = runtime with
+            {
+                StartFailure = NextFailure(runtime, $"internal error in pryvd: {failure.Message}"),
+            };
             _effects.Add(new AgentEffect.Fault(runtime.Instance, failure));
             Wake(_nowMs + ListRetryMs);
             return false;
@@ -84,12 +87,24 @@ public sealed partial class AgentCore
     {
         var step = _stopsAtMs is { } stopsAt
             ? ShutdownSteps.StepOf(runtime, stopsAt, _nowMs)
-            : LocalDiff.NextStep(runtime, VersionOf(runtime), runtime.Assignment is { } assignment ? StampOf(assignment) : AssignmentStamp.None, _nowMs);
+            : LocalDiff.NextStep(
+                runtime,
+                VersionOf(runtime),
+                runtime.Assignment is { } assignment ? StampOf(assignment) : AssignmentStamp.None,
+                _nowMs
+            );
         step = step.Action switch
         {
             LocalAction.Start => AwaitedDisk(runtime) ?? WaitForParts(runtime) ?? step,
             LocalAction.None when HasLostNetwork(runtime) => RestartForLostNetwork(runtime),
-            LocalAction.None when IsRestartRequested(runtime) => LocalStep.Status(InstanceState.Starting, LocalDiff.PreviousRunStopping) with { Action = LocalAction.Stop, Run = runtime.RunToRestart!.Value },
+            LocalAction.None when IsRestartRequested(runtime) => LocalStep.Status(
+                InstanceState.Starting,
+                LocalDiff.PreviousRunStopping
+            ) with
+            {
+                Action = LocalAction.Stop,
+                Run = runtime.RunToRestart!.Value,
+            },
             _ => step,
         };
         UpdateStatus(runtime, step);
@@ -108,7 +123,11 @@ public sealed partial class AgentCore
         {
             case LocalAction.CreateFolder:
                 _instances[runtime.Instance] = runtime with { Folder = runtime.Folder with { Stage = FolderStage.Creating } };
-                _effects.Add(new AgentEffect.CreateFolder(IsHomeMade(runtime.Assignment!) ? runtime.Assignment! with { HomeMade = true } : runtime.Assignment!));
+                _effects.Add(
+                    new AgentEffect.CreateFolder(
+                        IsHomeMade(runtime.Assignment!) ? runtime.Assignment! with { HomeMade = true } : runtime.Assignment!
+                    )
+                );
                 return true;
             case LocalAction.InstallVersion:
                 UpdateVersion(runtime.Version!, v => v.Started());
@@ -159,14 +178,20 @@ public sealed partial class AgentCore
         var run = runtime.Current is { } current && !runtime.StopRequested.Contains(current.Run) ? current : null;
 
         // "Done" describes one run and must not be carried over to a later one.
-        var previous = runtime.Status is { } reported && reported.Generation == assignment.Generation && reported is { State: not InstanceState.GaveUp, Note: not StatusReason.Done } ? reported : null;
+        var previous =
+            runtime.Status is { } reported
+            && reported.Generation == assignment.Generation
+            && reported is { State: not InstanceState.GaveUp, Note: not StatusReason.Done }
+                ? reported
+                : null;
         var status = new LocalStatus(
             assignment.Generation,
             run?.SpecVersion ?? assignment.RunVersion,
             run is null || runtime.IsUpToDate(run) ? assignment.Restart : run.Restart,
             step.State ?? previous?.State ?? InstanceState.Pending,
             step.State is null ? previous?.Detail ?? "" : Clip(step.Detail),
-            IsHomeMade(assignment))
+            IsHomeMade(assignment)
+        )
         {
             Note = step.State is null ? previous?.Note ?? StatusReason.None : step.Note,
         };
@@ -189,17 +214,47 @@ public sealed partial class AgentCore
 
         if (_memory.Accepted[runtime.Instance] is { PreviousLease: not null } accepted)
         {
-            _memory = _memory with { Accepted = _memory.Accepted.SetItem(runtime.Instance, accepted with { PreviousLease = null }) };
+            _memory = _memory with
+            {
+                Accepted = _memory.Accepted.SetItem(runtime.Instance, accepted with { PreviousLease = null }),
+            };
         }
 
-        _instances[runtime.Instance] = runtime with { Starting = run, PreviousLease = null, SyncedRole = null, CheckError = "", ReloadingRun = null, ReloadError = "", Folder = runtime.Folder with { RecheckAtMs = 0 }, RequestedLeaseEndMs = Math.Max(runtime.RequestedLeaseEndMs, runtime.Lease?.EndBootMs ?? 0) };
+        _instances[runtime.Instance] = runtime with
+        {
+            Starting = run,
+            PreviousLease = null,
+            SyncedRole = null,
+            CheckError = "",
+            ReloadingRun = null,
+            ReloadError = "",
+            Folder = runtime.Folder with { RecheckAtMs = 0 },
+            RequestedLeaseEndMs = Math.Max(runtime.RequestedLeaseEndMs, runtime.Lease?.EndBootMs ?? 0),
+        };
         SetNotifiedHashes(runtime.Instance, StartHashesOf(runtime));
-        _effects.Add(new AgentEffect.Start(StartRequestBuilder.Create(assignment, _self, _assignments.Epoch, runtime.Configuration!, run, LeaseEndOf(runtime, assignment))));
+        _effects.Add(
+            new AgentEffect.Start(
+                StartRequestBuilder.Create(
+                    assignment,
+                    _self,
+                    _assignments.Epoch,
+                    runtime.Configuration!,
+                    run,
+                    LeaseEndOf(runtime, assignment)
+                )
+            )
+        );
     }
 
     private bool IsDraining(InstanceRuntime runtime, long run)
     {
-        if (_stopsAtMs is not null || IsUnhealthy(runtime, run) || runtime is not { Assignment.Spec.Routes.Count: > 0, Alive.Count: 1 } || HasStoppedWrites(runtime.Assignment) || HasSiblingStopped(runtime))
+        if (
+            _stopsAtMs is not null
+            || IsUnhealthy(runtime, run)
+            || runtime is not { Assignment.Spec.Routes.Count: > 0, Alive.Count: 1 }
+            || HasStoppedWrites(runtime.Assignment)
+            || HasSiblingStopped(runtime)
+        )
         {
             return false;
         }
@@ -223,37 +278,52 @@ public sealed partial class AgentCore
     /// A job that stops an instance first runs a hook that stops its writes. Clients then wait for the next start, so there is
     /// nothing to drain.
     /// </summary>
-    private static bool HasStoppedWrites(Assignment assignment) => !assignment.Wanted && (assignment.Parent ?? assignment).Spec.Hooks is var hooks && (hooks.ContainsKey(HookNames.Freeze) || hooks.ContainsKey(HookNames.Demote));
+    private static bool HasStoppedWrites(Assignment assignment) =>
+        !assignment.Wanted
+        && (assignment.Parent ?? assignment).Spec.Hooks is var hooks
+        && (hooks.ContainsKey(HookNames.Freeze) || hooks.ContainsKey(HookNames.Demote));
 
     private void Stop(InstanceRuntime runtime, long run)
     {
-        _instances[runtime.Instance] = StopChecks(runtime) with { StopRequested = runtime.StopRequested.Add(run), StoppedUnhealthy = IsUnhealthy(runtime, run) ? runtime.Health : runtime.StoppedUnhealthy };
+        _instances[runtime.Instance] = StopChecks(runtime) with
+        {
+            StopRequested = runtime.StopRequested.Add(run),
+            StoppedUnhealthy = IsUnhealthy(runtime, run) ? runtime.Health : runtime.StoppedUnhealthy,
+        };
         _effects.Add(new AgentEffect.Stop(runtime.Instance, run, StopOf(runtime)));
         Log(false, $"{runtime.Instance}: stopping run {run}: {StopReason(runtime, run)}.");
     }
 
-    private StopPolicy StopOf(InstanceRuntime runtime) => runtime.Assignment?.Spec.Stop ?? _memory.Accepted.GetValueOrDefault(runtime.Instance)?.Stop ?? StopPolicy.Default;
+    private StopPolicy StopOf(InstanceRuntime runtime) =>
+        runtime.Assignment?.Spec.Stop ?? _memory.Accepted.GetValueOrDefault(runtime.Instance)?.Stop ?? StopPolicy.Default;
 
     /// <summary>
     /// Whether the run matches its assignment but failed its checks. That is the only reason to stop such a run.
     /// </summary>
-    private bool IsUnhealthy(InstanceRuntime runtime, long run) => _stopsAtMs is null && runtime is { Assignment.Wanted: true, Current: { } current, Health: { } health }
-        && current.Run == run && health.Run == run && runtime.IsUpToDate(current);
+    private bool IsUnhealthy(InstanceRuntime runtime, long run) =>
+        _stopsAtMs is null
+        && runtime is { Assignment.Wanted: true, Current: { } current, Health: { } health }
+        && current.Run == run
+        && health.Run == run
+        && runtime.IsUpToDate(current);
 
-    private string StopReason(InstanceRuntime runtime, long run) => runtime switch
-    {
-        _ when _stopsAtMs is not null => ShutdownSteps.Reason,
-        _ when IsUnhealthy(runtime, run) => $"its checks failed: {runtime.Health!.Detail}",
-        { Assignment: null } => "it is no longer assigned to this node",
-        { Assignment.Wanted: false } => "it should not run",
-        { Current: { } current } when current.Run != run => "a newer run exists",
-        _ when HasLostNetwork(runtime) => $"it uses the network of {runtime.Assignment.Spec.Network}, which restarted",
-        _ when runtime.RunToRestart == run => "a restart of only this part was requested",
-        { Current: { } current } when !runtime.BelongsToAssignment(current) => "it was assigned to this node again",
-        { Assignment.Role: not InstanceRole.Alone, Current: { } current } when runtime.IsUpToDate(current) => "its role changed",
-        { Current: { } current } when current.SpecVersion != runtime.Assignment!.RunVersion => $"version {runtime.Assignment.RunVersion} replaces it",
-        _ => "a restart was requested",
-    };
+    private string StopReason(InstanceRuntime runtime, long run) =>
+        runtime switch
+        {
+            _ when _stopsAtMs is not null => ShutdownSteps.Reason,
+            _ when IsUnhealthy(runtime, run) => $"its checks failed: {runtime.Health!.Detail}",
+            { Assignment: null } => "it is no longer assigned to this node",
+            { Assignment.Wanted: false } => "it should not run",
+            { Current: { } current } when current.Run != run => "a newer run exists",
+            _ when HasLostNetwork(runtime) => $"it uses the network of {runtime.Assignment.Spec.Network}, which restarted",
+            _ when runtime.RunToRestart == run => "a restart of only this part was requested",
+            { Current: { } current } when !runtime.BelongsToAssignment(current) => "it was assigned to this node again",
+            { Assignment.Role: not InstanceRole.Alone, Current: { } current } when runtime.IsUpToDate(current) =>
+                "its role changed",
+            { Current: { } current } when current.SpecVersion != runtime.Assignment!.RunVersion =>
+                $"version {runtime.Assignment.RunVersion} replaces it",
+            _ => "a restart was requested",
+        };
 
     private void CleanUp(InstanceRuntime runtime)
     {
@@ -274,7 +344,12 @@ public sealed partial class AgentCore
         foreach (var run in runtime.Alive.Where(r => runtime.BelongsToAssignment(r) && (r.LeaseEndBootMs ?? 0) < lease.EndBootMs))
         {
             _effects.Add(new AgentEffect.SetLease(runtime.Instance, run.Run, lease.EndBootMs));
-            Change(runtime.Instance, f => f.WithAlive(run with { LeaseEndBootMs = lease.EndBootMs }) with { RequestedLeaseEndMs = Math.Max(f.RequestedLeaseEndMs, lease.EndBootMs) });
+            Change(runtime.Instance, f =>
+                f.WithAlive(run with { LeaseEndBootMs = lease.EndBootMs }) with
+                {
+                    RequestedLeaseEndMs = Math.Max(f.RequestedLeaseEndMs, lease.EndBootMs),
+                }
+            );
         }
     }
 
@@ -289,8 +364,15 @@ public sealed partial class AgentCore
             return;
         }
 
-        var longLeased = runtime.Alive.Where(r => runtime.BelongsToAssignment(r) && r.LeaseEndBootMs > lease.EndBootMs + lease.TtlMs).ToList();
-        if (longLeased.Count == 0 || _reporting.IsStopping || !lease.IsFreshFor(StampOf(assignment), _nowMs) || _nowMs < runtime.ShortenedAtMs + ShortenRetryMs)
+        var longLeased = runtime
+            .Alive.Where(r => runtime.BelongsToAssignment(r) && r.LeaseEndBootMs > lease.EndBootMs + lease.TtlMs)
+            .ToList();
+        if (
+            longLeased.Count == 0
+            || _reporting.IsStopping
+            || !lease.IsFreshFor(StampOf(assignment), _nowMs)
+            || _nowMs < runtime.ShortenedAtMs + ShortenRetryMs
+        )
         {
             return;
         }
@@ -302,8 +384,13 @@ public sealed partial class AgentCore
 
     private void StartChecks(InstanceRuntime runtime)
     {
-        if (runtime is { Assignment: { } assignment, Current: { IsStarting: false } run } && runtime.Watched != run.Run && !runtime.StopRequested.Contains(run.Run) && runtime.BelongsToAssignment(run)
-            && (runtime.Configuration is not null || assignment.Spec.Checks.All(check => check.Kind != CheckKind.Command)))
+        if (
+            runtime is { Assignment: { } assignment, Current: { IsStarting: false } run }
+            && runtime.Watched != run.Run
+            && !runtime.StopRequested.Contains(run.Run)
+            && runtime.BelongsToAssignment(run)
+            && (runtime.Configuration is not null || assignment.Spec.Checks.All(check => check.Kind != CheckKind.Command))
+        )
         {
             _effects.Add(new AgentEffect.Watch(run, assignment, runtime.Configuration ?? Configuration.None));
             _instances[runtime.Instance] = runtime with { Watched = run.Run };
@@ -317,7 +404,10 @@ public sealed partial class AgentCore
             _effects.Add(new AgentEffect.Unwatch(runtime.Instance, run));
         }
 
-        return runtime with { Watched = null };
+        return runtime with
+        {
+            Watched = null,
+        };
     }
 
     /// <summary>
@@ -325,7 +415,9 @@ public sealed partial class AgentCore
     /// </summary>
     private void ForgetOldRuns(InstanceRuntime runtime)
     {
-        var old = runtime.Current is null ? [.. runtime.RetainedExits.Where(r => r != runtime.LastEnd?.Run)] : runtime.RetainedExits;
+        var old = runtime.Current is null
+            ? [.. runtime.RetainedExits.Where(r => r != runtime.LastEnd?.Run)]
+            : runtime.RetainedExits;
         if (old.Count > 0)
         {
             _effects.AddRange(old.Select(run => new AgentEffect.Forget(runtime.Instance, run)));
@@ -341,7 +433,11 @@ public sealed partial class AgentCore
         }
 
         var needed = _instances.Values.Select(f => f.Version).OfType<VersionKey>().Distinct().ToList();
-        var running = _instances.Values.SelectMany(f => f.Alive).Select(r => (r.Instance.Component, r.SpecVersion)).Distinct().ToList();
+        var running = _instances
+            .Values.SelectMany(f => f.Alive)
+            .Select(r => (r.Instance.Component, r.SpecVersion))
+            .Distinct()
+            .ToList();
         IReadOnlyList<object> needs = [.. needed, .. running.Cast<object>()];
         if (!needs.SequenceEqual(_neededVersions))
         {
@@ -359,7 +455,12 @@ public sealed partial class AgentCore
         if (_nowMs >= _reporting.DueAtMs)
         {
             _reporting = _reporting.Sent(_nowMs);
-            _effects.Add(new AgentEffect.Report(_reporting.Message(_self, _measure, _assignments, _isListed, PartAggregator.Aggregate(_instances.Values)), _reporting.TimeoutMs));
+            _effects.Add(
+                new AgentEffect.Report(
+                    _reporting.Message(_self, _measure, _assignments, _isListed, PartAggregator.Aggregate(_instances.Values)),
+                    _reporting.TimeoutMs
+                )
+            );
         }
 
         Wake(_reporting.DueAtMs);

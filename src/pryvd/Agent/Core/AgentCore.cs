@@ -100,41 +100,115 @@ public sealed partial class AgentCore
     {
         switch (agentEvent)
         {
-            case AgentEvent.AssignmentsChanged update: _pending = update.Assignments; break;
-            case AgentEvent.RunsListed listed: OnListed([.. listed.Runs.Select(Redact)]); break;
-            case AgentEvent.DriverFailed failed: OnDriverFailed(failed.Reason); break;
-            case AgentEvent.RunEnded ended: OnEnded(Redact(ended.Run)); break;
-            case AgentEvent.RunChanged changed: OnChanged(Redact(changed.Run)); break;
-            case AgentEvent.Started started: OnStarted(Redact(started.Run)); break;
-            case AgentEvent.StartFailed failed: OnStartFailed(failed with { Reason = Redact(failed.Instance, failed.Reason) }); break;
-            case AgentEvent.VersionStaged staged: UpdateVersion(staged.Key, v => v.IsInProgress ? v with { Stage = staged.Stage } : v); break;
-            case AgentEvent.VersionInstalled made: UpdateVersion(made.Key, _ => VersionInstallState.Unknown with { Stage = VersionStage.Ready }); break;
-            case AgentEvent.VersionFailed failed: UpdateVersion(failed.Key, v => v.Failed(failed.Reason, failed.IsPermanent, _nowMs)); break;
-            case AgentEvent.FolderCreated made: OnFolderCreated(made); break;
-            case AgentEvent.FolderFailed failed: OnFolderFailed(failed); break;
-            case AgentEvent.FolderChanged changed: Change(changed.Instance, f => f with { Folder = f.Folder with { RecheckAtMs = 0 } }); break;
-            case AgentEvent.Configured configured: OnConfigured(configured); break;
-            case AgentEvent.ReloadNotified notified: OnReloadNotified(notified); break;
-            case AgentEvent.CheckFailing fails: Change(fails.Instance, f => f.Current?.Run == fails.Run ? f with { CheckError = Clip(fails.Detail) } : f); break;
-            case AgentEvent.HealthChanged health: OnHealthChanged(health); break;
-            case AgentEvent.Verified verified: Change(verified.Instance, f => f with { Verified = new HealthResult(verified.Run, verified.Error is null, Clip(verified.Error ?? "")) }); break;
-            case AgentEvent.RemovedUsersFound found: OnRemovedUsersFound(found.Instance); break;
-            case AgentEvent.RemovedUsersDeleted deleted: OnRemovedUsersDeleted(deleted); break;
-            case AgentEvent.Thawed thawed: OnThawed(thawed); break;
-            case AgentEvent.RoleTaken taken: OnRoleTaken(taken); break;
-            case AgentEvent.PositionRead read: OnPositionRead(read); break;
-            case AgentEvent.ReportAnswered answered when _reporting.IsInFlight && answered.Sequence == _reporting.Sequence: OnReportAnswered(answered.Reply); break;
-            case AgentEvent.ReportFailed failed when _reporting.IsInFlight && failed.Sequence == _reporting.Sequence: _reporting = _reporting.Failed(_nowMs); break;
-            case AgentEvent.WorkChanged: _reporting = _reporting with { IsUrgent = true }; break;
-            case AgentEvent.RestartRequested requested: Change(requested.Instance, f => f with { RunToRestart = f.Current?.Run, Crashes = CrashHistory.Empty, StartFailure = null }); break;
-            case AgentEvent.Measured measured: _measure = measured.Measure; break;
-            case AgentEvent.AddressChanged moved: _self = moved.Self; break;
-            case AgentEvent.StopPlanned: _reporting = _reporting with { IsUrgent = true, IsStopping = true, IsInFlight = false }; break;
-            case AgentEvent.MachineShutdown: OnMachineShutdown(); break;
-            default: break;
+            case AgentEvent.AssignmentsChanged update:
+                _pending = update.Assignments;
+                break;
+            case AgentEvent.RunsListed listed:
+                OnListed([.. listed.Runs.Select(Redact)]);
+                break;
+            case AgentEvent.DriverFailed failed:
+                OnDriverFailed(failed.Reason);
+                break;
+            case AgentEvent.RunEnded ended:
+                OnEnded(Redact(ended.Run));
+                break;
+            case AgentEvent.RunChanged changed:
+                OnChanged(Redact(changed.Run));
+                break;
+            case AgentEvent.Started started:
+                OnStarted(Redact(started.Run));
+                break;
+            case AgentEvent.StartFailed failed:
+                OnStartFailed(failed with { Reason = Redact(failed.Instance, failed.Reason) });
+                break;
+            case AgentEvent.VersionStaged staged:
+                UpdateVersion(staged.Key, v => v.IsInProgress ? v with { Stage = staged.Stage } : v);
+                break;
+            case AgentEvent.VersionInstalled made:
+                UpdateVersion(made.Key, _ => VersionInstallState.Unknown with { Stage = VersionStage.Ready });
+                break;
+            case AgentEvent.VersionFailed failed:
+                UpdateVersion(failed.Key, v => v.Failed(failed.Reason, failed.IsPermanent, _nowMs));
+                break;
+            case AgentEvent.FolderCreated made:
+                OnFolderCreated(made);
+                break;
+            case AgentEvent.FolderFailed failed:
+                OnFolderFailed(failed);
+                break;
+            case AgentEvent.FolderChanged changed:
+                Change(changed.Instance, f => f with { Folder = f.Folder with { RecheckAtMs = 0 } });
+                break;
+            case AgentEvent.Configured configured:
+                OnConfigured(configured);
+                break;
+            case AgentEvent.ReloadNotified notified:
+                OnReloadNotified(notified);
+                break;
+            case AgentEvent.CheckFailing fails:
+                Change(fails.Instance, f => f.Current?.Run == fails.Run ? f with { CheckError = Clip(fails.Detail) } : f);
+                break;
+            case AgentEvent.HealthChanged health:
+                OnHealthChanged(health);
+                break;
+            case AgentEvent.Verified verified:
+                Change(verified.Instance, f =>
+                    f with
+                    {
+                        Verified = new HealthResult(verified.Run, verified.Error is null, Clip(verified.Error ?? "")),
+                    }
+                );
+                break;
+            case AgentEvent.RemovedUsersFound found:
+                OnRemovedUsersFound(found.Instance);
+                break;
+            case AgentEvent.RemovedUsersDeleted deleted:
+                OnRemovedUsersDeleted(deleted);
+                break;
+            case AgentEvent.Thawed thawed:
+                OnThawed(thawed);
+                break;
+            case AgentEvent.RoleTaken taken:
+                OnRoleTaken(taken);
+                break;
+            case AgentEvent.PositionRead read:
+                OnPositionRead(read);
+                break;
+            case AgentEvent.ReportAnswered answered when _reporting.IsInFlight && answered.Sequence == _reporting.Sequence:
+                OnReportAnswered(answered.Reply);
+                break;
+            case AgentEvent.ReportFailed failed when _reporting.IsInFlight && failed.Sequence == _reporting.Sequence:
+                _reporting = _reporting.Failed(_nowMs);
+                break;
+            case AgentEvent.WorkChanged:
+                _reporting = _reporting with { IsUrgent = true };
+                break;
+            case AgentEvent.RestartRequested requested:
+                Change(requested.Instance, f =>
+                    f with
+                    {
+                        RunToRestart = f.Current?.Run,
+                        Crashes = CrashHistory.Empty,
+                        StartFailure = null,
+                    }
+                );
+                break;
+            case AgentEvent.Measured measured:
+                _measure = measured.Measure;
+                break;
+            case AgentEvent.AddressChanged moved:
+                _self = moved.Self;
+                break;
+            case AgentEvent.StopPlanned:
+                _reporting = _reporting with { IsUrgent = true, IsStopping = true, IsInFlight = false };
+                break;
+            case AgentEvent.MachineShutdown:
+                OnMachineShutdown();
+                break;
+            default:
+                break;
         }
     }
-
 
     /// <summary>
     /// Requests a listing of the runs when one is due. A listing never overlaps a start, because it might miss the new run.
@@ -232,28 +306,66 @@ public sealed partial class AgentCore
         }
 
         var isDone = run.End!.ExitCode == 0 && runtime.Assignment is { } assignment && RunOnce.AppliesTo(assignment.Spec);
-        var wasExpected = runtime.StoppedUnhealthy?.Run != run.Run && (runtime.StopRequested.Contains(run.Run) || !IsCrash(run) || isDone);
+        var wasExpected =
+            runtime.StoppedUnhealthy?.Run != run.Run && (runtime.StopRequested.Contains(run.Run) || !IsCrash(run) || isDone);
         var policy = runtime.Assignment?.Spec.Restart ?? RestartPolicy.Default;
-        _instances[run.Instance] = StopChecks(runtime).WithEnd(run) with { Crashes = wasExpected ? runtime.Crashes : runtime.Crashes.Crashed(run, policy, runtime.StoppedUnhealthy is { WasHealthy: false } unhealthy && unhealthy.Run == run.Run) };
+        _instances[run.Instance] = StopChecks(runtime).WithEnd(run) with
+        {
+            Crashes = wasExpected
+                ? runtime.Crashes
+                : runtime.Crashes.Crashed(
+                    run,
+                    policy,
+                    runtime.StoppedUnhealthy is { WasHealthy: false } unhealthy && unhealthy.Run == run.Run
+                ),
+        };
         Log(!wasExpected, $"{run.Instance}: the run {run.Run} ended: {DescribeExit(run.End!)}.");
     }
 
     /// <summary>An adopted run is assumed to have been healthy before.</summary>
-    private void OnHealthChanged(AgentEvent.HealthChanged health) => Change(health.Instance, f => f with
-    {
-        Health = new HealthResult(health.Run, health.Healthy, Clip(health.Detail)) { WasHealthy = health.Healthy || f.AdoptedRun == health.Run || (f.Health is { WasHealthy: true } previous && previous.Run == health.Run) },
-    });
+    private void OnHealthChanged(AgentEvent.HealthChanged health) =>
+        Change(health.Instance, f =>
+            f with
+            {
+                Health = new HealthResult(health.Run, health.Healthy, Clip(health.Detail))
+                {
+                    WasHealthy =
+                        health.Healthy
+                        || f.AdoptedRun == health.Run
+                        || (f.Health is { WasHealthy: true } previous && previous.Run == health.Run),
+                },
+            }
+        );
 
-    private void OnStarted(DriverInstance run) => Change(run.Instance, f => f.WithAlive(run) with { Starting = null, StartFailure = run.IsStarting ? f.StartFailure : null });
+    private void OnStarted(DriverInstance run) =>
+        Change(run.Instance, f =>
+            f.WithAlive(run) with
+            {
+                Starting = null,
+                StartFailure = run.IsStarting ? f.StartFailure : null,
+            }
+        );
 
     /// <summary>Ignores an unknown run, which will arrive with the reply to its start or with the next listing.</summary>
-    private void OnChanged(DriverInstance run) => Change(run.Instance, f => f.Alive.Any(known => known.Run == run.Run)
-        ? f.WithAlive(run) with { StartFailure = run.IsStarting ? f.StartFailure : null }
-        : f);
+    private void OnChanged(DriverInstance run) =>
+        Change(run.Instance, f =>
+            f.Alive.Any(known => known.Run == run.Run)
+                ? f.WithAlive(run) with
+                {
+                    StartFailure = run.IsStarting ? f.StartFailure : null,
+                }
+                : f
+        );
 
     private void OnStartFailed(AgentEvent.StartFailed failed)
     {
-        Change(failed.Instance, f => f with { Starting = null, StartFailure = NextFailure(f, failed.Reason) with { Note = failed.Note } });
+        Change(failed.Instance, f =>
+            f with
+            {
+                Starting = null,
+                StartFailure = NextFailure(f, failed.Reason) with { Note = failed.Note },
+            }
+        );
         if (RuntimeOf(failed.Instance).Version is { } version)
         {
             // The files of the version may be damaged, so they are checked again.
@@ -263,7 +375,6 @@ public sealed partial class AgentCore
         OnDriverFailed($"{failed.Instance} could not be started: {failed.Reason}");
     }
 
-
     private void UpdateVersion(VersionKey key, Func<VersionInstallState, VersionInstallState> change)
     {
         var next = change(_versions.GetValueOrDefault(key, VersionInstallState.Unknown));
@@ -271,44 +382,69 @@ public sealed partial class AgentCore
     }
 
     private void UpdateFolder(InstanceId instance, long generation, FolderStatus folder) =>
-        Change(instance, f => f.Assignment?.Generation == generation && f.Folder.Stage == FolderStage.Creating ? f with { Folder = folder } : f);
+        Change(instance, f =>
+            f.Assignment?.Generation == generation && f.Folder.Stage == FolderStage.Creating ? f with { Folder = folder } : f
+        );
 
     /// <summary>
     /// Persists that a home was created, so that its loss is detected even before the cluster has recorded the home.
     /// </summary>
     private void OnFolderCreated(AgentEvent.FolderCreated made)
     {
-        UpdateFolder(made.Instance, made.Generation, FolderStatus.Unknown with { Stage = FolderStage.Ready, RecheckAtMs = _nowMs + FolderCheckValidMs });
+        UpdateFolder(
+            made.Instance,
+            made.Generation,
+            FolderStatus.Unknown with
+            {
+                Stage = FolderStage.Ready,
+                RecheckAtMs = _nowMs + FolderCheckValidMs,
+            }
+        );
         SetHasRemovedUsers(made.Instance, made.HasRemovedUsers);
         Change(made.Instance, runtime => runtime with { NeedsThaw = made.NeedsThaw, ThawFailure = null });
-        if (RuntimeOf(made.Instance) is { Assignment: { Spec.KeepsData: true } assignment, Folder.Stage: FolderStage.Ready } && assignment.Generation == made.Generation
-            && _memory.Accepted.GetValueOrDefault(made.Instance) is { HomeMade: false } accepted && accepted.Stamp == StampOf(assignment))
+        if (
+            RuntimeOf(made.Instance) is { Assignment: { Spec.KeepsData: true } assignment, Folder.Stage: FolderStage.Ready }
+            && assignment.Generation == made.Generation
+            && _memory.Accepted.GetValueOrDefault(made.Instance) is { HomeMade: false } accepted
+            && accepted.Stamp == StampOf(assignment)
+        )
         {
             _memory = _memory with { Accepted = _memory.Accepted.SetItem(made.Instance, accepted with { HomeMade = true }) };
         }
     }
 
     private bool IsHomeMade(Assignment assignment) =>
-        assignment.HomeMade || (_memory.Accepted.GetValueOrDefault(assignment.Instance) is { HomeMade: true } accepted && accepted.Stamp == StampOf(assignment));
+        assignment.HomeMade
+        || (
+            _memory.Accepted.GetValueOrDefault(assignment.Instance) is { HomeMade: true } accepted
+            && accepted.Stamp == StampOf(assignment)
+        );
 
     private void OnFolderFailed(AgentEvent.FolderFailed failed)
     {
         var failures = RuntimeOf(failed.Instance).Folder.Failures + 1;
         var stage = failed.DataLost ? FolderStage.DataLost : FolderStage.Failed;
-        UpdateFolder(failed.Instance, failed.Generation, new FolderStatus(stage, Clip(failed.Reason), failures, _nowMs + Backoff.Delay(failures, 1_000, 60_000)));
+        UpdateFolder(
+            failed.Instance,
+            failed.Generation,
+            new FolderStatus(stage, Clip(failed.Reason), failures, _nowMs + Backoff.Delay(failures, 1_000, 60_000))
+        );
     }
 
-    private InstanceRuntime RuntimeOf(InstanceId instance) => _instances.GetValueOrDefault(instance) ?? new InstanceRuntime(instance);
+    private InstanceRuntime RuntimeOf(InstanceId instance) =>
+        _instances.GetValueOrDefault(instance) ?? new InstanceRuntime(instance);
 
-    private void Change(InstanceId instance, Func<InstanceRuntime, InstanceRuntime> change) => _instances[instance] = change(RuntimeOf(instance));
+    private void Change(InstanceId instance, Func<InstanceRuntime, InstanceRuntime> change) =>
+        _instances[instance] = change(RuntimeOf(instance));
 
     private void Wake(long atMs) => NextWakeBootMs = Math.Min(NextWakeBootMs, atMs);
 
     private void Log(bool warning, string message) => _effects.Add(new AgentEffect.Log(warning, message));
 
-    private static string DescribeExit(RunEnd end) => end.ExitCode is { } code
-        ? string.Create(CultureInfo.InvariantCulture, $"{end.Cause}, exit code {code}")
-        : string.Create(CultureInfo.InvariantCulture, $"{end.Cause}, signal {end.Signal}");
+    private static string DescribeExit(RunEnd end) =>
+        end.ExitCode is { } code
+            ? string.Create(CultureInfo.InvariantCulture, $"{end.Cause}, exit code {code}")
+            : string.Create(CultureInfo.InvariantCulture, $"{end.Cause}, signal {end.Signal}");
 
     private static string Clip(string text) => Model.Clip.To(text, LocalStatus.MaxDetail);
 }

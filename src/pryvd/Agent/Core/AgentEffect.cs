@@ -9,9 +9,7 @@ namespace Pryvd.Agent.Core;
 /// </summary>
 public abstract record AgentEffect
 {
-    private AgentEffect()
-    {
-    }
+    private AgentEffect() { }
 
     public sealed record PersistMemory(AgentMemory Memory) : AgentEffect;
 
@@ -32,7 +30,8 @@ public abstract record AgentEffect
     /// <summary>
     /// Lists the unpacked versions that are needed; others may be deleted. Running versions are identified by number.
     /// </summary>
-    public sealed record KeepVersions(IReadOnlyList<VersionKey> Needed, IReadOnlyList<(string Component, long Version)> Running) : AgentEffect;
+    public sealed record KeepVersions(IReadOnlyList<VersionKey> Needed, IReadOnlyList<(string Component, long Version)> Running)
+        : AgentEffect;
 
     /// <summary>Answered by <see cref="AgentEvent.FolderCreated"/> or <see cref="AgentEvent.FolderFailed"/>.</summary>
     public sealed record CreateFolder(Assignment Assignment) : AgentEffect;
@@ -69,7 +68,12 @@ public abstract record AgentEffect
     /// Notifies a run of changed files, using the signals and commands that the files specify. Answered by
     /// <see cref="AgentEvent.ReloadNotified"/>.
     /// </summary>
-    public sealed record NotifyReload(DriverInstance Run, Assignment Assignment, Configuration Configuration, IReadOnlyList<FileSpec> Changed) : AgentEffect;
+    public sealed record NotifyReload(
+        DriverInstance Run,
+        Assignment Assignment,
+        Configuration Configuration,
+        IReadOnlyList<FileSpec> Changed
+    ) : AgentEffect;
 
     /// <summary>Verifies the version of this run; answered by <see cref="AgentEvent.Verified"/>.</summary>
     public sealed record Verify(DriverInstance Run, Assignment Assignment, Configuration Configuration) : AgentEffect;

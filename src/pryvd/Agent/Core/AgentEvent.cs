@@ -9,9 +9,7 @@ namespace Pryvd.Agent.Core;
 /// </summary>
 public abstract record AgentEvent
 {
-    private AgentEvent()
-    {
-    }
+    private AgentEvent() { }
 
     /// <summary>Time has passed. Must be delivered no later than <see cref="AgentCore.NextWakeBootMs"/>.</summary>
     public sealed record Tick : AgentEvent;
@@ -36,7 +34,8 @@ public abstract record AgentEvent
     public sealed record Started(DriverInstance Run) : AgentEvent;
 
     /// <summary>Answers <see cref="AgentEffect.Start"/>. The next listing shows whether the run exists after all.</summary>
-    public sealed record StartFailed(InstanceId Instance, long Run, string Reason, StatusReason Note = StatusReason.None) : AgentEvent;
+    public sealed record StartFailed(InstanceId Instance, long Run, string Reason, StatusReason Note = StatusReason.None)
+        : AgentEvent;
 
     /// <summary>
     /// The installation of a version reached <see cref="VersionStage.Fetching"/> or <see cref="VersionStage.Preparing"/>.
@@ -81,7 +80,12 @@ public abstract record AgentEvent
     /// <summary>Answers <see cref="AgentEffect.NotifyReload"/>.</summary>
     /// <param name="ContentHashes">Hashes of the files that the run was notified of.</param>
     /// <param name="Error">Empty on success.</param>
-    public sealed record ReloadNotified(InstanceId Instance, long Run, IReadOnlyDictionary<string, string> ContentHashes, string Error) : AgentEvent;
+    public sealed record ReloadNotified(
+        InstanceId Instance,
+        long Run,
+        IReadOnlyDictionary<string, string> ContentHashes,
+        string Error
+    ) : AgentEvent;
 
     /// <summary>The checks of a run have not passed yet. Carries the reason.</summary>
     public sealed record CheckFailing(InstanceId Instance, long Run, string Detail) : AgentEvent;
@@ -136,9 +140,18 @@ public abstract record AgentEvent
 /// <summary>The information about the node itself in each report.</summary>
 /// <param name="Score">From 0 (place nothing on this node) to 100.</param>
 /// <param name="Tags">Tags reported by plugin executables (O7).</param>
-public sealed record NodeMeasure(int CpuMillis, int MemoryMb, long DiskFreeMb, int Score, IReadOnlyDictionary<string, string> Tags)
+public sealed record NodeMeasure(
+    int CpuMillis,
+    int MemoryMb,
+    long DiskFreeMb,
+    int Score,
+    IReadOnlyDictionary<string, string> Tags
+)
 {
     public HomeList Homes { get; init; } = HomeList.Empty;
 
-    public static readonly NodeMeasure Unknown = new(0, 0, 0, 100, new Dictionary<string, string>()) { Homes = HomeList.NotScanned };
+    public static readonly NodeMeasure Unknown = new(0, 0, 0, 100, new Dictionary<string, string>())
+    {
+        Homes = HomeList.NotScanned,
+    };
 }

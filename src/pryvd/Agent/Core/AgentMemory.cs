@@ -8,9 +8,17 @@ namespace Pryvd.Agent.Core;
 /// <param name="Through">The newest assignment ever accepted on this node. Older states are ignored.</param>
 /// <param name="RunsBelow">Run numbers below this may have been used.</param>
 /// <param name="Accepted">Instances that may be running or have data on this node.</param>
-public sealed record AgentMemory(AssignmentStamp Through, long RunsBelow, ImmutableSortedDictionary<InstanceId, AcceptedAssignment> Accepted)
+public sealed record AgentMemory(
+    AssignmentStamp Through,
+    long RunsBelow,
+    ImmutableSortedDictionary<InstanceId, AcceptedAssignment> Accepted
+)
 {
-    public static readonly AgentMemory Empty = new(AssignmentStamp.None, 1, ImmutableSortedDictionary<InstanceId, AcceptedAssignment>.Empty);
+    public static readonly AgentMemory Empty = new(
+        AssignmentStamp.None,
+        1,
+        ImmutableSortedDictionary<InstanceId, AcceptedAssignment>.Empty
+    );
 }
 
 /// <summary>Orders assignments by age: first by epoch, then by the index of the command that issued them.</summary>
@@ -27,7 +35,9 @@ public readonly record struct AssignmentStamp(Epoch Epoch, long Generation) : IC
     public static bool operator >=(AssignmentStamp left, AssignmentStamp right) => left.CompareTo(right) >= 0;
 
     public int CompareTo(AssignmentStamp other) =>
-        Epoch.Value.CompareTo(other.Epoch.Value) is var comparison and not 0 ? comparison : Generation.CompareTo(other.Generation);
+        Epoch.Value.CompareTo(other.Epoch.Value) is var comparison and not 0
+            ? comparison
+            : Generation.CompareTo(other.Generation);
 
     public override string ToString() => $"epoch {Epoch.Value}, generation {Generation}";
 }
@@ -39,7 +49,12 @@ public readonly record struct AssignmentStamp(Epoch Epoch, long Generation) : IC
 /// that.</param>
 /// <param name="PreviousLease">An earlier lease under which the instance may still be running. Null once the instance was started
 /// here.</param>
-public sealed record AcceptedAssignment(AssignmentStamp Stamp, StopPolicy Stop, bool HomeMade = false, InheritedLease? PreviousLease = null)
+public sealed record AcceptedAssignment(
+    AssignmentStamp Stamp,
+    StopPolicy Stop,
+    bool HomeMade = false,
+    InheritedLease? PreviousLease = null
+)
 {
     /// <summary>
     /// Whether the home may contain data of removed users. The instance does not serve until that data is deleted.
@@ -58,5 +73,6 @@ public sealed record AcceptedAssignment(AssignmentStamp Stamp, StopPolicy Stop, 
 /// <param name="MaxDurationMs">Maximum duration of the lease. After a reboot it is counted from the start.</param>
 public sealed record InheritedLease(long EndBootMs, long MaxDurationMs)
 {
-    public InheritedLease ClampTo(long nowBootMs) => EndBootMs <= nowBootMs + MaxDurationMs ? this : this with { EndBootMs = nowBootMs + MaxDurationMs };
+    public InheritedLease ClampTo(long nowBootMs) =>
+        EndBootMs <= nowBootMs + MaxDurationMs ? this : this with { EndBootMs = nowBootMs + MaxDurationMs };
 }

@@ -35,40 +35,47 @@ public sealed record AgentPaths(string Data)
     /// <summary>Output of instances.</summary>
     public string Logs => $"{Data}/logs";
 
-    public string Version(VersionKey key) => string.Create(CultureInfo.InvariantCulture, $"{Versions}/{key.Component}/{key.Version}-{key.Content}");
+    public string Version(VersionKey key) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Versions}/{key.Component}/{key.Version}-{key.Content}");
 
     /// <summary>Parts share the home of their instance.</summary>
     public string Home(InstanceId instance) => $"{Homes}/{instance.Parent}";
 
     /// <summary>The target of a move's copy, in a separate folder next to the future home.</summary>
-    public string Copied(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/home");
+    public string Copied(InstanceId instance, long job) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/home");
 
     /// <summary>A link to the copy that a move creates.</summary>
-    public string CopyLink(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}.copy-{job}");
+    public string CopyLink(InstanceId instance, long job) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}.copy-{job}");
 
     /// <summary>
     /// Staging folder next to the home, into which a job restores a backup or an instance writes the data to back up.
     /// </summary>
-    public string Staging(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{StagingSuffix}{job}");
+    public string Staging(InstanceId instance, long job) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{StagingSuffix}{job}");
 
     /// <summary>This node's record of the last backup of an instance.</summary>
     public string LastBackupInfo(InstanceId instance) => $"{Data}/saved/{instance.ToString().Replace('/', ':')}";
 
     /// <summary>The file lists of a job's copy, stored next to the copy.</summary>
-    public string CopyLists(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/files");
+    public string CopyLists(InstanceId instance, long job) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/files");
 
     /// <summary>The standby of an instance whose home is on another node. The name cannot collide with that of a home.</summary>
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
 
     /// <summary>The old data that a job left on the node that had the home.</summary>
-    public string MovedAway(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{MovedSuffix}{job}");
+    public string MovedAway(InstanceId instance, long job) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{MovedSuffix}{job}");
 
     public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Parent}";
 
     public string FilesOf(InstanceId instance) => $"{Files}/{instance}";
 
     /// <summary>The instance's root folder, which contains the folders of all its parts.</summary>
-    public string RootOf(Assignment assignment) => assignment.Spec.KeepsData ? Home(assignment.Instance) : Scratch(assignment.Instance);
+    public string RootOf(Assignment assignment) =>
+        assignment.Spec.KeepsData ? Home(assignment.Instance) : Scratch(assignment.Instance);
 
     /// <summary>The data folder of an assignment: the root folder, or a subfolder for a part that is not a container.</summary>
     public string DataOf(Assignment assignment) => RootOf(assignment) + SubfolderOf(assignment);

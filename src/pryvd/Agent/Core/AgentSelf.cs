@@ -6,10 +6,19 @@ namespace Pryvd.Agent.Core;
 /// <param name="RunId">Random id that changes with each start of the daemon.</param>
 /// <param name="Address">Host at which peers reach this node.</param>
 /// <param name="Socket">Absolute path of the daemon's socket.</param>
-public sealed record AgentSelf(NodeId Node, string RunId, string Name, string Datacenter, string Address, string Socket, AgentPaths Paths)
+public sealed record AgentSelf(
+    NodeId Node,
+    string RunId,
+    string Name,
+    string Datacenter,
+    string Address,
+    string Socket,
+    AgentPaths Paths
+)
 {
     /// <summary>Describes a node from its record in the cluster state, to preview the configuration of its instances.</summary>
-    public static AgentSelf FromNode(Node node) => new(node.Id, "", node.Name, node.Datacenter, node.Host, "", new AgentPaths("/"));
+    public static AgentSelf FromNode(Node node) =>
+        new(node.Id, "", node.Name, node.Datacenter, node.Host, "", new AgentPaths("/"));
 
     /// <summary>The IP address at which peers reach programs on this machine.</summary>
     public string Bind { get; init; } = Address;

@@ -4,5 +4,6 @@ namespace Pryvd.Agent.Core;
 internal static class Backoff
 {
     /// <param name="failures">Number of consecutive failures, starting at 1.</param>
-    public static long Delay(int failures, int firstMs, int lastMs) => Math.Min(lastMs, (long)firstMs << Math.Clamp(failures - 1, 0, 30));
+    public static long Delay(int failures, int firstMs, int lastMs) =>
+        Math.Min(lastMs, (long)firstMs << Math.Clamp(failures - 1, 0, 30));
 }

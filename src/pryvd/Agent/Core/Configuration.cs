@@ -17,7 +17,9 @@ public sealed record Configuration
     /// <summary>Key in <see cref="ContentHashes"/> for a restart that skipped the run because none of its inputs had changed.</summary>
     public const string SkippedRestartKey = "/restart";
 
-    public static readonly ImmutableSortedDictionary<string, string> NoHashes = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+    public static readonly ImmutableSortedDictionary<string, string> NoHashes = ImmutableSortedDictionary.Create<string, string>(
+        StringComparer.Ordinal
+    );
 
     /// <summary>For assignments that need no configuration.</summary>
     public static readonly Configuration None = new() { Generation = 0, SpecVersion = 0 };
@@ -57,7 +59,8 @@ public sealed record Configuration
     /// <summary>The code for <see cref="Warning"/>.</summary>
     public StatusReason WarningCode { get; init; }
 
-    public static bool IsNeededBy(ComponentSpec spec) => spec.IsReplicated || spec.Files.Count > 0 || ClusterVariables.KeysOf(spec).Count > 0;
+    public static bool IsNeededBy(ComponentSpec spec) =>
+        spec.IsReplicated || spec.Files.Count > 0 || ClusterVariables.KeysOf(spec).Count > 0;
 
     public bool IsFor(Assignment assignment) => Generation == assignment.Generation && SpecVersion == assignment.SpecVersion;
 }

@@ -38,9 +38,16 @@ public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes
         var neverHealthy = wasNeverHealthy ? NeverHealthy + 1 : 0;
         var survivedWindow = !wasNeverHealthy && end - run.StartedBootMs >= policy.LoopWindowMs;
         var streak = survivedWindow ? 1 : Streak + 1;
-        ImmutableArray<long> recent = [.. RecentCrashes.Append(end).Where(at => at > end - policy.LoopWindowMs).TakeLast(policy.LoopCrashes)];
+        ImmutableArray<long> recent =
+        [
+            .. RecentCrashes.Append(end).Where(at => at > end - policy.LoopWindowMs).TakeLast(policy.LoopCrashes),
+        ];
         return new CrashHistory(
-            streak, recent, (IsLoop && !survivedWindow) || recent.Length >= policy.LoopCrashes || neverHealthy >= MaxNeverHealthy, end + Backoff.Delay(streak, policy.FirstDelayMs, policy.LastDelayMs))
+            streak,
+            recent,
+            (IsLoop && !survivedWindow) || recent.Length >= policy.LoopCrashes || neverHealthy >= MaxNeverHealthy,
+            end + Backoff.Delay(streak, policy.FirstDelayMs, policy.LastDelayMs)
+        )
         {
             NeverHealthy = neverHealthy,
             Failures = Failures + 1,

@@ -20,7 +20,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public Configuration? LastConfiguration { get; init; }
 
     /// <summary>The configuration of the current assignment, or null while it is not loaded yet.</summary>
-    public Configuration? Configuration => LastConfiguration is { } last && (last == Configuration.None || last.IsFor(Assignment!)) ? last : null;
+    public Configuration? Configuration =>
+        LastConfiguration is { } last && (last == Configuration.None || last.IsFor(Assignment!)) ? last : null;
 
     /// <summary>The <see cref="Core.Configuration.ContentHashes"/> that the last run has received.</summary>
     public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Core.Configuration.NoHashes;
@@ -141,45 +142,64 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// Whether the instance must run at each boot and has not run since this boot. The driver only has an exit time for runs that
     /// exited during this boot.
     /// </summary>
-    public bool AwaitsBoot => Assignment is { Spec.EachBoot: true } && LastEnd is not { End: { EndedBootMs: > 0, Cause: not RunEndCause.NotStarted } };
+    public bool AwaitsBoot =>
+        Assignment is { Spec.EachBoot: true } && LastEnd is not { End: { EndedBootMs: > 0, Cause: not RunEndCause.NotStarted } };
 
     /// <summary>
     /// The latest time until which a run may continue, on CLOCK_BOOTTIME. Covers the driver's last listing, later requests and
     /// earlier grants.
     /// </summary>
-    public long LeasedUntilMs => Math.Max(Math.Max(RequestedLeaseEndMs, PreviousLease?.EndBootMs ?? 0), Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max());
+    public long LeasedUntilMs =>
+        Math.Max(
+            Math.Max(RequestedLeaseEndMs, PreviousLease?.EndBootMs ?? 0),
+            Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max()
+        );
 
     public bool HasEnded(long run) => Ended.Contains(run);
 
-    public InstanceRuntime WithAlive(DriverInstance run) => HasEnded(run.Run)
-        ? this
-        : this with { Alive = [.. Alive.RemoveAll(r => r.Run == run.Run).Append(run).OrderBy(r => r.Run)] };
+    public InstanceRuntime WithAlive(DriverInstance run) =>
+        HasEnded(run.Run)
+            ? this
+            : this with
+            {
+                Alive = [.. Alive.RemoveAll(r => r.Run == run.Run).Append(run).OrderBy(r => r.Run)],
+            };
 
-    public InstanceRuntime WithEnd(DriverInstance run) => this with
-    {
-        Alive = Alive.RemoveAll(r => r.Run == run.Run),
-        StopRequested = StopRequested.Remove(run.Run),
-        Ended = [.. Ended.Append(run.Run).TakeLast(MaxRememberedExits)],
-        RetainedExits = [.. RetainedExits.Append(run.Run).Distinct()],
-        LastEnd = LastEnd is { } last && last.Run > run.Run ? last : run,
-    };
+    public InstanceRuntime WithEnd(DriverInstance run) =>
+        this with
+        {
+            Alive = Alive.RemoveAll(r => r.Run == run.Run),
+            StopRequested = StopRequested.Remove(run.Run),
+            Ended = [.. Ended.Append(run.Run).TakeLast(MaxRememberedExits)],
+            RetainedExits = [.. RetainedExits.Append(run.Run).Distinct()],
+            LastEnd = LastEnd is { } last && last.Run > run.Run ? last : run,
+        };
 
     /// <summary>Whether a run belongs to the current assignment, in any version.</summary>
     public bool BelongsToAssignment(DriverInstance run) => Assignment is { } assignment && assignment.Covers(run.Generation);
 
     /// <summary>Whether a run exactly matches the assignment.</summary>
-    public bool IsUpToDate(DriverInstance run) => Assignment is { } assignment && BelongsToAssignment(run) && run.SpecVersion == assignment.RunVersion && (run.Restart >= assignment.Restart || IsRestartSkipped(assignment));
+    public bool IsUpToDate(DriverInstance run) =>
+        Assignment is { } assignment
+        && BelongsToAssignment(run)
+        && run.SpecVersion == assignment.RunVersion
+        && (run.Restart >= assignment.Restart || IsRestartSkipped(assignment));
 
     /// <summary>
     /// Whether configuration that is read only at start has changed. A run without a recorded hash counts as up to date.
     /// </summary>
     public bool NeedsRestart =>
-        Configuration is { } configuration && NotifiedHashes.TryGetValue(Core.Configuration.StartKey, out var notified) && configuration.ContentHashes.GetValueOrDefault(Core.Configuration.StartKey) is { } hash && hash != notified;
+        Configuration is { } configuration
+        && NotifiedHashes.TryGetValue(Core.Configuration.StartKey, out var notified)
+        && configuration.ContentHashes.GetValueOrDefault(Core.Configuration.StartKey) is { } hash
+        && hash != notified;
 
     /// <summary>
     /// Whether the last restart skipped the current run. A later change of the run's inputs waits for the next restart.
     /// </summary>
-    private bool IsRestartSkipped(Assignment assignment) => assignment.RestartsChanged && NotifiedHashes.GetValueOrDefault(Core.Configuration.SkippedRestartKey) == RestartKey(assignment);
+    private bool IsRestartSkipped(Assignment assignment) =>
+        assignment.RestartsChanged
+        && NotifiedHashes.GetValueOrDefault(Core.Configuration.SkippedRestartKey) == RestartKey(assignment);
 
     public static string RestartKey(Assignment assignment) => assignment.Restart.ToString(CultureInfo.InvariantCulture);
 }
@@ -211,7 +231,8 @@ public sealed record FailedAttempt(string Reason, int Failures, long RetryAtMs)
 public sealed record GrantedLease(AssignmentStamp Stamp, long EndBootMs, long TtlMs)
 {
     /// <summary>Whether enough of the lease remains for a start: the next report must be able to renew it.</summary>
-    public bool IsFreshFor(AssignmentStamp stamp, long nowBootMs) => Stamp == stamp && EndBootMs - nowBootMs >= Math.Max(1, TtlMs / 3);
+    public bool IsFreshFor(AssignmentStamp stamp, long nowBootMs) =>
+        Stamp == stamp && EndBootMs - nowBootMs >= Math.Max(1, TtlMs / 3);
 }
 
 /// <summary>The last result of a run's checks.</summary>
@@ -224,12 +245,20 @@ public sealed record HealthResult(long Run, bool Healthy, string Detail)
 }
 
 /// <summary>The agent's status of an instance.</summary>
-public sealed record LocalStatus(long Generation, long SpecVersion, long Restart, InstanceState State, string Detail, bool HomeMade)
+public sealed record LocalStatus(
+    long Generation,
+    long SpecVersion,
+    long Restart,
+    InstanceState State,
+    string Detail,
+    bool HomeMade
+)
 {
     public const int MaxDetail = 500;
 
     public StatusReason Note { get; init; }
 
     /// <summary>Whether the change must be reported immediately. A change of the detail alone can wait.</summary>
-    public bool IsTransitionFrom(LocalStatus? previous) => previous is null || this with { Detail = previous.Detail, Note = previous.Note } != previous;
+    public bool IsTransitionFrom(LocalStatus? previous) =>
+        previous is null || this with { Detail = previous.Detail, Note = previous.Note } != previous;
 }

@@ -36,7 +36,8 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
 {
     public static readonly LocalStep Wait = new(LocalAction.None, null, "");
 
-    public static LocalStep Status(InstanceState state, string detail, long? wakeAtMs = null) => new(LocalAction.None, state, detail, wakeAtMs);
+    public static LocalStep Status(InstanceState state, string detail, long? wakeAtMs = null) =>
+        new(LocalAction.None, state, detail, wakeAtMs);
 
     public static LocalStep Status(InstanceState state, StatusReason note) => Status(state, "").With(note);
 
@@ -63,16 +64,17 @@ public static class LocalDiff
     /// <param name="version">Status of the version that the assignment requires.</param>
     /// <param name="stamp">Epoch and generation of the assignment.</param>
     /// <param name="nowMs">CLOCK_BOOTTIME.</param>
-    public static LocalStep NextStep(InstanceRuntime runtime, VersionInstallState version, AssignmentStamp stamp, long nowMs) => runtime switch
-    {
-        { Assignment: null } => StepWhenUnassigned(runtime),
-        { Starting: not null } => LocalStep.Wait,
-        { Assignment: { Wanted: false, Rollback.DataVersion: > 0 }, Alive.Count: 0 } => AwaitCopy(runtime, nowMs),
-        { Assignment.Wanted: false } => StepWhenUnwanted(runtime),
-        { Alive.Count: > 1 } => StopOldest(runtime with { Alive = runtime.Alive.RemoveAt(runtime.Alive.Count - 1) }),
-        { Current: { } run } => StepWhenRunning(runtime, run, version, stamp, nowMs),
-        _ => StepWhenStopped(runtime, runtime.Assignment, version, stamp, nowMs),
-    };
+    public static LocalStep NextStep(InstanceRuntime runtime, VersionInstallState version, AssignmentStamp stamp, long nowMs) =>
+        runtime switch
+        {
+            { Assignment: null } => StepWhenUnassigned(runtime),
+            { Starting: not null } => LocalStep.Wait,
+            { Assignment: { Wanted: false, Rollback.DataVersion: > 0 }, Alive.Count: 0 } => AwaitCopy(runtime, nowMs),
+            { Assignment.Wanted: false } => StepWhenUnwanted(runtime),
+            { Alive.Count: > 1 } => StopOldest(runtime with { Alive = runtime.Alive.RemoveAt(runtime.Alive.Count - 1) }),
+            { Current: { } run } => StepWhenRunning(runtime, run, version, stamp, nowMs),
+            _ => StepWhenStopped(runtime, runtime.Assignment, version, stamp, nowMs),
+        };
 
     /// <summary>The instance is no longer assigned to this node: stop its runs, then clean up.</summary>
     private static LocalStep StepWhenUnassigned(InstanceRuntime runtime)
@@ -89,8 +91,16 @@ public static class LocalDiff
     /// Data that a job delivered becomes the home even though the instance is stopped. If the instance is removed before it ever
     /// starts here, its data is then found at the home's path.
     /// </summary>
-    private static LocalStep StepWhenUnwanted(InstanceRuntime runtime) => runtime.Alive.Count > 0 ? StopOldest(runtime)
-        : LocalStep.Status(InstanceState.Stopped, "").With(runtime is { Assignment: { HomeJob: > 0, Spec.KeepsData: true }, Folder.Stage: FolderStage.Unknown } ? LocalAction.CreateFolder : LocalAction.None);
+    private static LocalStep StepWhenUnwanted(InstanceRuntime runtime) =>
+        runtime.Alive.Count > 0
+            ? StopOldest(runtime)
+            : LocalStep
+                .Status(InstanceState.Stopped, "")
+                .With(
+                    runtime is { Assignment: { HomeJob: > 0, Spec.KeepsData: true }, Folder.Stage: FolderStage.Unknown }
+                        ? LocalAction.CreateFolder
+                        : LocalAction.None
+                );
 
     /// <summary>
     /// The instance is stopped until its data has been copied. That never happens if the data is lost, so the folder is checked
@@ -104,17 +114,35 @@ public static class LocalDiff
         {
             { Stage: FolderStage.Ready, RecheckAtMs: > 0 } => stopped,
             { Stage: FolderStage.Creating } => unchanged,
-            { Stage: FolderStage.DataLost } lost when nowMs < lost.RecheckAtMs => LocalStep.Status(InstanceState.DataLost, lost.Reason, lost.RecheckAtMs),
-            { Stage: FolderStage.Failed } failed when nowMs < failed.RecheckAtMs => stopped with { WakeAtMs = failed.RecheckAtMs },
+            { Stage: FolderStage.DataLost } lost when nowMs < lost.RecheckAtMs => LocalStep.Status(
+                InstanceState.DataLost,
+                lost.Reason,
+                lost.RecheckAtMs
+            ),
+            { Stage: FolderStage.Failed } failed when nowMs < failed.RecheckAtMs => stopped with
+            {
+                WakeAtMs = failed.RecheckAtMs,
+            },
             _ => unchanged.With(LocalAction.CreateFolder),
         };
     }
 
-    private static LocalStep StopOldest(InstanceRuntime runtime) => runtime.Alive.FirstOrDefault(r => !runtime.StopRequested.Contains(r.Run)) is { } run
-        ? LocalStep.Wait with { Action = LocalAction.Stop, Run = run.Run }
-        : LocalStep.Wait;
+    private static LocalStep StopOldest(InstanceRuntime runtime) =>
+        runtime.Alive.FirstOrDefault(r => !runtime.StopRequested.Contains(r.Run)) is { } run
+            ? LocalStep.Wait with
+            {
+                Action = LocalAction.Stop,
+                Run = run.Run,
+            }
+            : LocalStep.Wait;
 
-    private static LocalStep StepWhenRunning(InstanceRuntime runtime, DriverInstance run, VersionInstallState version, AssignmentStamp stamp, long nowMs)
+    private static LocalStep StepWhenRunning(
+        InstanceRuntime runtime,
+        DriverInstance run,
+        VersionInstallState version,
+        AssignmentStamp stamp,
+        long nowMs
+    )
     {
         if (runtime.StopRequested.Contains(run.Run))
         {
@@ -136,37 +164,57 @@ public static class LocalDiff
         if (runtime.IsUpToDate(run))
         {
             var running = Running(runtime, run, nowMs);
-            return running.State == InstanceState.Healthy && runtime.Assignment!.Verify == run.SpecVersion ? Verified(runtime, run) : WithConfigurationDetail(runtime, running);
+            return running.State == InstanceState.Healthy && runtime.Assignment!.Verify == run.SpecVersion
+                ? Verified(runtime, run)
+                : WithConfigurationDetail(runtime, running);
         }
 
-        if (runtime.BelongsToAssignment(run) && run.SpecVersion == runtime.Assignment!.RunVersion && WaitForConfiguration(runtime) is { } missing)
+        if (
+            runtime.BelongsToAssignment(run)
+            && run.SpecVersion == runtime.Assignment!.RunVersion
+            && WaitForConfiguration(runtime) is { } missing
+        )
         {
             // A restart is due, but the run is kept because it could not start again.
             return missing.State is null ? missing : CannotRestart(Running(runtime, run, nowMs), runtime.Configuration!);
         }
 
-        return !runtime.BelongsToAssignment(run) || run.SpecVersion == runtime.Assignment!.RunVersion || (WaitForConfiguration(runtime) is null && version.Stage == VersionStage.Ready)
-            ? LocalStep.Status(InstanceState.Starting, PreviousRunStopping) with { Action = LocalAction.Stop, Run = run.Run }
+        return
+            !runtime.BelongsToAssignment(run)
+            || run.SpecVersion == runtime.Assignment!.RunVersion
+            || (WaitForConfiguration(runtime) is null && version.Stage == VersionStage.Ready)
+            ? LocalStep.Status(InstanceState.Starting, PreviousRunStopping) with
+            {
+                Action = LocalAction.Stop,
+                Run = run.Run,
+            }
             : Update(runtime, run, version, nowMs);
     }
 
     /// <summary>Adds configuration errors and warnings to the status of a healthy run.</summary>
-    private static LocalStep WithConfigurationDetail(InstanceRuntime runtime, LocalStep step) => runtime switch
-    {
-        _ when step is not { State: InstanceState.Healthy, Detail: "" } => step,
-        { ReloadError.Length: > 0 } => step with { Detail = runtime.ReloadError },
-        { Configuration.Error.Length: > 0 } => CannotRestart(step, runtime.Configuration),
-        { LastConfiguration.SpecVersion: > 0 and var renderedVersion, Assignment: { Spec.Files.Count: > 0 } assignment } when renderedVersion != assignment.SpecVersion => step.With(StatusReason.FilesAwaited),
-        { NeedsRestart: true } => step.With(StatusReason.RestartAwaited),
-        { Configuration: { } configuration } => step with { Detail = configuration.Warning, Note = configuration.WarningCode },
-        _ => step,
-    };
+    private static LocalStep WithConfigurationDetail(InstanceRuntime runtime, LocalStep step) =>
+        runtime switch
+        {
+            _ when step is not { State: InstanceState.Healthy, Detail: "" } => step,
+            { ReloadError.Length: > 0 } => step with { Detail = runtime.ReloadError },
+            { Configuration.Error.Length: > 0 } => CannotRestart(step, runtime.Configuration),
+            { LastConfiguration.SpecVersion: > 0 and var renderedVersion, Assignment: { Spec.Files.Count: > 0 } assignment }
+                when renderedVersion != assignment.SpecVersion => step.With(StatusReason.FilesAwaited),
+            { NeedsRestart: true } => step.With(StatusReason.RestartAwaited),
+            { Configuration: { } configuration } => step with
+            {
+                Detail = configuration.Warning,
+                Note = configuration.WarningCode,
+            },
+            _ => step,
+        };
 
-    private static LocalStep CannotRestart(LocalStep step, Configuration configuration) => step with
-    {
-        Detail = $"{StatusReasons.CannotRestart}{configuration.Error}",
-        Note = configuration.ErrorCode == StatusReason.None ? StatusReason.CannotRestart : configuration.ErrorCode,
-    };
+    private static LocalStep CannotRestart(LocalStep step, Configuration configuration) =>
+        step with
+        {
+            Detail = $"{StatusReasons.CannotRestart}{configuration.Error}",
+            Note = configuration.ErrorCode == StatusReason.None ? StatusReason.CannotRestart : configuration.ErrorCode,
+        };
 
     /// <summary>Installs the new version while the old one keeps running.</summary>
     private static LocalStep Update(InstanceRuntime runtime, DriverInstance run, VersionInstallState version, long nowMs)
@@ -174,18 +222,38 @@ public static class LocalDiff
         var target = runtime.Assignment!.RunVersion;
         var installing = WaitForConfiguration(runtime) ?? InstallStep(version, nowMs);
         var running = Running(runtime, run, nowMs);
-        var hasFailedForGood = installing.State == InstanceState.Failed && version is { Stage: VersionStage.Failed, RetryAtMs: null };
+        var hasFailedForGood =
+            installing.State == InstanceState.Failed && version is { Stage: VersionStage.Failed, RetryAtMs: null };
         var note = hasFailedForGood && installing.Note == StatusReason.None ? StatusReason.GivenUp : installing.Note;
-        var detail = installing.State == InstanceState.Failed
-            ? $"version {target} {(hasFailedForGood ? StatusReasons.GivenUp : "cannot be made ready")}, version {run.SpecVersion} goes on: {installing.Detail}"
-            : $"version {target} is being installed{(installing.Detail.Length > 0 ? $": {installing.Detail}" : "")}";
-        return running with { Action = running.Action == LocalAction.Stop ? LocalAction.Stop : installing.Action, Detail = detail, Note = note, WakeAtMs = Earlier(running.WakeAtMs, installing.WakeAtMs) };
+        var detail =
+            installing.State == InstanceState.Failed
+                ? $"version {target} {(hasFailedForGood ? StatusReasons.GivenUp : "cannot be made ready")}, version {run.SpecVersion} goes on: {installing.Detail}"
+                : $"version {target} is being installed{(installing.Detail.Length > 0 ? $": {installing.Detail}" : "")}";
+        return running with
+        {
+            Action = running.Action == LocalAction.Stop ? LocalAction.Stop : installing.Action,
+            Detail = detail,
+            Note = note,
+            WakeAtMs = Earlier(running.WakeAtMs, installing.WakeAtMs),
+        };
     }
 
     /// <summary>A healthy run does not serve until the data of removed users is deleted.</summary>
-    private static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs) => RunStatus(runtime, run, nowMs) is var step && (step.State != InstanceState.Healthy || !runtime.HasRemovedUsers) ? AfterThaw(runtime, run, step, nowMs)
-        : runtime.DeleteFailure is { } failure && nowMs < failure.RetryAtMs ? LocalStep.Status(InstanceState.Unhealthy, $"{StatusReasons.HasRemovedUsers}{failure.Reason}", failure.RetryAtMs) with { Note = StatusReason.RemovedUsersRemain }
-        : LocalStep.Status(InstanceState.Starting, StatusReason.DeletingRemovedUsers).With(runtime.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteRemovedUsers);
+    private static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs) =>
+        RunStatus(runtime, run, nowMs) is var step && (step.State != InstanceState.Healthy || !runtime.HasRemovedUsers)
+            ? AfterThaw(runtime, run, step, nowMs)
+        : runtime.DeleteFailure is { } failure && nowMs < failure.RetryAtMs
+            ? LocalStep.Status(
+                InstanceState.Unhealthy,
+                $"{StatusReasons.HasRemovedUsers}{failure.Reason}",
+                failure.RetryAtMs
+            ) with
+            {
+                Note = StatusReason.RemovedUsersRemain,
+            }
+        : LocalStep
+            .Status(InstanceState.Starting, StatusReason.DeletingRemovedUsers)
+            .With(runtime.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteRemovedUsers);
 
     /// <summary>A run whose checks pass is not reported as healthy while its data may be frozen.</summary>
     private static LocalStep AfterThaw(InstanceRuntime runtime, DriverInstance run, LocalStep step, long nowMs)
@@ -208,13 +276,19 @@ public static class LocalDiff
     {
         if (run.Error.Length > 0 || run.IsStarting)
         {
-            return run.Error.Length > 0 ? LocalStep.Status(InstanceState.Failed, run.Error) : LocalStep.Status(InstanceState.Starting, LastFailure(runtime));
+            return run.Error.Length > 0
+                ? LocalStep.Status(InstanceState.Failed, run.Error)
+                : LocalStep.Status(InstanceState.Starting, LastFailure(runtime));
         }
 
         var policy = runtime.Assignment!.Spec.Restart;
         var stableAt = run.StartedBootMs + CrashHistory.StableAfterMs(policy);
         var health = runtime.Health is { } last && last.Run == run.Run ? last : null;
-        if (runtime.Crashes.IsLoop && health is not { Healthy: false } && (nowMs < stableAt || (runtime.Crashes.NeverHealthy > 0 && health is null)))
+        if (
+            runtime.Crashes.IsLoop
+            && health is not { Healthy: false }
+            && (nowMs < stableAt || (runtime.Crashes.NeverHealthy > 0 && health is null))
+        )
         {
             return LocalStep.Status(InstanceState.CrashLoop, DescribeLastExit(runtime), nowMs < stableAt ? stableAt : null);
         }
@@ -235,37 +309,60 @@ public static class LocalDiff
         }
 
         var settledAt = run.StartedBootMs + SettleMs;
-        return nowMs >= settledAt ? LocalStep.Status(InstanceState.Healthy, "") : LocalStep.Status(InstanceState.Starting, LastFailure(runtime), settledAt);
+        return nowMs >= settledAt
+            ? LocalStep.Status(InstanceState.Healthy, "")
+            : LocalStep.Status(InstanceState.Starting, LastFailure(runtime), settledAt);
     }
 
     /// <summary>
     /// A version that fails verification is reported as unhealthy, so that it gets no traffic. It is not restarted, because the
     /// result would be the same.
     /// </summary>
-    private static LocalStep Verified(InstanceRuntime runtime, DriverInstance run) => runtime switch
-    {
-        { Verified: { } result } when result.Run == run.Run => result.Healthy
-            ? LocalStep.Status(InstanceState.Healthy, StatusReason.Verified)
-            : LocalStep.Status(InstanceState.Unhealthy, $"its version was not verified: {result.Detail}"),
-        { Recorded: { Reason: StatusReason.Verified } recorded } when recorded.SpecVersion == run.SpecVersion => LocalStep.Status(InstanceState.Healthy, StatusReason.Verified),
-        _ => LocalStep.Status(InstanceState.Healthy, "its version is being verified").With(runtime.Verifying == run.Run || runtime.Configuration is null ? LocalAction.None : LocalAction.Verify),
-    };
+    private static LocalStep Verified(InstanceRuntime runtime, DriverInstance run) =>
+        runtime switch
+        {
+            { Verified: { } result } when result.Run == run.Run => result.Healthy
+                ? LocalStep.Status(InstanceState.Healthy, StatusReason.Verified)
+                : LocalStep.Status(InstanceState.Unhealthy, $"its version was not verified: {result.Detail}"),
+            { Recorded: { Reason: StatusReason.Verified } recorded } when recorded.SpecVersion == run.SpecVersion =>
+                LocalStep.Status(InstanceState.Healthy, StatusReason.Verified),
+            _ => LocalStep
+                .Status(InstanceState.Healthy, "its version is being verified")
+                .With(runtime.Verifying == run.Run || runtime.Configuration is null ? LocalAction.None : LocalAction.Verify),
+        };
 
     /// <summary>Reaching the failure threshold of the checks is treated like a crash.</summary>
-    private static LocalStep Checked(RestartPolicy policy, HealthResult health) => health.Healthy
-        ? LocalStep.Status(InstanceState.Healthy, health.Detail) with { Note = health.Note }
-        : LocalStep.Status(InstanceState.Unhealthy, health.Detail) with { Action = policy.Unhealthy ? LocalAction.Stop : LocalAction.None, Run = health.Run };
+    private static LocalStep Checked(RestartPolicy policy, HealthResult health) =>
+        health.Healthy
+            ? LocalStep.Status(InstanceState.Healthy, health.Detail) with
+            {
+                Note = health.Note,
+            }
+            : LocalStep.Status(InstanceState.Unhealthy, health.Detail) with
+            {
+                Action = policy.Unhealthy ? LocalAction.Stop : LocalAction.None,
+                Run = health.Run,
+            };
 
     /// <summary>An adopted run keeps its recorded status until its checks have a result.</summary>
     private static bool KeepsRecordedStatus(InstanceRuntime runtime, DriverInstance run) =>
-        runtime.AdoptedRun == run.Run && runtime.Assignment!.Spec.IsProbed && runtime.Recorded is { State: InstanceState.Healthy or InstanceState.Unhealthy } recorded
-        && recorded.SpecVersion == run.SpecVersion && (recorded.Restart == run.Restart || (recorded.Restart == runtime.Assignment.Restart && runtime.IsUpToDate(run)));
+        runtime.AdoptedRun == run.Run
+        && runtime.Assignment!.Spec.IsProbed
+        && runtime.Recorded is { State: InstanceState.Healthy or InstanceState.Unhealthy } recorded
+        && recorded.SpecVersion == run.SpecVersion
+        && (recorded.Restart == run.Restart || (recorded.Restart == runtime.Assignment.Restart && runtime.IsUpToDate(run)));
 
     /// <summary>
     /// Nothing is running. Waits in this order: missing prerequisites, backoff, lease, a new check of the folder. Then starts the
     /// instance.
     /// </summary>
-    private static LocalStep StepWhenStopped(InstanceRuntime runtime, Assignment assignment, VersionInstallState version, AssignmentStamp stamp, long nowMs)
+    private static LocalStep StepWhenStopped(
+        InstanceRuntime runtime,
+        Assignment assignment,
+        VersionInstallState version,
+        AssignmentStamp stamp,
+        long nowMs
+    )
     {
         if (IsDone(runtime))
         {
@@ -274,7 +371,10 @@ public static class LocalDiff
 
         if (HasExhaustedRetries(runtime, assignment))
         {
-            return LocalStep.Status(InstanceState.GaveUp, runtime.Crashes.Failures > 0 ? DescribeLastExit(runtime) : runtime.Recorded!.Detail);
+            return LocalStep.Status(
+                InstanceState.GaveUp,
+                runtime.Crashes.Failures > 0 ? DescribeLastExit(runtime) : runtime.Recorded!.Detail
+            );
         }
 
         var step = InstallWhileWaiting(runtime, version, nowMs)
@@ -285,64 +385,120 @@ public static class LocalDiff
             ?? WaitForLease(runtime, assignment, stamp, nowMs)
             ?? RoleDiff.BeforeStart(runtime)
             ?? (nowMs >= runtime.Folder.RecheckAtMs ? LocalStep.Wait.With(LocalAction.CreateFolder) : null)
-            ?? (runtime.Crashes.IsLoop ? LocalStep.Status(InstanceState.CrashLoop, DescribeLastExit(runtime)) : LocalStep.Status(InstanceState.Starting, "")).With(LocalAction.Start);
-        return step is { State: not null, Detail: "" } ? step with { Detail = LastFailure(runtime), Note = runtime.StartFailure?.Note ?? StatusReason.None } : step;
+            ?? (
+                runtime.Crashes.IsLoop
+                    ? LocalStep.Status(InstanceState.CrashLoop, DescribeLastExit(runtime))
+                    : LocalStep.Status(InstanceState.Starting, "")
+            ).With(LocalAction.Start);
+        return step is { State: not null, Detail: "" }
+            ? step with
+            {
+                Detail = LastFailure(runtime),
+                Note = runtime.StartFailure?.Note ?? StatusReason.None,
+            }
+            : step;
     }
 
     /// <summary>
     /// Whether a run-once instance has completed. Falls back to the cluster's record if the driver no longer knows the run.
     /// </summary>
-    public static bool IsDone(InstanceRuntime runtime) => runtime.Assignment is { } assignment && RunOnce.AppliesTo(assignment.Spec) && runtime is { IsIdle: true, AwaitsBoot: false }
-        && (runtime.LastEnd is { End.Cause: RunEndCause.Exited } last && runtime.IsUpToDate(last) ? last.End!.ExitCode == 0 : RunOnce.IsDone(assignment, runtime.Recorded));
+    public static bool IsDone(InstanceRuntime runtime) =>
+        runtime.Assignment is { } assignment
+        && RunOnce.AppliesTo(assignment.Spec)
+        && runtime is { IsIdle: true, AwaitsBoot: false }
+        && (
+            runtime.LastEnd is { End.Cause: RunEndCause.Exited } last && runtime.IsUpToDate(last)
+                ? last.End!.ExitCode == 0
+                : RunOnce.IsDone(assignment, runtime.Recorded)
+        );
 
     /// <summary>
     /// Whether a run-once instance has used up its retries. The cluster's record covers failures that this daemon has not seen.
     /// </summary>
-    private static bool HasExhaustedRetries(InstanceRuntime runtime, Assignment assignment) => assignment.Spec.Restart.Retries is { } retries && RunOnce.AppliesTo(assignment.Spec) && runtime is { IsIdle: true, AwaitsBoot: false }
+    private static bool HasExhaustedRetries(InstanceRuntime runtime, Assignment assignment) =>
+        assignment.Spec.Restart.Retries is { } retries
+        && RunOnce.AppliesTo(assignment.Spec)
+        && runtime is { IsIdle: true, AwaitsBoot: false }
         && (runtime.Crashes.Failures > retries || RunOnce.HasFailedPermanently(assignment, runtime.Recorded));
 
     /// <summary>Installs the version while the folder is waiting for free space or for incoming data.</summary>
     private static LocalStep? InstallWhileWaiting(InstanceRuntime runtime, VersionInstallState version, long nowMs) =>
-        runtime.Folder is { Stage: FolderStage.Failed, RecheckAtMs: var recheckAtMs } && nowMs < recheckAtMs && version.Stage is not (VersionStage.Ready or VersionStage.Failed) && WaitForConfiguration(runtime) is null
-            && InstallStep(version, nowMs) is var installing ? installing with { WakeAtMs = Earlier(installing.WakeAtMs, recheckAtMs) } : null;
+        runtime.Folder is { Stage: FolderStage.Failed, RecheckAtMs: var recheckAtMs }
+        && nowMs < recheckAtMs
+        && version.Stage is not (VersionStage.Ready or VersionStage.Failed)
+        && WaitForConfiguration(runtime) is null
+        && InstallStep(version, nowMs) is var installing
+            ? installing with
+            {
+                WakeAtMs = Earlier(installing.WakeAtMs, recheckAtMs),
+            }
+            : null;
 
-    private static LocalStep? WaitForFolder(FolderStatus folder, long nowMs) => folder.Stage switch
-    {
-        FolderStage.Ready => null,
-        FolderStage.Creating => LocalStep.Wait,
-        FolderStage.DataLost when nowMs < folder.RecheckAtMs => LocalStep.Status(InstanceState.DataLost, folder.Reason, folder.RecheckAtMs),
-        FolderStage.Failed when nowMs < folder.RecheckAtMs => LocalStep.Status(InstanceState.Failed, folder.Reason, folder.RecheckAtMs),
-        _ => LocalStep.Wait.With(LocalAction.CreateFolder),
-    };
+    private static LocalStep? WaitForFolder(FolderStatus folder, long nowMs) =>
+        folder.Stage switch
+        {
+            FolderStage.Ready => null,
+            FolderStage.Creating => LocalStep.Wait,
+            FolderStage.DataLost when nowMs < folder.RecheckAtMs => LocalStep.Status(
+                InstanceState.DataLost,
+                folder.Reason,
+                folder.RecheckAtMs
+            ),
+            FolderStage.Failed when nowMs < folder.RecheckAtMs => LocalStep.Status(
+                InstanceState.Failed,
+                folder.Reason,
+                folder.RecheckAtMs
+            ),
+            _ => LocalStep.Wait.With(LocalAction.CreateFolder),
+        };
 
     /// <summary>No wake-up time is needed, because a new configuration arrives as an event.</summary>
-    private static LocalStep? WaitForConfiguration(InstanceRuntime runtime) => runtime.Configuration switch
-    {
-        null => LocalStep.Wait,
-        { Error.Length: > 0 } configuration => LocalStep.Status(InstanceState.Failed, configuration.Error) with { Note = configuration.ErrorCode },
-        _ => null,
-    };
+    private static LocalStep? WaitForConfiguration(InstanceRuntime runtime) =>
+        runtime.Configuration switch
+        {
+            null => LocalStep.Wait,
+            { Error.Length: > 0 } configuration => LocalStep.Status(InstanceState.Failed, configuration.Error) with
+            {
+                Note = configuration.ErrorCode,
+            },
+            _ => null,
+        };
 
-    private static LocalStep? WaitForVersion(VersionInstallState version, long nowMs) => version.Stage == VersionStage.Ready ? null : InstallStep(version, nowMs);
+    private static LocalStep? WaitForVersion(VersionInstallState version, long nowMs) =>
+        version.Stage == VersionStage.Ready ? null : InstallStep(version, nowMs);
 
-    private static LocalStep InstallStep(VersionInstallState version, long nowMs) => version.Stage switch
-    {
-        VersionStage.Checking => LocalStep.Wait,
-        VersionStage.Fetching => LocalStep.Status(InstanceState.Fetching, ""),
-        VersionStage.Preparing => LocalStep.Status(InstanceState.Preparing, ""),
-        VersionStage.Releasing => LocalStep.Status(InstanceState.Preparing, StatusReason.Releasing),
-        VersionStage.Failed when version.RetryAtMs is not { } retryAt || nowMs < retryAt => LocalStep.Status(InstanceState.Failed, version.Reason, version.RetryAtMs),
-        _ => LocalStep.Wait.With(LocalAction.InstallVersion),
-    };
+    private static LocalStep InstallStep(VersionInstallState version, long nowMs) =>
+        version.Stage switch
+        {
+            VersionStage.Checking => LocalStep.Wait,
+            VersionStage.Fetching => LocalStep.Status(InstanceState.Fetching, ""),
+            VersionStage.Preparing => LocalStep.Status(InstanceState.Preparing, ""),
+            VersionStage.Releasing => LocalStep.Status(InstanceState.Preparing, StatusReason.Releasing),
+            VersionStage.Failed when version.RetryAtMs is not { } retryAt || nowMs < retryAt => LocalStep.Status(
+                InstanceState.Failed,
+                version.Reason,
+                version.RetryAtMs
+            ),
+            _ => LocalStep.Wait.With(LocalAction.InstallVersion),
+        };
 
     private static LocalStep? WaitForBackoff(InstanceRuntime runtime, long nowMs)
     {
         if (nowMs < runtime.Crashes.NextAtMs)
         {
-            return LocalStep.Status(runtime.Crashes.IsLoop ? InstanceState.CrashLoop : InstanceState.Backoff, DescribeLastExit(runtime), runtime.Crashes.NextAtMs);
+            return LocalStep.Status(
+                runtime.Crashes.IsLoop ? InstanceState.CrashLoop : InstanceState.Backoff,
+                DescribeLastExit(runtime),
+                runtime.Crashes.NextAtMs
+            );
         }
 
-        return runtime.StartFailure is { } failure && nowMs < failure.RetryAtMs ? LocalStep.Status(InstanceState.Failed, failure.Reason, failure.RetryAtMs) with { Note = failure.Note } : null;
+        return runtime.StartFailure is { } failure && nowMs < failure.RetryAtMs
+            ? LocalStep.Status(InstanceState.Failed, failure.Reason, failure.RetryAtMs) with
+            {
+                Note = failure.Note,
+            }
+            : null;
     }
 
     /// <summary>Returns a waiting step if a leased instance cannot start or become the primary yet, and otherwise null.</summary>
@@ -350,7 +506,11 @@ public static class LocalDiff
     {
         if (assignment.IsLeased && runtime.PreviousLease is { } previous && nowMs < previous.EndBootMs)
         {
-            return LocalStep.Status(InstanceState.Pending, "waits for the expiry of the lease that this node held before it lost its data", previous.EndBootMs);
+            return LocalStep.Status(
+                InstanceState.Pending,
+                "waits for the expiry of the lease that this node held before it lost its data",
+                previous.EndBootMs
+            );
         }
 
         if (!assignment.IsLeased || runtime.Lease?.IsFreshFor(stamp, nowMs) == true)
@@ -359,7 +519,10 @@ public static class LocalDiff
         }
 
         return runtime.LastEnd is { End.Cause: RunEndCause.Fenced } last && runtime.BelongsToAssignment(last)
-            ? LocalStep.Status(InstanceState.Fenced, "its lease expired and it was killed; it starts again when the leader grants a new one")
+            ? LocalStep.Status(
+                InstanceState.Fenced,
+                "its lease expired and it was killed; it starts again when the leader grants a new one"
+            )
             : LocalStep.Status(InstanceState.Pending, "waits for the leader to grant its lease");
     }
 
@@ -367,12 +530,14 @@ public static class LocalDiff
     /// Describes the previous failure, so that the status of a restarting instance shows why it restarts. Empty if there was
     /// none.
     /// </summary>
-    private static string LastFailure(InstanceRuntime runtime) => runtime switch
-    {
-        { StartFailure: { } failure } => $"the last start failed: {failure.Reason}",
-        { Crashes.RecentCrashes: [.., var crashedAt], LastEnd.End.EndedBootMs: var endedAt } when crashedAt == endedAt => $"the last run failed: {DescribeLastExit(runtime)}",
-        _ => "",
-    };
+    private static string LastFailure(InstanceRuntime runtime) =>
+        runtime switch
+        {
+            { StartFailure: { } failure } => $"the last start failed: {failure.Reason}",
+            { Crashes.RecentCrashes: [.., var crashedAt], LastEnd.End.EndedBootMs: var endedAt } when crashedAt == endedAt =>
+                $"the last run failed: {DescribeLastExit(runtime)}",
+            _ => "",
+        };
 
     /// <summary>The check error is not repeated if the last run failed with the same error.</summary>
     private static string ChecksAwaited(InstanceRuntime runtime)
@@ -386,7 +551,10 @@ public static class LocalDiff
     /// <summary>Describes how the last run exited. The text is the same for each crash of the same kind, so that a crash loop is reported once.</summary>
     public static string DescribeLastExit(InstanceRuntime runtime)
     {
-        if (runtime is { StoppedUnhealthy: { } unhealthy, LastEnd: { End.Cause: RunEndCause.Stopped } last } && unhealthy.Run == last.Run)
+        if (
+            runtime is { StoppedUnhealthy: { } unhealthy, LastEnd: { End.Cause: RunEndCause.Stopped } last }
+            && unhealthy.Run == last.Run
+        )
         {
             return $"its checks failed, so it was stopped: {unhealthy.Detail}";
         }

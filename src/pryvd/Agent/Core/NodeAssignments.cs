@@ -18,10 +18,17 @@ public sealed record NodeAssignments(
     bool IsNodeKnown,
     ImmutableSortedDictionary<InstanceId, Assignment> Mine,
     ImmutableSortedDictionary<InstanceId, InstanceStatus> Recorded,
-    long MaxLeaseMs)
+    long MaxLeaseMs
+)
 {
     public static readonly NodeAssignments None = new(
-        default, LogIndex.Zero, false, ImmutableSortedDictionary<InstanceId, Assignment>.Empty, ImmutableSortedDictionary<InstanceId, InstanceStatus>.Empty, 0);
+        default,
+        LogIndex.Zero,
+        false,
+        ImmutableSortedDictionary<InstanceId, Assignment>.Empty,
+        ImmutableSortedDictionary<InstanceId, InstanceStatus>.Empty,
+        0
+    );
 
     /// <summary>Whether the cluster records the code of a status, which it does from command set 5 on.</summary>
     public bool RecordsNotes { get; init; }
@@ -32,23 +39,52 @@ public sealed record NodeAssignments(
     public static NodeAssignments FromState(ClusterState state, NodeId self, Epoch epoch, LogIndex applied)
     {
         var mine = state.Running.Assignments.On(self).SelectMany(ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a);
-        var recorded = mine.Values.Where(a => !a.IsRelease).Select(a => (a.Instance, Status: state.Running.StatusOf(a.Parent ?? a))).Where(item => item.Status is not null).ToImmutableSortedDictionary(item => item.Instance, item => PartAggregator.StatusOfPart(item.Status!, mine[item.Instance]));
-        var maxLease = HealthTiming.WaitFor(HealthTiming.From(state).MaxLease + TimeSpan.FromMilliseconds(state.Running.Graces.GetValueOrDefault(self)));
-        return new NodeAssignments(epoch, applied, state.Nodes.Find(self) is { IsRemoved: false }, mine, recorded, (long)maxLease.TotalMilliseconds)
+        var recorded = mine
+            .Values.Where(a => !a.IsRelease)
+            .Select(a => (a.Instance, Status: state.Running.StatusOf(a.Parent ?? a)))
+            .Where(item => item.Status is not null)
+            .ToImmutableSortedDictionary(
+                item => item.Instance,
+                item => PartAggregator.StatusOfPart(item.Status!, mine[item.Instance])
+            );
+        var maxLease = HealthTiming.WaitFor(
+            HealthTiming.From(state).MaxLease + TimeSpan.FromMilliseconds(state.Running.Graces.GetValueOrDefault(self))
+        );
+        return new NodeAssignments(
+            epoch,
+            applied,
+            state.Nodes.Find(self) is { IsRemoved: false },
+            mine,
+            recorded,
+            (long)maxLease.TotalMilliseconds
+        )
         {
             RecordsNotes = state.Cluster?.ClusterVersion >= Commands.CommandVersions.Fifth,
         };
     }
 
     /// <summary>Expands an instance's assignment into one per part, plus one for the release hook.</summary>
-    public static IEnumerable<Assignment> ProgramsOf(Assignment assignment) => ReleaseAssignment.For(assignment) is { } release ? PartAssignments.For(assignment).Append(release) : PartAssignments.For(assignment);
+    public static IEnumerable<Assignment> ProgramsOf(Assignment assignment) =>
+        ReleaseAssignment.For(assignment) is { } release
+            ? PartAssignments.For(assignment).Append(release)
+            : PartAssignments.For(assignment);
 
     /// <summary>The empty assignments of a node that was removed from the cluster. They override its local state.</summary>
-    public static NodeAssignments ForRemovedNode(Epoch epoch, LogIndex applied) => None with { Epoch = epoch, Applied = applied, IsNodeKnown = true };
+    public static NodeAssignments ForRemovedNode(Epoch epoch, LogIndex applied) =>
+        None with
+        {
+            Epoch = epoch,
+            Applied = applied,
+            IsNodeKnown = true,
+        };
 
     /// <summary>Whether both have the same assignments and recorded statuses. Other changes of the state are ignored.</summary>
     public bool IsEquivalentTo(NodeAssignments other) =>
-        Epoch == other.Epoch && IsNodeKnown == other.IsNodeKnown && Unverified.SetEquals(other.Unverified)
-        && Mine.Count == other.Mine.Count && Mine.Values.Zip(other.Mine.Values).All(pair => ReferenceEquals(pair.First, pair.Second))
-        && Recorded.Count == other.Recorded.Count && Recorded.Values.Zip(other.Recorded.Values).All(pair => pair.First == pair.Second);
+        Epoch == other.Epoch
+        && IsNodeKnown == other.IsNodeKnown
+        && Unverified.SetEquals(other.Unverified)
+        && Mine.Count == other.Mine.Count
+        && Mine.Values.Zip(other.Mine.Values).All(pair => ReferenceEquals(pair.First, pair.Second))
+        && Recorded.Count == other.Recorded.Count
+        && Recorded.Values.Zip(other.Recorded.Values).All(pair => pair.First == pair.Second);
 }

@@ -16,8 +16,19 @@ internal static class PartAggregator
     /// <summary>States in ascending order of severity.</summary>
     private static readonly InstanceState[] _bySeverity =
     [
-        InstanceState.Stopped, InstanceState.Healthy, InstanceState.Pending, InstanceState.Starting, InstanceState.Preparing, InstanceState.Fetching, InstanceState.Backoff,
-        InstanceState.Unhealthy, InstanceState.Failed, InstanceState.GaveUp, InstanceState.CrashLoop, InstanceState.Fenced, InstanceState.DataLost,
+        InstanceState.Stopped,
+        InstanceState.Healthy,
+        InstanceState.Pending,
+        InstanceState.Starting,
+        InstanceState.Preparing,
+        InstanceState.Fetching,
+        InstanceState.Backoff,
+        InstanceState.Unhealthy,
+        InstanceState.Failed,
+        InstanceState.GaveUp,
+        InstanceState.CrashLoop,
+        InstanceState.Fenced,
+        InstanceState.DataLost,
     ];
 
     /// <summary>Returns one combined entry per instance.</summary>
@@ -58,10 +69,17 @@ internal static class PartAggregator
             return status;
         }
 
-        var detail = status.State == InstanceState.Healthy || status.Reason == StatusReason.Done ? status.Detail : DetailOf(assignment, status.Detail);
+        var detail =
+            status.State == InstanceState.Healthy || status.Reason == StatusReason.Done
+                ? status.Detail
+                : DetailOf(assignment, status.Detail);
         return status with
         {
-            State = status.State == InstanceState.GaveUp && (detail.Length == 0 || detail.StartsWith(WaitingPrefix, StringComparison.Ordinal)) ? InstanceState.Starting : status.State,
+            State =
+                status.State == InstanceState.GaveUp
+                && (detail.Length == 0 || detail.StartsWith(WaitingPrefix, StringComparison.Ordinal))
+                    ? InstanceState.Starting
+                    : status.State,
             Detail = detail,
             ReportedNote = detail == status.Detail ? status.ReportedNote : StatusReason.None,
             SpecVersion = status.SpecVersion == parent.RunVersion ? assignment.RunVersion : status.SpecVersion,
@@ -76,45 +94,65 @@ internal static class PartAggregator
     {
         var own = $"{part.Instance.Part}: ";
         var rest = all.Split(Separator).SkipWhile(clause => !clause.StartsWith(own, StringComparison.Ordinal)).ToList();
-        return rest.Count == 0 ? "" : string.Join(Separator, rest.TakeWhile((clause, at) => at == 0 || !BeginsPart(clause)))[own.Length..];
+        return rest.Count == 0
+            ? ""
+            : string.Join(Separator, rest.TakeWhile((clause, at) => at == 0 || !BeginsPart(clause)))[own.Length..];
 
-        bool BeginsPart(string clause) => PartAssignments.For(part.Parent!).Any(other =>
-            clause.StartsWith($"{other.Instance.Part}: ", StringComparison.Ordinal) || clause.StartsWith($"{other.Instance.Part} is ", StringComparison.Ordinal));
+        bool BeginsPart(string clause) =>
+            PartAssignments
+                .For(part.Parent!)
+                .Any(other =>
+                    clause.StartsWith($"{other.Instance.Part}: ", StringComparison.Ordinal)
+                    || clause.StartsWith($"{other.Instance.Part} is ", StringComparison.Ordinal)
+                );
     }
 
     /// <summary>Returns null if the instance is no longer assigned to this node.</summary>
     private static InstanceRuntime? AggregateInstance(List<InstanceRuntime> group)
     {
-        var (assigned, leftover) = (group.FindAll(runtime => runtime.Assignment is { IsRelease: false }), group.FindAll(runtime => runtime is { Assignment: null or { IsRelease: true }, IsIdle: false }));
+        var (assigned, leftover) = (
+            group.FindAll(runtime => runtime.Assignment is { IsRelease: false }),
+            group.FindAll(runtime => runtime is { Assignment: null or { IsRelease: true }, IsIdle: false })
+        );
         if (assigned.Count == 0)
         {
             return null;
         }
 
         var parent = assigned[0].Assignment!.Parent is null ? assigned[0] : Combine(assigned);
-        return leftover.Count == 0 ? parent : parent with
-        {
-            // A leftover run may still write, so no other node may take over the instance or its data until that run has exited
-            // (invariant 7).
-            Alive = [.. parent.Alive, .. leftover.SelectMany(runtime => runtime.Alive)],
-            Starting = parent.Starting ?? leftover.Select(runtime => runtime.Starting).FirstOrDefault(run => run is not null),
-            RequestedLeaseEndMs = Math.Max(parent.RequestedLeaseEndMs, leftover.Max(runtime => runtime.RequestedLeaseEndMs)),
-            Status = parent.Status is { State: InstanceState.Stopped } status ? status with { State = InstanceState.Starting, Detail = LocalDiff.PreviousRunStopping, Note = StatusReason.None } : parent.Status,
-        };
+        return leftover.Count == 0
+            ? parent
+            : parent with
+            {
+                // A leftover run may still write, so no other node may take over the instance or its data until that run has exited
+                // (invariant 7).
+                Alive = [.. parent.Alive, .. leftover.SelectMany(runtime => runtime.Alive)],
+                Starting = parent.Starting ?? leftover.Select(runtime => runtime.Starting).FirstOrDefault(run => run is not null),
+                RequestedLeaseEndMs = Math.Max(parent.RequestedLeaseEndMs, leftover.Max(runtime => runtime.RequestedLeaseEndMs)),
+                Status = parent.Status is { State: InstanceState.Stopped } status
+                    ? status with
+                    {
+                        State = InstanceState.Starting,
+                        Detail = LocalDiff.PreviousRunStopping,
+                        Note = StatusReason.None,
+                    }
+                    : parent.Status,
+            };
     }
 
-    private static InstanceRuntime Combine(List<InstanceRuntime> parts) => parts[0] with
-    {
-        Instance = parts[0].Instance.Parent,
-        Assignment = parts[0].Assignment!.Parent,
-        Recorded = parts[0].Recorded?.Parent ?? parts[0].Recorded,
-        Alive = [.. parts.SelectMany(part => part.Alive)],
-        Starting = parts.Select(part => part.Starting).FirstOrDefault(run => run is not null),
-        PreviousLease = parts.Select(part => part.PreviousLease).OfType<InheritedLease>().MaxBy(lease => lease.EndBootMs),
-        RequestedLeaseEndMs = parts.Max(part => part.RequestedLeaseEndMs),
-        Position = parts.Select(part => part.Position).OfType<ReplicaPosition>().FirstOrDefault(),
-        Status = parts.TrueForAll(part => part.Status is not null) ? StatusOf(parts) : null,
-    };
+    private static InstanceRuntime Combine(List<InstanceRuntime> parts) =>
+        parts[0] with
+        {
+            Instance = parts[0].Instance.Parent,
+            Assignment = parts[0].Assignment!.Parent,
+            Recorded = parts[0].Recorded?.Parent ?? parts[0].Recorded,
+            Alive = [.. parts.SelectMany(part => part.Alive)],
+            Starting = parts.Select(part => part.Starting).FirstOrDefault(run => run is not null),
+            PreviousLease = parts.Select(part => part.PreviousLease).OfType<InheritedLease>().MaxBy(lease => lease.EndBootMs),
+            RequestedLeaseEndMs = parts.Max(part => part.RequestedLeaseEndMs),
+            Position = parts.Select(part => part.Position).OfType<ReplicaPosition>().FirstOrDefault(),
+            Status = parts.TrueForAll(part => part.Status is not null) ? StatusOf(parts) : null,
+        };
 
     /// <summary>The instance takes the state of its worst part. The detail lists the parts that are not healthy.</summary>
     private static LocalStatus StatusOf(List<InstanceRuntime> parts)
@@ -123,29 +161,45 @@ internal static class PartAggregator
         var counted = parts.FindAll(part => part.Status!.Note != StatusReason.Done);
         var isDone = counted.Count == 0;
         counted = isDone ? parts : counted;
-        var running = counted.Exists(part => part.Status!.State != InstanceState.Stopped) ? counted.FindAll(part => part.Status!.State != InstanceState.Stopped) : counted;
+        var running = counted.Exists(part => part.Status!.State != InstanceState.Stopped)
+            ? counted.FindAll(part => part.Status!.State != InstanceState.Stopped)
+            : counted;
         var worst = running.MaxBy(part => Array.IndexOf(_bySeverity, part.Status!.State))!.Status!;
         return worst with
         {
-            SpecVersion = parts.Where(part => part.Status!.SpecVersion != part.Assignment!.RunVersion).Select(part => part.Status!.SpecVersion).DefaultIfEmpty(parts[0].Assignment!.Parent!.RunVersion).Min(),
+            SpecVersion = parts
+                .Where(part => part.Status!.SpecVersion != part.Assignment!.RunVersion)
+                .Select(part => part.Status!.SpecVersion)
+                .DefaultIfEmpty(parts[0].Assignment!.Parent!.RunVersion)
+                .Min(),
             Restart = parts.Min(part => part.Status!.Restart),
             HomeMade = parts.Exists(part => part.Status!.HomeMade),
             Note = isDone ? StatusReason.Done : NoteOf([.. running.Select(part => part.Status!)]),
-                    Detail = isDone ? StatusReason.Done.Sentence() : CombineDetails(worst.State, running),
-                };
-            }
+            Detail = isDone ? StatusReason.Done.Sentence() : CombineDetails(worst.State, running),
+        };
+    }
 
-            private static string CombineDetails(InstanceState worst, List<InstanceRuntime> running) => worst == InstanceState.Healthy
-                ? running.Select(part => part.Status!.Detail).FirstOrDefault(detail => detail.Length > 0) ?? ""
-                : Model.Clip.To(string.Join(Separator, running.Where(part => part.Status!.State != InstanceState.Healthy).Select(DescribePart)), LocalStatus.MaxDetail);
+    private static string CombineDetails(InstanceState worst, List<InstanceRuntime> running) =>
+        worst == InstanceState.Healthy
+            ? running.Select(part => part.Status!.Detail).FirstOrDefault(detail => detail.Length > 0) ?? ""
+            : Model.Clip.To(
+                string.Join(Separator, running.Where(part => part.Status!.State != InstanceState.Healthy).Select(DescribePart)),
+                LocalStatus.MaxDetail
+            );
 
     /// <summary>Returns the note of the first part that the instance's detail mentions.</summary>
     private static StatusReason NoteOf(List<LocalStatus> parts)
     {
         var unhealthy = parts.FindAll(part => part.State != InstanceState.Healthy);
-        var noted = unhealthy.Count == 0 ? parts.Find(part => part.Detail.Length > 0) : unhealthy.Find(part => part.Note != StatusReason.None);
+        var noted =
+            unhealthy.Count == 0
+                ? parts.Find(part => part.Detail.Length > 0)
+                : unhealthy.Find(part => part.Note != StatusReason.None);
         return noted?.Note ?? StatusReason.None;
     }
 
-    private static string DescribePart(InstanceRuntime part) => part.Status! is { Detail.Length: > 0 } status ? $"{part.Instance.Part}: {status.Detail}" : $"{part.Instance.Part} is {part.Status!.State.Word().Replace('_', ' ')}";
+    private static string DescribePart(InstanceRuntime part) =>
+        part.Status! is { Detail.Length: > 0 } status
+            ? $"{part.Instance.Part}: {status.Detail}"
+            : $"{part.Instance.Part} is {part.Status!.State.Word().Replace('_', ' ')}";
 }

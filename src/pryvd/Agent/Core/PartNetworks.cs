@@ -18,39 +18,73 @@ internal static class PartNetworks
     public static bool IsIsolated(Assignment assignment) => assignment.Parent is not null && IsIsolated(assignment.Spec);
 
     /// <summary>Returns null if the part uses the node's network.</summary>
-    public static ContainerNetwork? For(Assignment assignment, AgentSelf self) => !IsIsolated(assignment) ? null : new ContainerNetwork(
-        assignment.Spec.Network,
-        [.. assignment.Parent!.Spec.PartProcesses.Where(program => IsIsolated(program.Part) && program.Part.Network.Length == 0).Select(program => program.Name), .. assignment.IsRelease ? [assignment.Instance.Part] : Array.Empty<string>()],
-        [.. assignment.Parent.Spec.Parts.Where(part => !IsIsolated(part)).Select(part => part.Name)],
-        [
-            .. assignment.Spec.Ports.Where(port => port.Inside is not null && OwnerOf(assignment, port) == assignment.Instance.Part)
-                .SelectMany(port => HostsOf(port, self).Select(host => new PublishedPort(assignment.Ports[port.Name], port.Inside!.Value, host, port.Protocol))),
-        ])
-    {
-        Node = NodeOf(self),
-        Names = assignment.Parent.Spec.Parts.SelectMany(part => part.Names.Distinct(StringComparer.Ordinal).Select(name => KeyValuePair.Create(name, part.Name))).ToDictionary(),
-        Addresses = assignment.Parent.Spec.Parts.Where(part => part.Address.Length > 0).ToDictionary(part => part.Name, part => PartAddress.Parse(part.Address)!.Address),
-        Range = assignment.Parent.Spec.Parts.FirstOrDefault(part => part.Address.Length > 0) is { } one ? PartAddress.Parse(one.Address)!.Network : "",
-    };
+    public static ContainerNetwork? For(Assignment assignment, AgentSelf self) =>
+        !IsIsolated(assignment)
+            ? null
+            : new ContainerNetwork(
+                assignment.Spec.Network,
+                [
+                    .. assignment
+                        .Parent!.Spec.PartProcesses.Where(program => IsIsolated(program.Part) && program.Part.Network.Length == 0)
+                        .Select(program => program.Name),
+                    .. assignment.IsRelease ? [assignment.Instance.Part] : Array.Empty<string>(),
+                ],
+                [.. assignment.Parent.Spec.Parts.Where(part => !IsIsolated(part)).Select(part => part.Name)],
+                [
+                    .. assignment
+                        .Spec.Ports.Where(port =>
+                            port.Inside is not null && OwnerOf(assignment, port) == assignment.Instance.Part
+                        )
+                        .SelectMany(port =>
+                            HostsOf(port, self)
+                                .Select(host => new PublishedPort(
+                                    assignment.Ports[port.Name],
+                                    port.Inside!.Value,
+                                    host,
+                                    port.Protocol
+                                ))
+                        ),
+                ]
+            )
+            {
+                Node = NodeOf(self),
+                Names = assignment
+                    .Parent.Spec.Parts.SelectMany(part =>
+                        part.Names.Distinct(StringComparer.Ordinal).Select(name => KeyValuePair.Create(name, part.Name))
+                    )
+                    .ToDictionary(),
+                Addresses = assignment
+                    .Parent.Spec.Parts.Where(part => part.Address.Length > 0)
+                    .ToDictionary(part => part.Name, part => PartAddress.Parse(part.Address)!.Address),
+                Range = assignment.Parent.Spec.Parts.FirstOrDefault(part => part.Address.Length > 0) is { } one
+                    ? PartAddress.Parse(one.Address)!.Network
+                    : "",
+            };
 
     /// <summary>
     /// Returns the port number that a part uses for a port of its instance: the container port in an isolated network, and
     /// otherwise the host port.
     /// </summary>
     public static int PortFor(Assignment assignment, string name, int number) =>
-        IsIsolated(assignment) && assignment.Spec.Ports.FirstOrDefault(port => port.Name == name)?.Inside is { } inside ? inside : number;
+        IsIsolated(assignment) && assignment.Spec.Ports.FirstOrDefault(port => port.Name == name)?.Inside is { } inside
+            ? inside
+            : number;
 
     private static bool IsIsolated(ComponentSpec part) => part is { Image: not null, Network: not PartNetwork.Node };
 
     /// <summary>A port is published by the part that owns the network.</summary>
     private static string OwnerOf(Assignment assignment, PortSpec port) =>
-        assignment.Parent!.Spec.Parts.First(part => part.Name == port.Part) is { Network: { Length: > 0 } other } ? other : port.Part;
+        assignment.Parent!.Spec.Parts.First(part => part.Name == port.Part) is { Network: { Length: > 0 } other }
+            ? other
+            : port.Part;
 
     /// <summary>
     /// Parts on the host listen on PRYVD_BIND. Containers can reach that address unless it is a loopback or IPv6 address.
     /// </summary>
     private static string NodeOf(AgentSelf self) =>
-        self.Bind.StartsWith(LoopbackPrefix, StringComparison.Ordinal) || self.Bind.Contains(':', StringComparison.Ordinal) ? "" : self.Bind;
+        self.Bind.StartsWith(LoopbackPrefix, StringComparison.Ordinal) || self.Bind.Contains(':', StringComparison.Ordinal)
+            ? ""
+            : self.Bind;
 
     /// <summary>The nodes of a development cluster share one machine, each with its own loopback address.</summary>
     private static string[] HostsOf(PortSpec port, AgentSelf self)

@@ -29,35 +29,51 @@ public sealed class Redactor
 
     private Redactor(Func<IEnumerable<KeyValuePair<string, string>>> written)
     {
-        _replacements = new(() => new OrderedDictionary<string, string>(written().Where(item => item.Key.Trim().Length >= MinValueLength && item.Key != item.Value).OrderByDescending(item => item.Key.Length), StringComparer.Ordinal));
+        _replacements = new(() =>
+            new OrderedDictionary<string, string>(
+                written()
+                    .Where(item => item.Key.Trim().Length >= MinValueLength && item.Key != item.Value)
+                    .OrderByDescending(item => item.Key.Length),
+                StringComparer.Ordinal
+            )
+        );
         _values = new(() => SearchValues.Create([.. _replacements.Value.Keys], StringComparison.Ordinal));
     }
 
     /// <summary>Creates a redactor for a component.</summary>
     /// <param name="environment">The environment used to interpolate the spec.</param>
     /// <param name="configuration">The variables and secrets used to interpolate the spec.</param>
-    public static Redactor Create(ComponentSpec spec, IReadOnlyDictionary<string, string> environment, Configuration configuration) => new(() =>
-    {
-        var written = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (json, name) in configuration.Secrets)
+    public static Redactor Create(
+        ComponentSpec spec,
+        IReadOnlyDictionary<string, string> environment,
+        Configuration configuration
+    ) =>
+        new(() =>
         {
-            Fragments(json).ToList().ForEach(fragment => written[fragment] = $"${{{name}}}");
-        }
+            var written = new Dictionary<string, string>(StringComparer.Ordinal);
+            foreach (var (json, name) in configuration.Secrets)
+            {
+                Fragments(json).ToList().ForEach(fragment => written[fragment] = $"${{{name}}}");
+            }
 
-        foreach (var text in ClusterVariables.ExpandableStrings(spec).Where(text => Placeholders.NamesIn(text).Any(name => IsVariable(name, spec))))
-        {
-            written[StartRequestBuilder.Interpolate(text, environment, configuration.Values)] = text;
-        }
+            foreach (
+                var text in ClusterVariables
+                    .ExpandableStrings(spec)
+                    .Where(text => Placeholders.NamesIn(text).Any(name => IsVariable(name, spec)))
+            )
+            {
+                written[StartRequestBuilder.Interpolate(text, environment, configuration.Values)] = text;
+            }
 
-        return written;
-    });
+            return written;
+        });
 
     /// <summary>Returns the redacted message. Truncate only afterwards, so that no part of a value remains.</summary>
     public string Redact(string message)
     {
         var builder = new StringBuilder();
         var done = 0;
-        for (int at; (at = message.AsSpan(done).IndexOfAny(_values.Value)) >= 0;)
+        for (int at; (at = message.AsSpan(done).IndexOfAny(_values.Value)) >= 0; )
         {
             var start = done + at;
             var found = _replacements.Value.First(item => message.AsSpan(start).StartsWith(item.Key, StringComparison.Ordinal));
@@ -86,7 +102,8 @@ public sealed class Redactor
         return message;
     }
 
-    private static bool IsVariable(string name, ComponentSpec spec) => ClusterVariables.IsName(name)
+    private static bool IsVariable(string name, ComponentSpec spec) =>
+        ClusterVariables.IsName(name)
         || (spec.Environment.TryGetValue(name, out var value) && Placeholders.NamesIn(value).Any(ClusterVariables.IsName));
 
     /// <summary>Splits a secret into fragments, because a program may quote one line of a key or one value of a map.</summary>
@@ -94,15 +111,25 @@ public sealed class Redactor
     {
         using var document = JsonDocument.Parse(json);
         List<string> values = [ExtraVar.Unquote(json), .. ScalarValues(document.RootElement)];
-        return [.. values.Concat(values.SelectMany(text => text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))).Distinct(StringComparer.Ordinal)];
+        return
+        [
+            .. values
+                .Concat(
+                    values.SelectMany(text =>
+                        text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                    )
+                )
+                .Distinct(StringComparer.Ordinal),
+        ];
     }
 
-    private static IEnumerable<string> ScalarValues(JsonElement value) => value.ValueKind switch
-    {
-        JsonValueKind.Object => value.EnumerateObject().SelectMany(item => ScalarValues(item.Value)),
-        JsonValueKind.Array => value.EnumerateArray().SelectMany(ScalarValues),
-        JsonValueKind.String => [value.GetString()!],
-        JsonValueKind.Number => [value.GetRawText()],
-        _ => [],
-    };
+    private static IEnumerable<string> ScalarValues(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Object => value.EnumerateObject().SelectMany(item => ScalarValues(item.Value)),
+            JsonValueKind.Array => value.EnumerateArray().SelectMany(ScalarValues),
+            JsonValueKind.String => [value.GetString()!],
+            JsonValueKind.Number => [value.GetRawText()],
+            _ => [],
+        };
 }

@@ -12,7 +12,16 @@ namespace Pryvd.Agent.Core;
 /// <param name="SentAtMs">When the last report was sent, on CLOCK_BOOTTIME. Leases are counted from this time.</param>
 /// <param name="NextAtMs">When the next report is due.</param>
 /// <param name="IntervalMs">The interval that the leader last specified.</param>
-public sealed record ReportSchedule(long Sequence, bool IsInFlight, long SentAtMs, long NextAtMs, int IntervalMs, bool IsUrgent, bool IsStopping, bool IsMachineShuttingDown = false)
+public sealed record ReportSchedule(
+    long Sequence,
+    bool IsInFlight,
+    long SentAtMs,
+    long NextAtMs,
+    int IntervalMs,
+    bool IsUrgent,
+    bool IsStopping,
+    bool IsMachineShuttingDown = false
+)
 {
     public static readonly ReportSchedule New = new(0, false, 0, 0, 1_000, true, false);
 
@@ -50,38 +59,60 @@ public sealed record ReportSchedule(long Sequence, bool IsInFlight, long SentAtM
         }
     }
 
-    public ReportSchedule Sent(long nowMs) => this with
-    {
-        Sequence = Sequence + 1, IsInFlight = true, SentAtMs = nowMs, NextAtMs = nowMs + IntervalMs, IsUrgent = false,
-    };
+    public ReportSchedule Sent(long nowMs) =>
+        this with
+        {
+            Sequence = Sequence + 1,
+            IsInFlight = true,
+            SentAtMs = nowMs,
+            NextAtMs = nowMs + IntervalMs,
+            IsUrgent = false,
+        };
 
     /// <summary>Applies the leader's reply.</summary>
     /// <param name="intervalMs">Time until the next report, as specified by the leader.</param>
     /// <param name="leaderHomesHash">Hash of the leader's list of this node's homes. A new leader has none and cannot plan without it,
     /// so the next report is sent immediately.</param>
-    public ReportSchedule Answered(int intervalMs, long leaderHomesHash) => this with
-    {
-        IsInFlight = false,
-        IsUrgent = IsUrgent || (LeaderHomesHash != 0 && leaderHomesHash == 0),
-        LeaderHomesHash = leaderHomesHash,
-        IntervalMs = intervalMs <= 0 ? IntervalMs : Math.Clamp(intervalMs, MinIntervalMs, MaxIntervalMs),
-        NextAtMs = SentAtMs + (intervalMs <= 0 ? IntervalMs : Math.Clamp(intervalMs, MinIntervalMs, MaxIntervalMs)),
-    };
+    public ReportSchedule Answered(int intervalMs, long leaderHomesHash) =>
+        this with
+        {
+            IsInFlight = false,
+            IsUrgent = IsUrgent || (LeaderHomesHash != 0 && leaderHomesHash == 0),
+            LeaderHomesHash = leaderHomesHash,
+            IntervalMs = intervalMs <= 0 ? IntervalMs : Math.Clamp(intervalMs, MinIntervalMs, MaxIntervalMs),
+            NextAtMs = SentAtMs + (intervalMs <= 0 ? IntervalMs : Math.Clamp(intervalMs, MinIntervalMs, MaxIntervalMs)),
+        };
 
     /// <param name="nowMs">CLOCK_BOOTTIME.</param>
-    public ReportSchedule Failed(long nowMs) => this with { IsInFlight = false, NextAtMs = nowMs + Math.Min(IntervalMs, MinTimeoutMs) };
+    public ReportSchedule Failed(long nowMs) =>
+        this with
+        {
+            IsInFlight = false,
+            NextAtMs = nowMs + Math.Min(IntervalMs, MinTimeoutMs),
+        };
 
     /// <summary>Builds the report from the current state.</summary>
     /// <param name="applied">Log index of the accepted assignments.</param>
     /// <param name="isListed">Whether the runs have been listed, so that lease expiries can be reported.</param>
-    public AgentReport Message(AgentSelf self, NodeMeasure measure, NodeAssignments orders, bool isListed, IEnumerable<InstanceRuntime> all)
+    public AgentReport Message(
+        AgentSelf self,
+        NodeMeasure measure,
+        NodeAssignments orders,
+        bool isListed,
+        IEnumerable<InstanceRuntime> all
+    )
     {
         var report = new AgentReport
         {
             NodeId = self.Node.Value,
             RunId = self.RunId,
             Sequence = Sequence,
-            Capacity = new Capacity { CpuMillis = measure.CpuMillis, MemoryMb = measure.MemoryMb, DiskFreeMb = measure.DiskFreeMb },
+            Capacity = new Capacity
+            {
+                CpuMillis = measure.CpuMillis,
+                MemoryMb = measure.MemoryMb,
+                DiskFreeMb = measure.DiskFreeMb,
+            },
             Score = measure.Score,
             Applied = orders.Applied.Value,
             Stopping = IsStopping,
@@ -89,10 +120,19 @@ public sealed record ReportSchedule(long Sequence, bool IsInFlight, long SentAtM
         };
         report.Tags.Add(measure.Tags.ToDictionary());
         report.HomesMark = measure.Homes.Hash;
-        report.Homes.Add(measure.Homes.Instances.Where(_ => report.HomesMark != LeaderHomesHash).Select(home => new HomeRecord { Component = home.Component, Ordinal = home.Number }));
+        report.Homes.Add(
+            measure
+                .Homes.Instances.Where(_ => report.HomesMark != LeaderHomesHash)
+                .Select(home => new HomeRecord { Component = home.Component, Ordinal = home.Number })
+        );
         report.Positions.Add(all.Where(f => f is { Assignment: not null, Position: not null }).Select(Position));
         var ours = all.Where(f => f.Assignment is not null).ToList();
-        report.Statuses.Add(ours.Select(runtime => orders.RecordsNotes ? runtime : WithLegacyStatus(runtime)).Where(DiffersFromRecord).Take(MaxStatuses).Select(Record));
+        report.Statuses.Add(
+            ours.Select(runtime => orders.RecordsNotes ? runtime : WithLegacyStatus(runtime))
+                .Where(DiffersFromRecord)
+                .Take(MaxStatuses)
+                .Select(Record)
+        );
         report.Claims.Add(ours.Where(runtime => IsClaimed(runtime, isListed)).Select(runtime => Claim(runtime, isListed)));
         return report;
     }
@@ -101,30 +141,44 @@ public sealed record ReportSchedule(long Sequence, bool IsInFlight, long SentAtM
     /// A running instance keeps its lease until it has exited, so that it is not reassigned during a slow stop. A wanted instance
     /// also claims its lease, because it may start at any time, unless the machine is shutting down.
     /// </summary>
-    private bool IsClaimed(InstanceRuntime runtime, bool isListed) => runtime.Assignment is { IsLeased: true } assignment
-        && ((assignment.Wanted && !(IsMachineShuttingDown && isListed)) || !runtime.IsIdle || runtime.PreviousLease?.EndBootMs > SentAtMs);
+    private bool IsClaimed(InstanceRuntime runtime, bool isListed) =>
+        runtime.Assignment is { IsLeased: true } assignment
+        && (
+            (assignment.Wanted && !(IsMachineShuttingDown && isListed))
+            || !runtime.IsIdle
+            || runtime.PreviousLease?.EndBootMs > SentAtMs
+        );
 
     /// <summary>
     /// Without a record, the cluster assumes that the instance is pending and not running. A run of a previous assignment may
     /// contradict that.
     /// </summary>
-    private static bool DiffersFromRecord(InstanceRuntime runtime) => runtime.Status is { } status && (runtime.Recorded is { } recorded
-        ? status.State != recorded.State || status.Detail != recorded.Detail || status.SpecVersion != recorded.SpecVersion
-            || status.Note != recorded.ReportedNote || status.Restart != recorded.Restart || (status.HomeMade && !runtime.Assignment!.HomeMade)
-        : status.State != InstanceState.Pending || !runtime.IsIdle || (status.HomeMade && !runtime.Assignment!.HomeMade));
+    private static bool DiffersFromRecord(InstanceRuntime runtime) =>
+        runtime.Status is { } status
+        && (
+            runtime.Recorded is { } recorded
+                ? status.State != recorded.State
+                    || status.Detail != recorded.Detail
+                    || status.SpecVersion != recorded.SpecVersion
+                    || status.Note != recorded.ReportedNote
+                    || status.Restart != recorded.Restart
+                    || (status.HomeMade && !runtime.Assignment!.HomeMade)
+                : status.State != InstanceState.Pending || !runtime.IsIdle || (status.HomeMade && !runtime.Assignment!.HomeMade)
+        );
 
-    private static StatusRecord Record(InstanceRuntime runtime) => new()
-    {
-        Component = runtime.Instance.Component,
-        Ordinal = runtime.Instance.Number,
-        Generation = runtime.Status!.Generation,
-        SpecVersion = runtime.Status.SpecVersion,
-        Restart = runtime.Status.Restart,
-        State = ToSnakeCase(runtime.Status.State),
-        Detail = runtime.Status.Detail,
-        Note = runtime.Status.Note.WordOrEmpty(),
-        HomeMade = runtime.Status.HomeMade,
-    };
+    private static StatusRecord Record(InstanceRuntime runtime) =>
+        new()
+        {
+            Component = runtime.Instance.Component,
+            Ordinal = runtime.Instance.Number,
+            Generation = runtime.Status!.Generation,
+            SpecVersion = runtime.Status.SpecVersion,
+            Restart = runtime.Status.Restart,
+            State = ToSnakeCase(runtime.Status.State),
+            Detail = runtime.Status.Detail,
+            Note = runtime.Status.Note.WordOrEmpty(),
+            HomeMade = runtime.Status.HomeMade,
+        };
 
     /// <summary>Until 0.6: a cluster that may have nodes of 0.4 gets the note as the phrase that those nodes search for.</summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
@@ -141,7 +195,13 @@ public sealed record ReportSchedule(long Sequence, bool IsInFlight, long SentAtM
     private static PositionReport Position(InstanceRuntime runtime)
     {
         var (generation, applied, value) = runtime.Position!;
-        var report = new PositionReport { Component = runtime.Instance.Component, Ordinal = runtime.Instance.Number, Generation = generation, Applied = applied };
+        var report = new PositionReport
+        {
+            Component = runtime.Instance.Component,
+            Ordinal = runtime.Instance.Number,
+            Generation = generation,
+            Applied = applied,
+        };
         if (value is { } position)
         {
             report.Position = position;
@@ -152,7 +212,12 @@ public sealed record ReportSchedule(long Sequence, bool IsInFlight, long SentAtM
 
     private LeaseClaim Claim(InstanceRuntime runtime, bool isListed)
     {
-        var claim = new LeaseClaim { Component = runtime.Instance.Component, Ordinal = runtime.Instance.Number, Generation = runtime.Assignment!.Generation };
+        var claim = new LeaseClaim
+        {
+            Component = runtime.Instance.Component,
+            Ordinal = runtime.Instance.Number,
+            Generation = runtime.Assignment!.Generation,
+        };
         if (isListed)
         {
             claim.HeldMs = Math.Max(0, runtime.LeasedUntilMs - SentAtMs);

@@ -22,7 +22,9 @@ internal static class RoleDiff
         if (runtime.Configuration is not { Role: { } role })
         {
             // The run's health in its previous role says nothing about the new role.
-            return runtime.Recorded is { } recorded && recorded.SpecVersion == run.SpecVersion ? LocalStep.Status(recorded.State, recorded.Detail) : LocalStep.Wait;
+            return runtime.Recorded is { } recorded && recorded.SpecVersion == run.SpecVersion
+                ? LocalStep.Status(recorded.State, recorded.Detail)
+                : LocalStep.Wait;
         }
 
         var known = runtime.NotifiedHashes.GetValueOrDefault(Configuration.RoleKey);
@@ -31,16 +33,25 @@ internal static class RoleDiff
             return null;
         }
 
-        var transition = role.Role == InstanceRole.Primary ? "becomes the primary" : $"follows {role.Primary!.Instance} from now on";
+        var transition =
+            role.Role == InstanceRole.Primary ? "becomes the primary" : $"follows {role.Primary!.Instance} from now on";
         if (runtime.PendingRole == role.Fingerprint)
         {
             return LocalStep.Status(InstanceState.Starting, transition);
         }
 
         var hook = role.Role == InstanceRole.Primary ? HookNames.Promote : HookNames.Follow;
-        return !RoleInfo.IsFollowing(known) || runtime.RoleChangeFailedRun == run.Run || !runtime.Assignment.Spec.Hooks.ContainsKey(hook)
-            ? LocalStep.Status(InstanceState.Starting, $"restarts and {transition}") with { Action = LocalAction.Stop, Run = run.Run }
-            : LocalDiff.WaitForLease(runtime, runtime.Assignment, stamp, nowMs) ?? LocalStep.Status(InstanceState.Starting, transition).With(LocalAction.ChangeRole);
+        return
+            !RoleInfo.IsFollowing(known)
+            || runtime.RoleChangeFailedRun == run.Run
+            || !runtime.Assignment.Spec.Hooks.ContainsKey(hook)
+            ? LocalStep.Status(InstanceState.Starting, $"restarts and {transition}") with
+            {
+                Action = LocalAction.Stop,
+                Run = run.Run,
+            }
+            : LocalDiff.WaitForLease(runtime, runtime.Assignment, stamp, nowMs)
+                ?? LocalStep.Status(InstanceState.Starting, transition).With(LocalAction.ChangeRole);
     }
 
     /// <summary>
@@ -58,10 +69,19 @@ internal static class RoleDiff
         {
             return RoleInfo.IsFollowing(runtime.NotifiedHashes.GetValueOrDefault(Configuration.RoleKey))
                 ? null
-                : LocalStep.Status(InstanceState.Pending, $"waits until its primary{(role.Primary is { } known ? $" {known.Instance}" : "")} is healthy");
+                : LocalStep.Status(
+                    InstanceState.Pending,
+                    $"waits until its primary{(role.Primary is { } known ? $" {known.Instance}" : "")} is healthy"
+                );
         }
 
-        return runtime.SyncedRole == role.Fingerprint || runtime.Assignment.Spec is not { Image: null, Hooks: var hooks } || !hooks.ContainsKey(HookNames.Follow) ? null
-            : LocalStep.Status(InstanceState.Preparing, $"copies its data from {primary.Instance}").With(runtime.PendingRole == role.Fingerprint ? LocalAction.None : LocalAction.Follow);
+        return
+            runtime.SyncedRole == role.Fingerprint
+            || runtime.Assignment.Spec is not { Image: null, Hooks: var hooks }
+            || !hooks.ContainsKey(HookNames.Follow)
+            ? null
+            : LocalStep
+                .Status(InstanceState.Preparing, $"copies its data from {primary.Instance}")
+                .With(runtime.PendingRole == role.Fingerprint ? LocalAction.None : LocalAction.Follow);
     }
 }

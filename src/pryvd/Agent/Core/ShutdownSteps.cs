@@ -20,12 +20,21 @@ public static class ShutdownSteps
     {
         if (runtime.IsIdle)
         {
-            return LocalDiff.IsDone(runtime) ? LocalStep.Status(InstanceState.Stopped, StatusReason.Done) : LocalStep.Status(InstanceState.Stopped, Reason);
+            return LocalDiff.IsDone(runtime)
+                ? LocalStep.Status(InstanceState.Stopped, StatusReason.Done)
+                : LocalStep.Status(InstanceState.Stopped, Reason);
         }
 
         var next = runtime.Alive.FirstOrDefault(run => !runtime.StopRequested.Contains(run.Run));
-        var canStop = runtime.Assignment is null || nowMs >= stopsAtMs || runtime.Recorded is not { State: InstanceState.Healthy };
+        var canStop =
+            runtime.Assignment is null || nowMs >= stopsAtMs || runtime.Recorded is not { State: InstanceState.Healthy };
         var step = LocalStep.Status(InstanceState.Unhealthy, Reason, canStop ? null : stopsAtMs);
-        return next is null || runtime.Starting is not null || !canStop ? step : step with { Action = LocalAction.Stop, Run = next.Run };
+        return next is null || runtime.Starting is not null || !canStop
+            ? step
+            : step with
+            {
+                Action = LocalAction.Stop,
+                Run = next.Run,
+            };
     }
 }

@@ -14,7 +14,11 @@ public static class StaleAssignmentFilter
     /// <param name="assignments">The assignments in the currently applied state.</param>
     /// <param name="through">The newest assignment accepted so far.</param>
     /// <param name="confirmed">Epoch and applied index of the leader that replied last, or null if none has.</param>
-    public static string? FindRejection(NodeAssignments assignments, AssignmentStamp through, (Epoch Epoch, LogIndex Applied)? confirmed)
+    public static string? FindRejection(
+        NodeAssignments assignments,
+        AssignmentStamp through,
+        (Epoch Epoch, LogIndex Applied)? confirmed
+    )
     {
         if (!assignments.IsNodeKnown)
         {
@@ -24,18 +28,26 @@ public static class StaleAssignmentFilter
         if (assignments.Epoch < through.Epoch)
         {
             return string.Create(
-                CultureInfo.InvariantCulture, $"the local state is from epoch {assignments.Epoch.Value}, but assignments of epoch {through.Epoch.Value} were already accepted");
+                CultureInfo.InvariantCulture,
+                $"the local state is from epoch {assignments.Epoch.Value}, but assignments of epoch {through.Epoch.Value} were already accepted"
+            );
         }
 
         if (assignments.Epoch > through.Epoch)
         {
             return confirmed is { } leader && leader.Epoch == assignments.Epoch && assignments.Applied >= leader.Applied
                 ? null
-                : string.Create(CultureInfo.InvariantCulture, $"no assignment of epoch {assignments.Epoch.Value} was accepted yet, and its leader has not confirmed that the local state is current");
+                : string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"no assignment of epoch {assignments.Epoch.Value} was accepted yet, and its leader has not confirmed that the local state is current"
+                );
         }
 
         return assignments.Applied.Value < through.Generation
-            ? string.Create(CultureInfo.InvariantCulture, $"the local state is at index {assignments.Applied.Value}, but an assignment of index {through.Generation} was already accepted")
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"the local state is at index {assignments.Applied.Value}, but an assignment of index {through.Generation} was already accepted"
+            )
             : null;
     }
 }

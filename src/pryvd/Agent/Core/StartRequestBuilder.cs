@@ -15,7 +15,14 @@ public static class StartRequestBuilder
     /// <param name="leaseEndBootMs">The lease expiry, for leased instances.</param>
     /// <returns>The request. Its executable may still be relative to the artifact, or a name to look up on the search
     /// path.</returns>
-    public static StartRequest Create(Assignment assignment, AgentSelf self, Epoch epoch, Configuration configuration, long run, long? leaseEndBootMs)
+    public static StartRequest Create(
+        Assignment assignment,
+        AgentSelf self,
+        Epoch epoch,
+        Configuration configuration,
+        long run,
+        long? leaseEndBootMs
+    )
     {
         var spec = assignment.Spec;
         var environment = EnvironmentOf(assignment, self, epoch, configuration);
@@ -27,14 +34,31 @@ public static class StartRequestBuilder
             SpecVersion = assignment.RunVersion,
             Restart = assignment.Restart,
             Driver = spec.Driver,
-            Container = spec.Image is { } image ? ContainerOf(assignment, image, self) with { Settings = SettingsOf(spec, text => Interpolate(text, environment, configuration.Values)) } : null,
+            Container = spec.Image is { } image
+                ? ContainerOf(assignment, image, self) with
+                {
+                    Settings = SettingsOf(spec, text => Interpolate(text, environment, configuration.Values)),
+                }
+                : null,
             Command = [.. spec.Command.Select(text => Interpolate(text, environment, configuration.Values))],
             Environment = environment,
             WorkingDirectory = environment.GetValueOrDefault(InstanceVariables.Artifact, "/"),
             User = spec.UserAndGroup,
             Capabilities = spec.Capabilities,
-            Unit = [.. spec.Unit.SelectMany(setting => setting.Value.Select(text => $"{setting.Key}={Interpolate(text, environment, configuration.Values)}"))],
-            AutoPorts = [.. spec.Ports.Where(port => port.Fixed is null && port.Protocol != PortProtocol.Udp && port.Part == assignment.Instance.Part).Select(port => assignment.Ports[port.Name])],
+            Unit =
+            [
+                .. spec.Unit.SelectMany(setting =>
+                    setting.Value.Select(text => $"{setting.Key}={Interpolate(text, environment, configuration.Values)}")
+                ),
+            ],
+            AutoPorts =
+            [
+                .. spec
+                    .Ports.Where(port =>
+                        port.Fixed is null && port.Protocol != PortProtocol.Udp && port.Part == assignment.Instance.Part
+                    )
+                    .Select(port => assignment.Ports[port.Name]),
+            ],
             Stop = spec.Stop,
             Limits = spec.Limits,
             LogFolder = self.Paths.LogsOf(assignment.Instance),
@@ -50,20 +74,33 @@ public static class StartRequestBuilder
     private static ContainerRequest ContainerOf(Assignment assignment, ImageSpec image, AgentSelf self)
     {
         var files = assignment.Spec.Files.Count > 0 ? self.Paths.FilesOf(assignment.Instance) : null;
-        return new ContainerRequest(self.Paths.Version(VersionKey.For(assignment)), self.Paths.RootOf(assignment), image.Data, files)
+        return new ContainerRequest(
+            self.Paths.Version(VersionKey.For(assignment)),
+            self.Paths.RootOf(assignment),
+            image.Data,
+            files
+        )
         {
             PartFolder = assignment.Parent is null ? "" : $"/{SpecRules.PrivateFolders}/{assignment.Owner.Part}",
             Folders = assignment.Spec.Folders,
-            FileMounts = [.. assignment.Spec.Files.Where(file => file.Mount.Length > 0).Select(file => new ContainerMount($"{files}/{file.Path}", file.Mount, IsReadOnly: true))],
+            FileMounts =
+            [
+                .. assignment
+                    .Spec.Files.Where(file => file.Mount.Length > 0)
+                    .Select(file => new ContainerMount($"{files}/{file.Path}", file.Mount, IsReadOnly: true)),
+            ],
             WritableFiles = [.. assignment.Spec.Files.Where(file => file.IsWritten).Select(file => file.Path)],
             Network = PartNetworks.For(assignment, self),
         };
     }
 
-    private static Dictionary<string, IReadOnlyList<string>> SettingsOf(ComponentSpec spec, Func<string, string> interpolate) => spec.Container.ToDictionary(
-        setting => setting.Key,
-        setting => (IReadOnlyList<string>)[.. setting.Value.Select(text => InterpolateSetting(setting.Key, text, interpolate))],
-        StringComparer.Ordinal);
+    private static Dictionary<string, IReadOnlyList<string>> SettingsOf(ComponentSpec spec, Func<string, string> interpolate) =>
+        spec.Container.ToDictionary(
+            setting => setting.Key,
+            setting =>
+                (IReadOnlyList<string>)[.. setting.Value.Select(text => InterpolateSetting(setting.Key, text, interpolate))],
+            StringComparer.Ordinal
+        );
 
     private static string InterpolateSetting(string key, string text, Func<string, string> interpolate)
     {
@@ -76,7 +113,12 @@ public static class StartRequestBuilder
     }
 
     /// <summary>The whole environment of an instance, its hooks and its command checks.</summary>
-    public static SortedDictionary<string, string> EnvironmentOf(Assignment assignment, AgentSelf self, Epoch epoch, Configuration configuration)
+    public static SortedDictionary<string, string> EnvironmentOf(
+        Assignment assignment,
+        AgentSelf self,
+        Epoch epoch,
+        Configuration configuration
+    )
     {
         var data = self.Paths.DataOf(assignment);
         var all = EnvironmentOf(VersionKey.For(assignment), assignment.Spec, self);
@@ -88,7 +130,9 @@ public static class StartRequestBuilder
         all[InstanceVariables.Epoch] = epoch.ToString();
         foreach (var (name, port) in assignment.Ports)
         {
-            all[InstanceVariables.PortOf(name)] = PartNetworks.PortFor(assignment, name, port).ToString(CultureInfo.InvariantCulture);
+            all[InstanceVariables.PortOf(name)] = PartNetworks
+                .PortFor(assignment, name, port)
+                .ToString(CultureInfo.InvariantCulture);
         }
 
         if (PartNetworks.IsIsolated(assignment))
@@ -121,7 +165,11 @@ public static class StartRequestBuilder
             all[InstanceVariables.Artifact] = data;
         }
 
-        return WithComponentEnvironment(assignment.Spec.Image is { } image ? InContainer(all, image) : all, assignment.Spec, configuration);
+        return WithComponentEnvironment(
+            assignment.Spec.Image is { } image ? InContainer(all, image) : all,
+            assignment.Spec,
+            configuration
+        );
     }
 
     private static void AddRole(SortedDictionary<string, string> all, Assignment assignment, RoleInfo role)
@@ -132,46 +180,69 @@ public static class StartRequestBuilder
         all[InstanceVariables.PrimaryAddress] = role.Primary?.Address ?? "";
         foreach (var name in assignment.Ports.Keys)
         {
-            all[InstanceVariables.PrimaryPortOf(name)] = role.Primary?.Ports.TryGetValue(name, out var port) == true ? port.ToString(CultureInfo.InvariantCulture) : "";
+            all[InstanceVariables.PrimaryPortOf(name)] =
+                role.Primary?.Ports.TryGetValue(name, out var port) == true ? port.ToString(CultureInfo.InvariantCulture) : "";
         }
     }
 
     /// <summary>Keeps only pryvd's own variables, because the image has its own search path, user and locale.</summary>
     private static SortedDictionary<string, string> InContainer(SortedDictionary<string, string> all, ImageSpec image) =>
-        new(all.Where(v => v.Key.StartsWith(InstanceVariables.Prefix, StringComparison.Ordinal) && !InstanceVariables.HostPaths.Contains(v.Key)).ToDictionary(), StringComparer.Ordinal)
+        new(
+            all.Where(v =>
+                    v.Key.StartsWith(InstanceVariables.Prefix, StringComparison.Ordinal)
+                    && !InstanceVariables.HostPaths.Contains(v.Key)
+                )
+                .ToDictionary(),
+            StringComparer.Ordinal
+        )
         {
             [InstanceVariables.Data] = image.Data.FirstOrDefault("/"),
         };
 
     /// <summary>The environment of prepare steps: everything that is the same for all instances of a version on this node.</summary>
-    public static SortedDictionary<string, string> EnvironmentOfPrepare(VersionKey key, ComponentSpec spec, AgentSelf self, Configuration configuration) =>
-        WithComponentEnvironment(EnvironmentOf(key, spec, self), spec, configuration);
+    public static SortedDictionary<string, string> EnvironmentOfPrepare(
+        VersionKey key,
+        ComponentSpec spec,
+        AgentSelf self,
+        Configuration configuration
+    ) => WithComponentEnvironment(EnvironmentOf(key, spec, self), spec, configuration);
 
     /// <summary>
     /// Replaces each <c>${NAME}</c> with the value of the environment variable or cluster variable. Unknown names are left
     /// unchanged.
     /// </summary>
-    public static string Interpolate(string text, IReadOnlyDictionary<string, string> environment, IReadOnlyDictionary<string, string> variables) =>
-        Placeholders.Expand(text, name => environment.TryGetValue(name, out var value) || variables.TryGetValue(name, out value) ? value : $"${{{name}}}");
+    public static string Interpolate(
+        string text,
+        IReadOnlyDictionary<string, string> environment,
+        IReadOnlyDictionary<string, string> variables
+    ) =>
+        Placeholders.Expand(text, name =>
+            environment.TryGetValue(name, out var value) || variables.TryGetValue(name, out value) ? value : $"${{{name}}}"
+        );
 
-    private static SortedDictionary<string, string> EnvironmentOf(VersionKey key, ComponentSpec spec, AgentSelf self) => new(self.Locale.ToDictionary(), StringComparer.Ordinal)
-    {
-        ["USER"] = spec.User ?? self.User,
-        ["LOGNAME"] = spec.User ?? self.User,
-        ["PATH"] = SearchPath,
-        [InstanceVariables.Component] = spec.Name,
-        [InstanceVariables.Node] = self.Name,
-        [InstanceVariables.Datacenter] = self.Datacenter,
-        [InstanceVariables.Address] = self.Address,
-        [InstanceVariables.Bind] = self.Bind,
-        [InstanceVariables.Artifact] = self.Paths.Version(key),
-        [InstanceVariables.Socket] = self.Socket,
-    };
+    private static SortedDictionary<string, string> EnvironmentOf(VersionKey key, ComponentSpec spec, AgentSelf self) =>
+        new(self.Locale.ToDictionary(), StringComparer.Ordinal)
+        {
+            ["USER"] = spec.User ?? self.User,
+            ["LOGNAME"] = spec.User ?? self.User,
+            ["PATH"] = SearchPath,
+            [InstanceVariables.Component] = spec.Name,
+            [InstanceVariables.Node] = self.Name,
+            [InstanceVariables.Datacenter] = self.Datacenter,
+            [InstanceVariables.Address] = self.Address,
+            [InstanceVariables.Bind] = self.Bind,
+            [InstanceVariables.Artifact] = self.Paths.Version(key),
+            [InstanceVariables.Socket] = self.Socket,
+        };
 
     /// <summary>
     /// Adds the component's environment to the base environment. Its values may reference base variables and cluster variables.
     /// </summary>
-    private static SortedDictionary<string, string> WithComponentEnvironment(SortedDictionary<string, string> baseEnvironment, ComponentSpec spec, Configuration configuration)
+    private static SortedDictionary<string, string> WithComponentEnvironment(
+        SortedDictionary<string, string> baseEnvironment,
+        ComponentSpec spec,
+        Configuration configuration
+    )
     {
         var all = new SortedDictionary<string, string>(baseEnvironment, StringComparer.Ordinal);
         foreach (var (name, value) in spec.Environment)

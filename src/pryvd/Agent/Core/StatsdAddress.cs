@@ -13,7 +13,9 @@ public static class StatsdAddress
     public static string For(InstanceId instance)
     {
         // FNV-1a.
-        var hash = instance.ToString().Aggregate(2_166_136_261u, (hash, character) => unchecked((hash ^ character) * 16_777_619u));
+        var hash = instance
+            .ToString()
+            .Aggregate(2_166_136_261u, (hash, character) => unchecked((hash ^ character) * 16_777_619u));
 
         // Avoids 127.0.x.y, which other programs use.
         return string.Create(CultureInfo.InvariantCulture, $"127.{1 + ((hash >> 16) % 254)}.{(hash >> 8) & 255}.{hash & 255}");

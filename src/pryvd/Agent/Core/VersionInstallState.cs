@@ -47,8 +47,14 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
         var isAbandoned = prepareFailures >= MaxPrepareFailures;
         return new VersionInstallState(
             VersionStage.Failed,
-            isAbandoned ? $"{reason} It failed {MaxPrepareFailures} times and will not be retried automatically: apply a corrected file, or restart the component." : reason,
+            isAbandoned
+                ? $"{reason} It failed {MaxPrepareFailures} times and will not be retried automatically: apply a corrected file, or restart the component."
+                : reason,
             failures,
-            isPermanent || isAbandoned ? null : nowMs + Backoff.Delay(failures, FirstDelayMs, LastDelayMs)) { PrepareFailures = prepareFailures };
+            isPermanent || isAbandoned ? null : nowMs + Backoff.Delay(failures, FirstDelayMs, LastDelayMs)
+        )
+        {
+            PrepareFailures = prepareFailures,
+        };
     }
 }

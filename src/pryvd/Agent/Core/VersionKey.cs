@@ -11,7 +11,8 @@ namespace Pryvd.Agent.Core;
 /// <param name="Content">Hash of the artifact and its preparation, as 16 hexadecimal digits.</param>
 public sealed record VersionKey(string Component, long Version, string Content)
 {
-    public static VersionKey For(Assignment assignment) => new(assignment.Instance.Component, assignment.RunVersion, ContentOf(assignment.Spec));
+    public static VersionKey For(Assignment assignment) =>
+        new(assignment.Instance.Component, assignment.RunVersion, ContentOf(assignment.Spec));
 
     public override string ToString() => $"{Component} version {Version}";
 
@@ -33,7 +34,9 @@ public sealed record VersionKey(string Component, long Version, string Content)
             spec.UserAndGroup ?? "",
             .. spec.Prepare.SelectMany(step => step.Command.Append("").Append($"{step.TimeoutMs}")),
             "",
-            .. spec.Prepare.Count == 0 ? [] : spec.Environment.OrderBy(v => v.Key, StringComparer.Ordinal).SelectMany(v => new[] { v.Key, v.Value }),
+            .. spec.Prepare.Count == 0
+                ? []
+                : spec.Environment.OrderBy(v => v.Key, StringComparer.Ordinal).SelectMany(v => new[] { v.Key, v.Value }),
         ];
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', fields))))[..16];
     }

@@ -35,13 +35,23 @@ public static class VersionRetentionPolicy
             return VersionRetention.UntilSettled;
         }
 
-        return isPrevious || running.Assignments.ForComponent(name).Any(assignment => IsContentOf(assignment.Spec, content)) ? VersionRetention.Short : VersionRetention.None;
+        return isPrevious || running.Assignments.ForComponent(name).Any(assignment => IsContentOf(assignment.Spec, content))
+            ? VersionRetention.Short
+            : VersionRetention.None;
     }
 
-    private static bool IsContentOf(ComponentSpec spec, string content) => spec.ProcessSpecs.Any(program => VersionKey.ContentOf(program) == content);
+    private static bool IsContentOf(ComponentSpec spec, string content) =>
+        spec.ProcessSpecs.Any(program => VersionKey.ContentOf(program) == content);
 
     /// <summary>Whether the update has finished and all wanted instances are healthy on the current version.</summary>
     private static bool IsSettled(ComponentTables running, Component component) =>
-        component.Update is { Stage: UpdateStage.None, IsPaused: false } && running.Assignments.ForComponent(component.Name).Where(assignment => assignment.Wanted).All(assignment =>
-            assignment.RunVersion == component.RunVersion && running.StatusOf(assignment) is var status && (status is { State: InstanceState.Healthy } || RunOnce.IsDone(assignment, status)));
+        component.Update is { Stage: UpdateStage.None, IsPaused: false }
+        && running
+            .Assignments.ForComponent(component.Name)
+            .Where(assignment => assignment.Wanted)
+            .All(assignment =>
+                assignment.RunVersion == component.RunVersion
+                && running.StatusOf(assignment) is var status
+                && (status is { State: InstanceState.Healthy } || RunOnce.IsDone(assignment, status))
+            );
 }

@@ -34,15 +34,25 @@ internal static class CopiedHome
         // The link lets an operator watch the copy's progress from the homes folder.
         if (FileStat.FromPath(paths.CopyLink(instance, job)) is null)
         {
-            File.CreateSymbolicLink(paths.CopyLink(instance, job), Path.GetRelativePath(Path.GetDirectoryName(privateParent)!, copy));
+            File.CreateSymbolicLink(
+                paths.CopyLink(instance, job),
+                Path.GetRelativePath(Path.GetDirectoryName(privateParent)!, copy)
+            );
         }
 
         return copy;
     }
 
     /// <summary>Returns the copy that becomes the home under this assignment, or null.</summary>
-    public static string? Find(AgentPaths paths, Assignment assignment) => assignment.HomeJob == 0 || assignment.HomeFrom > 0 ? null
-        : new[] { paths.Copied(assignment.Instance, assignment.HomeJob), paths.Staging(assignment.Instance, assignment.HomeJob), new StandbyFolder(paths.Standby(assignment.Instance)).TakenBy(assignment.HomeJob) }.FirstOrDefault(Directory.Exists);
+    public static string? Find(AgentPaths paths, Assignment assignment) =>
+        assignment.HomeJob == 0 || assignment.HomeFrom > 0
+            ? null
+            : new[]
+            {
+                paths.Copied(assignment.Instance, assignment.HomeJob),
+                paths.Staging(assignment.Instance, assignment.HomeJob),
+                new StandbyFolder(paths.Standby(assignment.Instance)).TakenBy(assignment.HomeJob),
+            }.FirstOrDefault(Directory.Exists);
 
     /// <summary>
     /// Returns the snapshots that backups have made of the home that is or contains the folder. Files that have not changed for a
@@ -50,7 +60,11 @@ internal static class CopiedHome
     /// </summary>
     public static IEnumerable<string> BackupSnapshotsOf(string folder)
     {
-        for (var (at, level) = (folder, 0); level < LevelsOfPart && Path.GetDirectoryName(at) is { } parent; (at, level) = (parent, level + 1))
+        for (
+            var (at, level) = (folder, 0);
+            level < LevelsOfPart && Path.GetDirectoryName(at) is { } parent;
+            (at, level) = (parent, level + 1)
+        )
         {
             foreach (var copy in Directory.GetDirectories(parent, $"{Path.GetFileName(at)}{AgentPaths.StagingSuffix}*"))
             {

@@ -26,7 +26,13 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     /// <param name="folder">The path below <c>homes</c>.</param>
     public static DataCopy Classify(NodeId node, string folder)
     {
-        var orphan = new DataCopy { Node = node, Folder = folder, Role = CopyRole.Orphaned, Reason = CopyReason.UnknownName };
+        var orphan = new DataCopy
+        {
+            Node = node,
+            Folder = folder,
+            Role = CopyRole.Orphaned,
+            Reason = CopyReason.UnknownName,
+        };
         var name = FolderName().Match(folder);
         if (InstanceId.TryParse(name.Groups["instance"].Value, out var instance))
         {
@@ -44,7 +50,12 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         }
 
         var copy = orphan with { Reason = CopyReason.None };
-        var hasNumber = long.TryParse(name.Groups["number"].Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number);
+        var hasNumber = long.TryParse(
+            name.Groups["number"].Value,
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out var number
+        );
         return (name.Groups["suffix"].Value, hasNumber) switch
         {
             ("", false) => copy with { Role = CopyRole.Home },
@@ -123,9 +134,17 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         }
     }
 
-    private DataCopy ReadHome(DataCopy copy, string path) => HomeMarker.Read(path) is { } marker
-        ? WithMarker(copy, marker) with { IsComplete = marker.FilledBy is null }
-        : copy with { Role = CopyRole.Orphaned, Reason = CopyReason.NoMarker };
+    private DataCopy ReadHome(DataCopy copy, string path) =>
+        HomeMarker.Read(path) is { } marker
+            ? WithMarker(copy, marker) with
+            {
+                IsComplete = marker.FilledBy is null,
+            }
+            : copy with
+            {
+                Role = CopyRole.Orphaned,
+                Reason = CopyReason.NoMarker,
+            };
 
     private DataCopy ReadRetired(DataCopy copy, string path, ulong inode)
     {
@@ -155,7 +174,10 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
             Reason = expiresMs is null ? CopyReason.None : CopyReason.FormerStandby,
         };
         var trees = whole is null ? Subfolders(folder.Path) : [folder.TreeOf(whole.Tree)];
-        List<DataCopy> copies = [WithMarker(standby, trees.Select(HomeMarker.TryRead).FirstOrDefault(marker => marker is not null))];
+        List<DataCopy> copies =
+        [
+            WithMarker(standby, trees.Select(HomeMarker.TryRead).FirstOrDefault(marker => marker is not null)),
+        ];
         if (folder.Kept is { } kept)
         {
             var preUpdate = copy with
@@ -179,7 +201,11 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
             return copy;
         }
 
-        if (marker.ClusterId != clusterId || !InstanceId.TryParse(marker.Instance, out var owner) || owner.First != copy.Instance?.First)
+        if (
+            marker.ClusterId != clusterId
+            || !InstanceId.TryParse(marker.Instance, out var owner)
+            || owner.First != copy.Instance?.First
+        )
         {
             return copy with { Role = CopyRole.Orphaned, Reason = CopyReason.Foreign, ExpiresMs = null };
         }

@@ -15,15 +15,17 @@ internal sealed class CopyRetention(CopyCatalog catalog)
 
     /// <summary>The copies that may have an instance's last writes.</summary>
     public static IReadOnlyList<NodeWarning> LeftBehind(IEnumerable<DataCopy> copies) =>
-    [
-        .. copies.Where(copy => copy is { Role: CopyRole.Retired, Reason: CopyReason.LeftBehind })
-            .Select(copy => new NodeWarning(NodeWarningKind.DataLeftBehind, copy.Folder, copy.ExpiresMs ?? 0)),
-    ];
+        [
+            .. copies
+                .Where(copy => copy is { Role: CopyRole.Retired, Reason: CopyReason.LeftBehind })
+                .Select(copy => new NodeWarning(NodeWarningKind.DataLeftBehind, copy.Folder, copy.ExpiresMs ?? 0)),
+        ];
 
     /// <summary>The mounts that prevent decisions from being applied.</summary>
-    public static IEnumerable<NodeWarning> BlockingMounts(IEnumerable<RetentionDecision> decisions) => decisions
-        .Where(decision => decision.Action == RetentionAction.Blocked)
-        .Select(decision => new NodeWarning(NodeWarningKind.MountBlocksCleanup, decision.Copy.MountPoint));
+    public static IEnumerable<NodeWarning> BlockingMounts(IEnumerable<RetentionDecision> decisions) =>
+        decisions
+            .Where(decision => decision.Action == RetentionAction.Blocked)
+            .Select(decision => new NodeWarning(NodeWarningKind.MountBlocksCleanup, decision.Copy.MountPoint));
 
     public IReadOnlyList<RetentionDecision> Plan(IReadOnlyList<DataCopy> copies, ClusterState state, DateTimeOffset now) =>
         CopyPolicy.PlanRetention(copies, state, now.ToUnixTimeMilliseconds(), RunningSince.ToUnixTimeMilliseconds());
@@ -134,7 +136,9 @@ internal sealed class CopyRetention(CopyCatalog catalog)
         }
         else if (copy.Role == CopyRole.Standby)
         {
-            new StandbyFolder(PathOf(copy)).SetExpiry(next.ExpiresMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null);
+            new StandbyFolder(PathOf(copy)).SetExpiry(
+                next.ExpiresMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null
+            );
         }
         else
         {

@@ -41,7 +41,8 @@ internal static class CopyStore
     {
         lock (RenameLock)
         {
-            var free = Enumerable.Range(1, int.MaxValue)
+            var free = Enumerable
+                .Range(1, int.MaxValue)
                 .Select(number => string.Create(CultureInfo.InvariantCulture, $"{prefix}{number}"))
                 .First(path => !Path.Exists(path));
             File.Delete(RetentionRecord.PathOf(free));

@@ -67,7 +67,9 @@ internal sealed partial class HomeFolders
         var (source, home) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(from)), paths.Home(assignment.Instance));
         if (!Directory.Exists(source) || new DirectoryInfo(source).LinkTarget is not null)
         {
-            throw new IOException($"{source} is not a folder on this node{(Path.Exists(source) ? "; name the folder itself, not a file or a link" : "")}.");
+            throw new IOException(
+                $"{source} is not a folder on this node{(Path.Exists(source) ? "; name the folder itself, not a file or a link" : "")}."
+            );
         }
 
         if (source != home)
@@ -84,19 +86,28 @@ internal sealed partial class HomeFolders
     /// says nothing about this instance's removed users.
     /// </summary>
     public HomeMarker? MarkerOf(Assignment assignment, string folder) =>
-        HomeMarker.TryRead(folder) is { } marker && marker.ClusterId == clusterId && InstanceId.TryParse(marker.Instance, out var owner) && owner.First == assignment.Instance.First ? marker : null;
+        HomeMarker.TryRead(folder) is { } marker
+        && marker.ClusterId == clusterId
+        && InstanceId.TryParse(marker.Instance, out var owner)
+        && owner.First == assignment.Instance.First
+            ? marker
+            : null;
 
     /// <exception cref="IOException">The instance has its data or keeps none, so there is nothing to decide.</exception>
     public void RequireLost(Assignment assignment)
     {
         if (!assignment.Spec.KeepsData)
         {
-            throw new IOException($"{assignment.Instance} keeps no data: its component has 'home: anywhere', and each start elsewhere begins with an empty folder.");
+            throw new IOException(
+                $"{assignment.Instance} keeps no data: its component has 'home: anywhere', and each start elsewhere begins with an empty folder."
+            );
         }
 
         if (HomeMarker.Read(paths.Home(assignment.Instance)) is { } marker && marker.IsHomeOf(assignment))
         {
-            throw new IOException($"{assignment.Instance} already has its data in {paths.Home(assignment.Instance)}; nothing was changed. To replace that data, stop the component and move the folder away first.");
+            throw new IOException(
+                $"{assignment.Instance} already has its data in {paths.Home(assignment.Instance)}; nothing was changed. To replace that data, stop the component and move the folder away first."
+            );
         }
     }
 
@@ -106,9 +117,11 @@ internal sealed partial class HomeFolders
     /// </summary>
     private void RequireUnused(string source, Func<InstanceId, bool> isHome)
     {
-        var isOfMachine = Path.GetDirectoryName(source) is null or "/" || paths.Data.StartsWith($"{source}/", StringComparison.Ordinal);
+        var isOfMachine =
+            Path.GetDirectoryName(source) is null or "/" || paths.Data.StartsWith($"{source}/", StringComparison.Ordinal);
         var isOfNode = $"{source}/".StartsWith($"{paths.Data}/", StringComparison.Ordinal);
-        var isOrphanedHome = Path.GetDirectoryName(Path.GetDirectoryName(source)) == paths.Homes
+        var isOrphanedHome =
+            Path.GetDirectoryName(Path.GetDirectoryName(source)) == paths.Homes
             && !(InstanceId.TryParse(Path.GetRelativePath(paths.Homes, source), out var instance) && isHome(instance));
         if (isOfMachine || (isOfNode && !isOrphanedHome))
         {
@@ -124,10 +137,16 @@ internal sealed partial class HomeFolders
     {
         for (var parent = source; parent is not null; parent = Path.GetDirectoryName(parent))
         {
-            if (parent != paths.Data && File.Exists(DataFolder.Create(parent, null).LocalPath) && source != new AgentPaths(parent).Home(assignment.Instance))
+            if (
+                parent != paths.Data
+                && File.Exists(DataFolder.Create(parent, null).LocalPath)
+                && source != new AgentPaths(parent).Home(assignment.Instance)
+            )
             {
                 var copy = $"{paths.Home(assignment.Instance)}.copy";
-                throw new IOException($"{source} belongs to another node, whose data folder is {parent}; nothing was changed. To use a copy of it, run 'cp -aT {source} {copy}' and pass {copy} with --from.");
+                throw new IOException(
+                    $"{source} belongs to another node, whose data folder is {parent}; nothing was changed. To use a copy of it, run 'cp -aT {source} {copy}' and pass {copy} with --from."
+                );
             }
         }
     }
@@ -136,7 +155,9 @@ internal sealed partial class HomeFolders
     {
         if (Path.Exists(home) && (!Directory.Exists(home) || Directory.EnumerateFileSystemEntries(home).Any()))
         {
-            throw new IOException($"{home} contains files without a marker, and folders are never merged. If these files are the data, pass that folder itself with --from; otherwise move it away first.");
+            throw new IOException(
+                $"{home} contains files without a marker, and folders are never merged. If these files are the data, pass that folder itself with --from; otherwise move it away first."
+            );
         }
 
         DurableFile.CreateFolder(paths.Homes);
@@ -152,9 +173,11 @@ internal sealed partial class HomeFolders
         }
         catch (IOException failure) when ((failure.HResult & 0xffff) == CrossDeviceError)
         {
-            throw new IOException(FileStat.FromPath(source)?.Device == FileStat.FromPath(Path.GetDirectoryName(home)!)?.Device
-                ? $"The daemon can only move folders that are already in {paths.Data}. Move it there with 'mv -T {source} {home}.copy', which is instant, and then pass {home}.copy with --from."
-                : $"{source} is on a different disk than {home}. Copy it with 'cp -aT {source} {home}.copy', and then pass {home}.copy with --from.");
+            throw new IOException(
+                FileStat.FromPath(source)?.Device == FileStat.FromPath(Path.GetDirectoryName(home)!)?.Device
+                    ? $"The daemon can only move folders that are already in {paths.Data}. Move it there with 'mv -T {source} {home}.copy', which is instant, and then pass {home}.copy with --from."
+                    : $"{source} is on a different disk than {home}. Copy it with 'cp -aT {source} {home}.copy', and then pass {home}.copy with --from."
+            );
         }
 
         DurableFile.Flush(Path.GetDirectoryName(home)!);

@@ -47,7 +47,11 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         var account = assignment.Spec is { User: { } user, Image: null } ? UserAccount.Find(user) : null;
         if (account is not null)
         {
-            AllowTraversal(paths.Data, $"{paths.Homes}/{assignment.Instance.Component}", $"{paths.Scratches}/{assignment.Instance.Component}");
+            AllowTraversal(
+                paths.Data,
+                $"{paths.Homes}/{assignment.Instance.Component}",
+                $"{paths.Scratches}/{assignment.Instance.Component}"
+            );
         }
 
         Directory.CreateDirectory(folder, OwnerOnly);
@@ -86,7 +90,12 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if (assignment.Spec.Image is null)
         {
-            EnsurePartFolder(root, paths.DataOf(assignment), assignment.Spec.User is { } user ? UserAccount.Find(user) : null, isExclusive: !assignment.Spec.Folders.ContainsKey(""));
+            EnsurePartFolder(
+                root,
+                paths.DataOf(assignment),
+                assignment.Spec.User is { } user ? UserAccount.Find(user) : null,
+                isExclusive: !assignment.Spec.Folders.ContainsKey("")
+            );
         }
 
         return retired;
@@ -130,7 +139,9 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     {
         if (Libc.EffectiveUser() == 0 && FileStat.FromPath(folder) is { IsFolder: false, Owner: not 0 })
         {
-            throw new IOException($"{folder} is a link that an earlier program of the instance created, and pryvd does not follow it. Delete the link.");
+            throw new IOException(
+                $"{folder} is a link that an earlier program of the instance created, and pryvd does not follow it. Delete the link."
+            );
         }
     }
 
@@ -143,7 +154,12 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         try
         {
             var marked = Directory.Exists(paths.Homes)
-                ? Directory.GetDirectories(paths.Homes).SelectMany(Directory.GetDirectories).Where(folder => File.Exists($"{folder}/{HomeMarker.FileName}")).Order(StringComparer.Ordinal).ToList()
+                ? Directory
+                    .GetDirectories(paths.Homes)
+                    .SelectMany(Directory.GetDirectories)
+                    .Where(folder => File.Exists($"{folder}/{HomeMarker.FileName}"))
+                    .Order(StringComparer.Ordinal)
+                    .ToList()
                 : [];
             if (_marked is null || !marked.SequenceEqual(_marked))
             {
@@ -159,9 +175,13 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         return _homes;
     }
 
-    private static HomeList ToHomeList(IReadOnlyList<InstanceId> homes) => homes.Count == 0
-        ? HomeList.Empty
-        : new HomeList(BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', homes)))), homes);
+    private static HomeList ToHomeList(IReadOnlyList<InstanceId> homes) =>
+        homes.Count == 0
+            ? HomeList.Empty
+            : new HomeList(
+                BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', homes)))),
+                homes
+            );
 
     private InstanceId? HomeAt(string folder)
     {
@@ -172,7 +192,10 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         try
         {
-            return HomeMarker.Read(folder) is { } marker && marker.ClusterId == clusterId && marker.Instance == instance.ToString() ? instance : null;
+            return
+                HomeMarker.Read(folder) is { } marker && marker.ClusterId == clusterId && marker.Instance == instance.ToString()
+                ? instance
+                : null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -185,7 +208,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     /// starting on a home, copying it or backing it up.
     /// </summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
-    public static string? FindDataError(Assignment assignment, string folder) => FindDataError(assignment, folder, HomeMarker.Read(folder));
+    public static string? FindDataError(Assignment assignment, string folder) =>
+        FindDataError(assignment, folder, HomeMarker.Read(folder));
 
     private static string? FindDataError(Assignment assignment, string folder, HomeMarker? marker)
     {
@@ -265,7 +289,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         if (marker is not null && (marker.ClusterId != clusterId || marker.Instance != assignment.Instance.ToString()))
         {
             throw new IOException(
-                $"{folder} contains the data of {marker.Instance} of cluster {marker.ClusterId}. It was not changed; move it away if {assignment.Instance} should run here.");
+                $"{folder} contains the data of {marker.Instance} of cluster {marker.ClusterId}. It was not changed; move it away if {assignment.Instance} should run here."
+            );
         }
 
         if (marker?.FilledBy is not null)
@@ -298,7 +323,9 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if (marker is not null)
         {
-            return marker.Generation == assignment.Generation ? null : $"{assignment.Instance} continues with the data that an earlier {assignment.Instance} left in {folder}.";
+            return marker.Generation == assignment.Generation
+                ? null
+                : $"{assignment.Instance} continues with the data that an earlier {assignment.Instance} left in {folder}.";
         }
 
         var retired = CopyStore.PutAside(folder);
@@ -306,7 +333,9 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         DurableFile.CreateFolder(Path.GetDirectoryName(folder)!);
         DurableFile.CreateFolder(folder);
         HomeMarker.Write(folder, clusterId, assignment, clock.GetUtcNow());
-        return retired is null ? null : $"{assignment.Instance}: files without a marker were in its way and are in {retired} now; 'pryvd data list' shows when they expire.";
+        return retired is null
+            ? null
+            : $"{assignment.Instance}: files without a marker were in its way and are in {retired} now; 'pryvd data list' shows when they expire.";
     }
 
     /// <summary>
@@ -331,8 +360,17 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         // The copy may have been made between the hooks freeze and thaw.
         new PendingThaws(paths).Write(assignment.Instance);
         var marker = HomeMarker.Read(copied);
-        var isOld = marker is { IsReturned: true } || copied == new StandbyFolder(paths.Standby(assignment.Instance)).TakenBy(assignment.HomeJob);
-        (HomeMarker.ForRestoredCopy(clusterId, assignment, clock.GetUtcNow(), marker) with { Before = marker?.Before, IsReturned = isOld, ReplacedAt = marker?.ReplacedAt }).Write(copied);
+        var isOld =
+            marker is { IsReturned: true }
+            || copied == new StandbyFolder(paths.Standby(assignment.Instance)).TakenBy(assignment.HomeJob);
+        (
+            HomeMarker.ForRestoredCopy(clusterId, assignment, clock.GetUtcNow(), marker) with
+            {
+                Before = marker?.Before,
+                IsReturned = isOld,
+                ReplacedAt = marker?.ReplacedAt,
+            }
+        ).Write(copied);
         var retired = CopyStore.PutAside(folder);
         if (Directory.Exists(folder))
         {
@@ -343,6 +381,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         new OriginalOwners(folder).Discard();
         CopiedHome.Delete(paths, assignment.Instance, assignment.HomeJob);
         DurableFile.Flush(Path.GetDirectoryName(folder)!);
-        return retired is null ? null : $"{assignment.Instance}: an older copy of its data was in the way and is in {retired} now; 'pryvd data list' shows when it expires.";
+        return retired is null
+            ? null
+            : $"{assignment.Instance}: an older copy of its data was in the way and is in {retired} now; 'pryvd data list' shows when it expires.";
     }
 }

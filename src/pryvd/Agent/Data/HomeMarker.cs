@@ -15,7 +15,14 @@ namespace Pryvd.Agent.Data;
 /// <param name="Generation">Generation of the assignment under which the home was created.</param>
 /// <param name="Job">Id of the job that moved the data here, or 0. Of two copies, the one with the lower id is older.</param>
 /// <param name="KeptUntil">When a copy left behind by a move will be deleted. Null for a home.</param>
-internal sealed partial record HomeMarker(string ClusterId, string Instance, long Generation, DateTimeOffset MadeAt, long Job = 0, DateTimeOffset? KeptUntil = null)
+internal sealed partial record HomeMarker(
+    string ClusterId,
+    string Instance,
+    long Generation,
+    DateTimeOffset MadeAt,
+    long Job = 0,
+    DateTimeOffset? KeptUntil = null
+)
 {
     public const string FileName = ".pryvd-home";
 
@@ -52,7 +59,11 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
     /// Log position up to which the data of removed users has been deleted from this home, comparable to
     /// <see cref="Model.Users.UserTombstone.RemovedAt"/>. Empty if unknown, as in markers of 0.3.
     /// </summary>
-    public string Left { get => field ?? ""; init; }
+    public string Left
+    {
+        get => field ?? "";
+        init;
+    }
 
     /// <summary>Whether the data was restored from a copy and may include users who were removed since.</summary>
     public bool IsReturned { get; init; }
@@ -61,7 +72,11 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
     /// Users created up to this log position (see <see cref="Model.Users.User.CreatedAt"/>) own the data stored under their names in
     /// this home. Empty if unknown.
     /// </summary>
-    public string Given { get => field ?? ""; init; }
+    public string Given
+    {
+        get => field ?? "";
+        init;
+    }
 
     /// <summary>When an operator replaced the instance's data with this data. Null if the data was never replaced.</summary>
     public DateTimeOffset? ReplacedAt { get; init; }
@@ -73,14 +88,21 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
     public DateTimeOffset Lineage => ReplacedAt ?? MadeAt;
 
     /// <summary>Whether this is the home that the assignment requires, rather than an older copy.</summary>
-    public bool IsHomeOf(Assignment assignment) => Generation == NoAssignmentYet || CopyPolicy.MayStartFromHome(assignment, Job, Generation);
+    public bool IsHomeOf(Assignment assignment) =>
+        Generation == NoAssignmentYet || CopyPolicy.MayStartFromHome(assignment, Job, Generation);
 
     /// <summary>
     /// Adjusts the marker for a node that restarted with an older disk: a home that has not served since then is treated as a
     /// restored copy.
     /// </summary>
     /// <param name="disk">Null if the node never restarted with an older disk.</param>
-    public HomeMarker AdjustForOldDisk(OldDisk? disk) => disk is not null && Generation < disk.Since.Value && UserTombstoneRow.IsBefore(Given, disk.Since) ? this with { IsReturned = true } : this;
+    public HomeMarker AdjustForOldDisk(OldDisk? disk) =>
+        disk is not null && Generation < disk.Since.Value && UserTombstoneRow.IsBefore(Given, disk.Since)
+            ? this with
+            {
+                IsReturned = true,
+            }
+            : this;
 
     /// <summary>Returns null if the folder has no marker.</summary>
     /// <exception cref="IOException">The file exists but is not a readable marker.</exception>
@@ -95,7 +117,10 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
         try
         {
             // The instance can replace the marker with any kind of file.
-            return RegularFile.Read(path, MaxBytes) is { } content && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker) is { ClusterId: not null, Instance: not null } marker
+            return
+                RegularFile.Read(path, MaxBytes) is { } content
+                && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker)
+                    is { ClusterId: not null, Instance: not null } marker
                 ? marker
                 : throw Damaged(path, "it is not a valid marker");
         }
@@ -118,7 +143,8 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
         }
     }
 
-    public static HomeMarker Create(string clusterId, Assignment assignment, DateTimeOffset now) => new(clusterId, assignment.Instance.ToString(), assignment.Generation, now, assignment.HomeJob);
+    public static HomeMarker Create(string clusterId, Assignment assignment, DateTimeOffset now) =>
+        new(clusterId, assignment.Instance.ToString(), assignment.Generation, now, assignment.HomeJob);
 
     /// <summary>
     /// Creates the marker for a copy that becomes the home. It keeps the copy's age and its record of which removed users were
@@ -126,17 +152,28 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
     /// </summary>
     /// <param name="copied">The copy's own marker, or null.</param>
     public static HomeMarker ForRestoredCopy(string clusterId, Assignment assignment, DateTimeOffset now, HomeMarker? copied) =>
-        Create(clusterId, assignment, copied?.MadeAt ?? now) with { Left = copied?.Left ?? "", Given = copied?.Given ?? "", IsReturned = true, ReplacedAt = now };
+        Create(clusterId, assignment, copied?.MadeAt ?? now) with
+        {
+            Left = copied?.Left ?? "",
+            Given = copied?.Given ?? "",
+            IsReturned = true,
+            ReplacedAt = now,
+        };
 
-    public static void Write(string folder, string clusterId, Assignment assignment, DateTimeOffset now) => Create(clusterId, assignment, now).Write(folder);
+    public static void Write(string folder, string clusterId, Assignment assignment, DateTimeOffset now) =>
+        Create(clusterId, assignment, now).Write(folder);
 
-    public void Write(string folder) => DurableFile.Write(
-        Path.Combine(folder, FileName),
-        JsonSerializer.SerializeToUtf8Bytes(this, MarkerFormat.Default.HomeMarker),
-        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+    public void Write(string folder) =>
+        DurableFile.Write(
+            Path.Combine(folder, FileName),
+            JsonSerializer.SerializeToUtf8Bytes(this, MarkerFormat.Default.HomeMarker),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead
+        );
 
     private static IOException Damaged(string path, string reason) =>
-        new($"The marker {path} cannot be read: {reason}. If the data next to it is intact, delete the marker and restore it from a backup; the instance does not start until then.");
+        new(
+            $"The marker {path} cannot be read: {reason}. If the data next to it is intact, delete the marker and restore it from a backup; the instance does not start until then."
+        );
 
     /// <summary>Numeric user id and group id.</summary>
     internal sealed record Owner(uint User, uint Group);

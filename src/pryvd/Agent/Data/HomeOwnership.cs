@@ -23,7 +23,17 @@ internal static class HomeOwnership
         {
             var owner = FileStat.FromPath(folder)!;
             originalOwners.Save(marker?.Before);
-            Change(folder, marker is null ? null : marker with { Before = marker.Before ?? new HomeMarker.Owner(owner.Owner, owner.Group), IsGiven = true }, () => account.Chown(folder, recursive: true));
+            Change(
+                folder,
+                marker is null
+                    ? null
+                    : marker with
+                    {
+                        Before = marker.Before ?? new HomeMarker.Owner(owner.Owner, owner.Group),
+                        IsGiven = true,
+                    },
+                () => account.Chown(folder, recursive: true)
+            );
         }
         else if (account is null && (originalOwners.IsSaved || isRecorded))
         {

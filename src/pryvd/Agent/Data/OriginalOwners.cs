@@ -30,10 +30,30 @@ internal sealed class OriginalOwners(string folder)
         }
 
         var (part, top) = ($"{_list}.part", FileStat.FromPath(folder)!);
-        string[] findArguments = [folder, "-mindepth", "1", "(", "!", "-uid", $"{top.Owner}", "-o", "!", "-gid", $"{top.Group}", ")", "-printf", @"%U %G %P\0"];
+        string[] findArguments =
+        [
+            folder,
+            "-mindepth",
+            "1",
+            "(",
+            "!",
+            "-uid",
+            $"{top.Owner}",
+            "-o",
+            "!",
+            "-gid",
+            $"{top.Group}",
+            ")",
+            "-printf",
+            @"%U %G %P\0",
+        ];
         using (var file = File.Create(part))
         {
-            file.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{owner?.User ?? top.Owner} {owner?.Group ?? top.Group} \0")));
+            file.Write(
+                Encoding.ASCII.GetBytes(
+                    string.Create(CultureInfo.InvariantCulture, $"{owner?.User ?? top.Owner} {owner?.Group ?? top.Group} \0")
+                )
+            );
             using var find = Process.Start(new ProcessStartInfo("find", findArguments) { RedirectStandardOutput = true })!;
             find.StandardOutput.BaseStream.CopyTo(file);
             find.WaitForExit();
@@ -63,7 +83,10 @@ internal sealed class OriginalOwners(string folder)
 
         using (var list = new StreamReader(_list, Encoding.Latin1))
         {
-            var top = ReadEntry(list) ?? throw new IOException($"{_list} is damaged. Change the owner of {folder} to the user that its program writes as, and delete the damaged file.");
+            var top = ReadEntry(list)
+                ?? throw new IOException(
+                    $"{_list} is damaged. Change the owner of {folder} to the user that its program writes as, and delete the damaged file."
+                );
             DirectoryTree.ChownRecursive(folder, top.User, top.Group, CopiedHome.BackupSnapshotsOf(folder));
             var names = new SafeChown(folder, CopiedHome.BackupSnapshotsOf(folder));
             while (ReadEntry(list) is { } other)
@@ -79,12 +102,15 @@ internal sealed class OriginalOwners(string folder)
     private static Entry? ReadEntry(StreamReader list)
     {
         var text = new StringBuilder();
-        for (int read; (read = list.Read()) > 0;)
+        for (int read; (read = list.Read()) > 0; )
         {
             text.Append((char)read);
         }
 
-        return text.ToString().Split(' ', 3) is [var user, var group, var path] && uint.TryParse(user, CultureInfo.InvariantCulture, out var owner) && uint.TryParse(group, CultureInfo.InvariantCulture, out var ownerGroup)
+        return
+            text.ToString().Split(' ', 3) is [var user, var group, var path]
+            && uint.TryParse(user, CultureInfo.InvariantCulture, out var owner)
+            && uint.TryParse(group, CultureInfo.InvariantCulture, out var ownerGroup)
             ? new Entry(owner, ownerGroup, path)
             : null;
     }

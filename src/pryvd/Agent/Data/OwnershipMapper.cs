@@ -11,7 +11,8 @@ namespace Pryvd.Agent.Data;
 internal static class OwnershipMapper
 {
     /// <exception cref="IOException">This node does not have a user that the instance needs.</exception>
-    public static void RequireUsers(Assignment assignment) => PartsWithUser(assignment).ToList().ForEach(part => UserAccount.Find(part.Spec.User!));
+    public static void RequireUsers(Assignment assignment) =>
+        PartsWithUser(assignment).ToList().ForEach(part => UserAccount.Find(part.Spec.User!));
 
     /// <summary>Changes files owned by a part's user to that user's id on this node. Other files are left unchanged.</summary>
     /// <param name="home">A copy of the home that is not in use yet.</param>
@@ -23,12 +24,16 @@ internal static class OwnershipMapper
             var (folder, account) = (home + AgentPaths.SubfolderOf(part), UserAccount.Find(part.Spec.User!));
 
             // The folder's owner identifies the old id, because each start changes the folder's owner to the instance's user.
-            if (FileStat.FromPath(folder) is { Owner: not 0 } previous && (previous.Owner, previous.Group) != (account.User, account.Group))
+            if (
+                FileStat.FromPath(folder) is { Owner: not 0 } previous
+                && (previous.Owner, previous.Group) != (account.User, account.Group)
+            )
             {
                 DirectoryTree.ChownRecursive(folder, previous, account.User, account.Group);
             }
         }
     }
 
-    private static IEnumerable<Assignment> PartsWithUser(Assignment assignment) => PartAssignments.For(assignment).Where(part => part.Spec is { KeepsData: true, Image: null, User: not null });
+    private static IEnumerable<Assignment> PartsWithUser(Assignment assignment) =>
+        PartAssignments.For(assignment).Where(part => part.Spec is { KeepsData: true, Image: null, User: not null });
 }

@@ -32,6 +32,18 @@ internal sealed class PendingThaws(AgentPaths paths)
         }
     }
 
-    public IReadOnlyList<InstanceId> All() => !Directory.Exists(Folder) ? []
-        : [.. Directory.GetFiles(Folder).Select(file => InstanceId.TryParse(Path.GetFileName(file).Replace(':', '/'), out var instance) ? instance : (InstanceId?)null).OfType<InstanceId>()];
+    public IReadOnlyList<InstanceId> All() =>
+        !Directory.Exists(Folder)
+            ? []
+            :
+            [
+                .. Directory
+                    .GetFiles(Folder)
+                    .Select(file =>
+                        InstanceId.TryParse(Path.GetFileName(file).Replace(':', '/'), out var instance)
+                            ? instance
+                            : (InstanceId?)null
+                    )
+                    .OfType<InstanceId>(),
+            ];
 }

@@ -20,8 +20,10 @@ internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms
     public static string PathOf(string folder) => $"{Path.GetDirectoryName(folder)}/.{Path.GetFileName(folder)}{Suffix}";
 
     /// <summary>The records in the folder of a component whose own folder no longer exists.</summary>
-    public static IEnumerable<string> Stale(string componentFolder) => Directory.GetFiles(componentFolder, $".*{Suffix}")
-        .Where(file => !Path.Exists(Path.Combine(componentFolder, Path.GetFileName(file)[1..^Suffix.Length])));
+    public static IEnumerable<string> Stale(string componentFolder) =>
+        Directory
+            .GetFiles(componentFolder, $".*{Suffix}")
+            .Where(file => !Path.Exists(Path.Combine(componentFolder, Path.GetFileName(file)[1..^Suffix.Length])));
 
     /// <summary>Null if the folder has no valid record.</summary>
     public static RetentionTerms? Read(string folder, ulong inode)
@@ -42,10 +44,12 @@ internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms
         }
     }
 
-    public void Write(string folder) => DurableFile.Write(
-        PathOf(folder),
-        JsonSerializer.SerializeToUtf8Bytes(this, RetentionFormat.Default.RetentionRecord),
-        UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    public void Write(string folder) =>
+        DurableFile.Write(
+            PathOf(folder),
+            JsonSerializer.SerializeToUtf8Bytes(this, RetentionFormat.Default.RetentionRecord),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
 
     [JsonSourceGenerationOptions(UseStringEnumConverter = true)]
     [JsonSerializable(typeof(RetentionRecord))]

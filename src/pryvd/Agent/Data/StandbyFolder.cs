@@ -36,12 +36,14 @@ internal sealed partial record StandbyFolder(string Path)
     /// <summary>The pre-update copy, or null. It remains when a failover has turned the whole tree into the home.</summary>
     public PreUpdateCopy? Kept => Noted?.Kept is { } preUpdate && Directory.Exists(TreeOf(preUpdate.Tree)) ? preUpdate : null;
 
-    private CompleteCopy? Noted => File.Exists(StateFile) && RegularFile.Read(StateFile, MaxStateFileBytes) is { } json
-        ? JsonSerializer.Deserialize(json, StateFormat.Default.CompleteCopy)
-        : null;
+    private CompleteCopy? Noted =>
+        File.Exists(StateFile) && RegularFile.Read(StateFile, MaxStateFileBytes) is { } json
+            ? JsonSerializer.Deserialize(json, StateFormat.Default.CompleteCopy)
+            : null;
 
     /// <summary>When the folder will be deleted because this node is no longer the standby node. Null while it is.</summary>
-    public DateTimeOffset? ExpiresAt => File.Exists(ExpiryFile) ? DateTimeOffset.Parse(File.ReadAllText(ExpiryFile), CultureInfo.InvariantCulture) : null;
+    public DateTimeOffset? ExpiresAt =>
+        File.Exists(ExpiryFile) ? DateTimeOffset.Parse(File.ReadAllText(ExpiryFile), CultureInfo.InvariantCulture) : null;
 
     /// <summary>Sets or clears <see cref="ExpiresAt"/>.</summary>
     /// <returns>True if an expiry was set.</returns>
@@ -49,7 +51,11 @@ internal sealed partial record StandbyFolder(string Path)
     {
         if (until is { } end)
         {
-            DurableFile.Write(ExpiryFile, Encoding.UTF8.GetBytes(end.ToString("O", CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+            DurableFile.Write(
+                ExpiryFile,
+                Encoding.UTF8.GetBytes(end.ToString("O", CultureInfo.InvariantCulture)),
+                UnixFileMode.UserRead | UnixFileMode.UserWrite
+            );
             return true;
         }
 
@@ -120,7 +126,14 @@ internal sealed partial record StandbyFolder(string Path)
     /// <exception cref="IOException">The folder could not be created.</exception>
     public void Create()
     {
-        foreach (var folder in new[] { System.IO.Path.GetDirectoryName(System.IO.Path.GetDirectoryName(Path))!, System.IO.Path.GetDirectoryName(Path)!, Path })
+        foreach (
+            var folder in new[]
+            {
+                System.IO.Path.GetDirectoryName(System.IO.Path.GetDirectoryName(Path))!,
+                System.IO.Path.GetDirectoryName(Path)!,
+                Path,
+            }
+        )
         {
             DurableFile.CreateFolder(folder);
         }
@@ -164,7 +177,18 @@ internal sealed partial record StandbyFolder(string Path)
         {
             if (Complete is { Job: 0 } complete)
             {
-                Write(complete with { Kept = complete.Kept is { } older && !hasRun ? older with { Version = version } : new PreUpdateCopy(complete.Tree, complete.MomentMs, version) });
+                Write(
+                    complete with
+                    {
+                        Kept =
+                            complete.Kept is { } older && !hasRun
+                                ? older with
+                                {
+                                    Version = version,
+                                }
+                                : new PreUpdateCopy(complete.Tree, complete.MomentMs, version),
+                    }
+                );
             }
         }
     }
@@ -172,7 +196,8 @@ internal sealed partial record StandbyFolder(string Path)
     /// <summary>
     /// Returns the pre-update tree with this snapshot time, or null. A tree with a different time belongs to another update.
     /// </summary>
-    public string? PreUpdateTreeOf(long snapshotTimeMs) => Kept is { } preUpdate && preUpdate.MomentMs == snapshotTimeMs ? TreeOf(preUpdate.Tree) : null;
+    public string? PreUpdateTreeOf(long snapshotTimeMs) =>
+        Kept is { } preUpdate && preUpdate.MomentMs == snapshotTimeMs ? TreeOf(preUpdate.Tree) : null;
 
     /// <summary>Releases the pre-update copy, so that the next round may reuse its tree.</summary>
     public void ReleasePreUpdateCopy()
@@ -233,13 +258,21 @@ internal sealed partial record StandbyFolder(string Path)
     public string? MoveReplacedAside(DateTimeOffset until, Func<string, bool> hasSpace)
     {
         var tree = Next;
-        if (Complete is not { } complete || HomeMarker.TryRead(TreeOf(tree)) is not { } replaced || HomeMarker.TryRead(TreeOf(complete.Tree)) is not { } present || replaced.Lineage == present.Lineage)
+        if (
+            Complete is not { } complete
+            || HomeMarker.TryRead(TreeOf(tree)) is not { } replaced
+            || HomeMarker.TryRead(TreeOf(complete.Tree)) is not { } present
+            || replaced.Lineage == present.Lineage
+        )
         {
             return null;
         }
 
         // A tree that already has an expiry was being moved aside when the daemon exited.
-        if (replaced.KeptUntil is null && (File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !hasSpace(TreeOf(complete.Tree))))
+        if (
+            replaced.KeptUntil is null
+            && (File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !hasSpace(TreeOf(complete.Tree)))
+        )
         {
             return null;
         }
@@ -265,7 +298,11 @@ internal sealed partial record StandbyFolder(string Path)
     private static readonly Lock _gate = new();
 
     private void Write(CompleteCopy complete) =>
-        DurableFile.Write(StateFile, JsonSerializer.SerializeToUtf8Bytes(complete, StateFormat.Default.CompleteCopy), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        DurableFile.Write(
+            StateFile,
+            JsonSerializer.SerializeToUtf8Bytes(complete, StateFormat.Default.CompleteCopy),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
 
     [JsonSerializable(typeof(CompleteCopy))]
     private sealed partial class StateFormat : JsonSerializerContext;

@@ -18,12 +18,15 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
         {
             return SystemUser.Find(name) is { } user
                 ? new UserAccount(user.Name, user.Uid, user.Gid)
-                : throw new IOException($"There is no user {name} on this node. Create it ('useradd --system {name}'), or name another in the component file.");
+                : throw new IOException(
+                    $"There is no user {name} on this node. Create it ('useradd --system {name}'), or name another in the component file."
+                );
         }
     }
 
     /// <summary>Returns the user id of the folder's owner.</summary>
-    public static uint OwnerOf(string folder) => Hosting.FileStat.FromPath(folder)?.Owner ?? throw new IOException($"{folder} is gone.");
+    public static uint OwnerOf(string folder) =>
+        Hosting.FileStat.FromPath(folder)?.Owner ?? throw new IOException($"{folder} is gone.");
 
     /// <summary>
     /// Makes the component's user the owner of the folder, if the component names one. The contents are not changed.
@@ -48,7 +51,9 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
         }
         else if (Hosting.Libc.ChangeOwner(folder, User, Group) != 0)
         {
-            throw new IOException($"The owner of {folder} could not be changed to the user that the component runs as: {Hosting.Libc.LastError()}.");
+            throw new IOException(
+                $"The owner of {folder} could not be changed to the user that the component runs as: {Hosting.Libc.LastError()}."
+            );
         }
     }
 }

@@ -10,7 +10,14 @@ namespace Pryvd.Agent.Drivers;
 /// <param name="Output">Path for standard output.</param>
 /// <param name="Error">Path for standard error.</param>
 public sealed record CommandRequest(
-    IReadOnlyList<string> Command, IReadOnlyDictionary<string, string> Environment, string WorkingDirectory, string? User, int TimeoutMs, string Output, string Error)
+    IReadOnlyList<string> Command,
+    IReadOnlyDictionary<string, string> Environment,
+    string WorkingDirectory,
+    string? User,
+    int TimeoutMs,
+    string Output,
+    string Error
+)
 {
     /// <summary>
     /// The run in whose container the command executes, using that container's executables and environment. Null to execute on

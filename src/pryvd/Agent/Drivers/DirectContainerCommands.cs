@@ -23,19 +23,32 @@ internal sealed class DirectContainerCommands
     {
         if (_unanswered.Values.Count(container => container == run.Container) >= ContainerCommands.MaxInDoubt)
         {
-            throw new DriverException($"The container engine at {run.Engine} has not answered the previous commands.") { IsEngineUnresponsive = true };
+            throw new DriverException($"The container engine at {run.Engine} has not answered the previous commands.")
+            {
+                IsEngineUnresponsive = true,
+            };
         }
 
-        var marker = string.Create(CultureInfo.InvariantCulture, $"{MarkedCommands.Variable}={Environment.ProcessId}.inside.{Interlocked.Increment(ref _commandCount)}");
-        var command = new ContainerCommand(new Container(new Engine(run.Engine), run.Container), GuardMessages.CommandOf(request), marker);
+        var marker = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{MarkedCommands.Variable}={Environment.ProcessId}.inside.{Interlocked.Increment(ref _commandCount)}"
+        );
+        var command = new ContainerCommand(
+            new Container(new Engine(run.Engine), run.Container),
+            GuardMessages.CommandOf(request),
+            marker
+        );
         await using var cancelling = cancel.Register(command.Cancel);
-        request.OnStarted?.Invoke(new RunningCommand(
-            signal => OnThread(() => Signal(marker, signal)),
-            (columns, rows) =>
-            {
-                command.Resize(new GuardSize { Columns = columns, Rows = rows });
-                return Task.CompletedTask;
-            }));
+        request.OnStarted?.Invoke(
+            new RunningCommand(
+                signal => OnThread(() => Signal(marker, signal)),
+                (columns, rows) =>
+                {
+                    command.Resize(new GuardSize { Columns = columns, Rows = rows });
+                    return Task.CompletedTask;
+                }
+            )
+        );
         try
         {
             var code = await OnThread(command.Run);
@@ -45,7 +58,10 @@ internal sealed class DirectContainerCommands
         catch (GuardException failure)
         {
             cancel.ThrowIfCancellationRequested();
-            throw new DriverException(failure.Message, failure) { IsEngineUnresponsive = failure is EngineUnresponsiveException or EngineMissingException };
+            throw new DriverException(failure.Message, failure)
+            {
+                IsEngineUnresponsive = failure is EngineUnresponsiveException or EngineMissingException,
+            };
         }
         finally
         {
@@ -73,5 +89,6 @@ internal sealed class DirectContainerCommands
         _unanswered.TryRemove(command, out _);
     }
 
-    private static Task<T> OnThread<T>(Func<T> work) => Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    private static Task<T> OnThread<T>(Func<T> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 }

@@ -11,13 +11,18 @@ internal static class EngineSettings
 {
     private const string UnconfinedSystemPaths = "systempaths=unconfined";
 
-    private static readonly Dictionary<string, Action<JsonObject, JsonObject, IReadOnlyList<string>>> _mappers = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, Action<JsonObject, JsonObject, IReadOnlyList<string>>> _mappers = new(
+        StringComparer.Ordinal
+    )
     {
         [ContainerSettings.Entrypoint] = (body, _, values) => body["Entrypoint"] = ToArray(values),
         ["working_dir"] = (body, _, values) => body["WorkingDir"] = values[0],
         ["hostname"] = (body, _, values) => body["Hostname"] = values[0],
         ["labels"] = (body, _, values) => body["Labels"] = Pairs(values),
-        ["extra_hosts"] = (_, host, values) => host["ExtraHosts"] = ToArray(values.Select(text => text.Contains('=', StringComparison.Ordinal) ? text.Replace('=', ':') : text)),
+        ["extra_hosts"] = (_, host, values) =>
+            host["ExtraHosts"] = ToArray(
+                values.Select(text => text.Contains('=', StringComparison.Ordinal) ? text.Replace('=', ':') : text)
+            ),
         ["dns"] = (_, host, values) => host["Dns"] = ToArray(values),
         ["machine"] = (_, host, values) => Add(host, values.Select(text => Mount(text.Split(':')))),
         [ContainerSettings.Shares] = (_, _, _) => { },
@@ -84,9 +89,18 @@ internal static class EngineSettings
         }
     }
 
-    private static JsonObject GpuRequest(string text) => text.Split('=', 2) is [_, var devices]
-        ? new JsonObject { ["DeviceIDs"] = ToArray(devices.Split(',')), ["Capabilities"] = new JsonArray(new JsonArray("gpu")) }
-        : new JsonObject { ["Count"] = text == "all" ? -1 : int.Parse(text, CultureInfo.InvariantCulture), ["Capabilities"] = new JsonArray(new JsonArray("gpu")) };
+    private static JsonObject GpuRequest(string text) =>
+        text.Split('=', 2) is [_, var devices]
+            ? new JsonObject
+            {
+                ["DeviceIDs"] = ToArray(devices.Split(',')),
+                ["Capabilities"] = new JsonArray(new JsonArray("gpu")),
+            }
+            : new JsonObject
+            {
+                ["Count"] = text == "all" ? -1 : int.Parse(text, CultureInfo.InvariantCulture),
+                ["Capabilities"] = new JsonArray(new JsonArray("gpu")),
+            };
 
     private static long Number(IReadOnlyList<string> values) => long.Parse(values[0], CultureInfo.InvariantCulture);
 
@@ -100,25 +114,43 @@ internal static class EngineSettings
     private static JsonArray ToArray(IEnumerable<string> values) => new([.. values.Select(text => (JsonNode)text)]);
 
     private static JsonObject Pairs(IEnumerable<string> values, char separator = '=') =>
-        new(values.Select(text => text.Split(separator, 2)).DistinctBy(fields => fields[0]).Select(fields => KeyValuePair.Create(fields[0], (JsonNode?)(fields.ElementAtOrDefault(1) ?? ""))));
+        new(
+            values
+                .Select(text => text.Split(separator, 2))
+                .DistinctBy(fields => fields[0])
+                .Select(fields => KeyValuePair.Create(fields[0], (JsonNode?)(fields.ElementAtOrDefault(1) ?? "")))
+        );
 
-    private static JsonObject Mount(string[] fields) => new()
-    {
-        ["Type"] = "bind",
-        ["Source"] = fields[0],
-        ["Target"] = fields[1],
-        ["ReadOnly"] = OptionsOf(fields).Contains("ro"),
-        ["BindOptions"] = Array.Find(OptionsOf(fields), option => option != "ro") is { } propagation ? new JsonObject { ["Propagation"] = propagation } : null,
-    };
+    private static JsonObject Mount(string[] fields) =>
+        new()
+        {
+            ["Type"] = "bind",
+            ["Source"] = fields[0],
+            ["Target"] = fields[1],
+            ["ReadOnly"] = OptionsOf(fields).Contains("ro"),
+            ["BindOptions"] = Array.Find(OptionsOf(fields), option => option != "ro") is { } propagation
+                ? new JsonObject { ["Propagation"] = propagation }
+                : null,
+        };
 
     private static string[] OptionsOf(string[] fields) => fields.Length > 2 ? fields[2].Split(',') : [];
 
     private static JsonObject Limit(string text)
     {
         var (name, values) = (text.Split('=')[0], text.Split('=')[1].Split(':'));
-        return new JsonObject { ["Name"] = name, ["Soft"] = long.Parse(values[0], CultureInfo.InvariantCulture), ["Hard"] = long.Parse(values[^1], CultureInfo.InvariantCulture) };
+        return new JsonObject
+        {
+            ["Name"] = name,
+            ["Soft"] = long.Parse(values[0], CultureInfo.InvariantCulture),
+            ["Hard"] = long.Parse(values[^1], CultureInfo.InvariantCulture),
+        };
     }
 
     private static JsonObject Device(string[] fields) =>
-        new() { ["PathOnHost"] = fields[0], ["PathInContainer"] = fields.ElementAtOrDefault(1) ?? fields[0], ["CgroupPermissions"] = fields.ElementAtOrDefault(2) ?? "rwm" };
+        new()
+        {
+            ["PathOnHost"] = fields[0],
+            ["PathInContainer"] = fields.ElementAtOrDefault(1) ?? fields[0],
+            ["CgroupPermissions"] = fields.ElementAtOrDefault(2) ?? "rwm",
+        };
 }

@@ -19,7 +19,9 @@ internal sealed class GuardConnection : IAsyncDisposable
 
     private readonly NetworkStream _stream;
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<GuardReply>> _calls = [];
-    private readonly Channel<GuardRun> _ends = Channel.CreateUnbounded<GuardRun>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly Channel<GuardRun> _ends = Channel.CreateUnbounded<GuardRun>(
+        new UnboundedChannelOptions { SingleReader = true }
+    );
     private readonly SemaphoreSlim _sending = new(1);
     private readonly SemaphoreSlim _callSlots = new(MaxConcurrentCalls);
     private readonly Task _receiving;
@@ -61,7 +63,10 @@ internal sealed class GuardConnection : IAsyncDisposable
         var connection = new GuardConnection(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            var reply = await connection.CallAsync(new GuardRequest { Hello = new GuardHello { Version = GuardFrames.Version } }, ct);
+            var reply = await connection.CallAsync(
+                new GuardRequest { Hello = new GuardHello { Version = GuardFrames.Version } },
+                ct
+            );
             (connection.Version, connection.Release) = (reply.Welcome.Version, reply.Welcome.Release);
             return connection;
         }
@@ -102,7 +107,9 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw new DriverException($"The guard has not answered within {(CallTimeout + duration).TotalSeconds} s. Is its process stopped, or its disk hung?");
+            throw new DriverException(
+                $"The guard has not answered within {(CallTimeout + duration).TotalSeconds} s. Is its process stopped, or its disk hung?"
+            );
         }
     }
 
@@ -113,7 +120,13 @@ internal sealed class GuardConnection : IAsyncDisposable
     }
 
     private static GuardReply ThrowIfRejected(GuardReply reply) =>
-        reply.WhatCase == GuardReply.WhatOneofCase.Refusal ? throw new DriverException(reply.Refusal.Message) { IsEngineUnresponsive = reply.Refusal.EngineSilent, IsBusy = reply.Refusal.Busy } : reply;
+        reply.WhatCase == GuardReply.WhatOneofCase.Refusal
+            ? throw new DriverException(reply.Refusal.Message)
+            {
+                IsEngineUnresponsive = reply.Refusal.EngineSilent,
+                IsBusy = reply.Refusal.Busy,
+            }
+            : reply;
 
     private async Task<GuardReply> SendAsync(GuardRequest request, CancellationToken ct)
     {
@@ -121,7 +134,9 @@ internal sealed class GuardConnection : IAsyncDisposable
         var frame = GuardFrames.Encode(request);
         if (frame.Length > GuardFrames.MaxMessageBytes)
         {
-            throw new DriverException($"The request has {frame.Length} bytes, but the limit is {GuardFrames.MaxMessageBytes}: shorten its environment or its arguments.");
+            throw new DriverException(
+                $"The request has {frame.Length} bytes, but the limit is {GuardFrames.MaxMessageBytes}: shorten its environment or its arguments."
+            );
         }
 
         var answer = new TaskCompletionSource<GuardReply>(TaskCreationOptions.RunContinuationsAsynchronously);

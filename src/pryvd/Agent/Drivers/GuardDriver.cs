@@ -33,9 +33,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     private readonly DirectContainerCommands _directCommands = new();
 
     public GuardDriver(string dataDir)
-        : this(dataDir, GuardLauncher.OwnCommand)
-    {
-    }
+        : this(dataDir, GuardLauncher.OwnCommand) { }
 
     /// <param name="pryvdCommand">The command line that runs pryvd.</param>
     internal GuardDriver(string dataDir, IReadOnlyList<string> pryvdCommand)
@@ -58,20 +56,32 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     public async Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct)
     {
-        if ((request.Instance.Part.Length > 0 || request.Capabilities.Count > 0 || request.Container is { Settings.Count: > 0 }) && (await ConnectionAsync(ct)).Version < GuardFrames.WithParts)
+        if (
+            (request.Instance.Part.Length > 0 || request.Capabilities.Count > 0 || request.Container is { Settings.Count: > 0 })
+            && (await ConnectionAsync(ct)).Version < GuardFrames.WithParts
+        )
         {
-            throw new DriverException("The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
+            throw new DriverException(
+                "The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'."
+            );
         }
 
-        if (FindUnsupportedFeature(request) is { } unsupported && (await ConnectionAsync(ct)).Version < GuardFrames.WithOwnSettings)
+        if (
+            FindUnsupportedFeature(request) is { } unsupported
+            && (await ConnectionAsync(ct)).Version < GuardFrames.WithOwnSettings
+        )
         {
-            throw new DriverException($"The guard of this node is older than its daemon and {unsupported}. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
+            throw new DriverException(
+                $"The guard of this node is older than its daemon and {unsupported}. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'."
+            );
         }
 
         // A user who can set variables must not be able to inject other settings into a unit.
         if (request.Unit.FirstOrDefault(line => line.AsSpan().IndexOfAny("\0\n\r") >= 0 || line.EndsWith('\\')) is { } broken)
         {
-            throw new DriverException($"The unit setting {broken.Split('=')[0]} must fit on one line, but it uses a variable whose value has several lines or ends with a backslash. Correct the variable, or put its value in a file under 'files'.");
+            throw new DriverException(
+                $"The unit setting {broken.Split('=')[0]} must fit on one line, but it uses a variable whose value has several lines or ends with a backslash. Correct the variable, or put its value in a file under 'files'."
+            );
         }
 
         var reply = await CallAsync(() => GuardMessages.RequestOf(request), ct);
@@ -87,21 +97,46 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
 
         return CallAsync(
-            () => new GuardRequest
-            {
-                Stop = new GuardStop { Component = instance.Component, Ordinal = instance.Number, Part = instance.Part, Run = run, Signal = signal, GraceMs = stop.GraceMs },
-            }, ct);
+            () =>
+                new GuardRequest
+                {
+                    Stop = new GuardStop
+                    {
+                        Component = instance.Component,
+                        Ordinal = instance.Number,
+                        Part = instance.Part,
+                        Run = run,
+                        Signal = signal,
+                        GraceMs = stop.GraceMs,
+                    },
+                },
+            ct
+        );
     }
 
-    public Task SetLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) => LeaseAsync(instance, run, leaseEndBootMs, shorten: false, ct);
+    public Task SetLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) =>
+        LeaseAsync(instance, run, leaseEndBootMs, shorten: false, ct);
 
-    public Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) => LeaseAsync(instance, run, leaseEndBootMs, shorten: true, ct);
+    public Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) =>
+        LeaseAsync(instance, run, leaseEndBootMs, shorten: true, ct);
 
-    public Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) => CallAsync(
-        () => new GuardRequest
-        {
-            StopPolicy = new GuardStopPolicy { Component = instance.Component, Ordinal = instance.Number, Part = instance.Part, Run = run, Signal = PosixSignals.NumberOf(stop.Signal), GraceMs = stop.GraceMs },
-        }, ct);
+    public Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) =>
+        CallAsync(
+            () =>
+                new GuardRequest
+                {
+                    StopPolicy = new GuardStopPolicy
+                    {
+                        Component = instance.Component,
+                        Ordinal = instance.Number,
+                        Part = instance.Part,
+                        Run = run,
+                        Signal = PosixSignals.NumberOf(stop.Signal),
+                        GraceMs = stop.GraceMs,
+                    },
+                },
+            ct
+        );
 
     public async Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct)
     {
@@ -110,7 +145,18 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             return null;
         }
 
-        var request = () => new GuardRequest { Port = new GuardPort { Component = instance.Component, Ordinal = instance.Number, Part = instance.Part, Run = run, Port = port } };
+        var request = () =>
+            new GuardRequest
+            {
+                Port = new GuardPort
+                {
+                    Component = instance.Component,
+                    Ordinal = instance.Number,
+                    Part = instance.Part,
+                    Run = run,
+                    Port = port,
+                },
+            };
         var stranger = (await CallAsync(request, ct)).Stranger;
         return stranger.Pid == 0 ? null : $"{stranger.Program} (pid {stranger.Pid})";
     }
@@ -125,23 +171,51 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
         if (connection.Version < GuardFrames.WithContainers && command.Inside is not null)
         {
-            throw new DriverException("The guard of this node is older than its daemon and cannot run commands in containers. Restart pryvd-guard when its leased instances may stop.");
+            throw new DriverException(
+                "The guard of this node is older than its daemon and cannot run commands in containers. Restart pryvd-guard when its leased instances may stop."
+            );
         }
 
-        if (connection.Version < (command.OnStarted is null ? GuardFrames.WithConfinement : GuardFrames.WithTerminals) && command.Inside is not null)
+        if (
+            connection.Version < (command.OnStarted is null ? GuardFrames.WithConfinement : GuardFrames.WithTerminals)
+            && command.Inside is not null
+        )
         {
             return await _directCommands.RunAsync(command, await ContainerOfAsync(command.Inside.Value, ct), ct);
         }
 
         if (connection.Version < GuardFrames.WithInput && command.Input is not null)
         {
-            throw new DriverException("The guard of this node is older than its daemon and cannot run commands that read standard input. Restart pryvd-guard when its leased instances may stop.");
+            throw new DriverException(
+                "The guard of this node is older than its daemon and cannot run commands that read standard input. Restart pryvd-guard when its leased instances may stop."
+            );
         }
 
         var request = new GuardRequest { Command = GuardMessages.CommandOf(command) };
-        command.OnStarted?.Invoke(new RunningCommand(
-            signal => TrySendAsync(connection, new GuardRequest { Signal = new GuardSignal { Id = request.Id, Signal = signal } }),
-            (columns, rows) => TrySendAsync(connection, new GuardRequest { Resize = new GuardResize { Id = request.Id, Size = new GuardSize { Columns = columns, Rows = rows } } })));
+        command.OnStarted?.Invoke(
+            new RunningCommand(
+                signal =>
+                    TrySendAsync(
+                        connection,
+                        new GuardRequest
+                        {
+                            Signal = new GuardSignal { Id = request.Id, Signal = signal },
+                        }
+                    ),
+                (columns, rows) =>
+                    TrySendAsync(
+                        connection,
+                        new GuardRequest
+                        {
+                            Resize = new GuardResize
+                            {
+                                Id = request.Id,
+                                Size = new GuardSize { Columns = columns, Rows = rows },
+                            },
+                        }
+                    )
+            )
+        );
         try
         {
             var reply = await connection.CallAsync(request, TimeSpan.FromMilliseconds(command.TimeoutMs), ct);
@@ -182,7 +256,15 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             return null;
         }
 
-        var request = new GuardRequest { Hold = new GuardHold { Component = instance.Component, Ordinal = instance.Number, LongestMs = (int)maxDuration.TotalMilliseconds } };
+        var request = new GuardRequest
+        {
+            Hold = new GuardHold
+            {
+                Component = instance.Component,
+                Ordinal = instance.Number,
+                LongestMs = (int)maxDuration.TotalMilliseconds,
+            },
+        };
         try
         {
             await connection.CallAsync(request, maxDuration, ct);
@@ -199,8 +281,21 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) => CallAsync(
-        () => new GuardRequest { Forget = new GuardForget { Component = instance.Component, Ordinal = instance.Number, Part = instance.Part, Run = run } }, ct);
+    public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) =>
+        CallAsync(
+            () =>
+                new GuardRequest
+                {
+                    Forget = new GuardForget
+                    {
+                        Component = instance.Component,
+                        Ordinal = instance.Number,
+                        Part = instance.Part,
+                        Run = run,
+                    },
+                },
+            ct
+        );
 
     public async IAsyncEnumerable<DriverInstance> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
@@ -225,22 +320,37 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     /// <summary>Until 0.6: what a guard of 0.3 does not do of an order, in words for people; null for nothing. It would take the output of a terminal for something else, and run out of memory.</summary>
-    private static string? FindUnsupportedFeature(StartRequest request) => request.Unit.Count > 0 ? "gives units no settings of their own"
+    private static string? FindUnsupportedFeature(StartRequest request) =>
+        request.Unit.Count > 0 ? "gives units no settings of their own"
         : request.Container is { Network.Range.Length: > 0 } ? "gives containers no fixed addresses"
         : request.Container?.Settings.ContainsKey(ContainerSettings.Terminal) == true ? "gives containers no terminal"
         : request.Container?.Settings.ContainsKey(ContainerSettings.Shares) == true ? "gives containers nothing of file servers"
         : null;
 
     private async Task<GuardRun> ContainerOfAsync((InstanceId Instance, long Run) inside, CancellationToken ct) =>
-        (await CallAsync(() => new GuardRequest { List = new GuardList() }, ct)).Runs.Runs
-            .FirstOrDefault(run => run is { Container.Length: > 0, Pid: > 0, End: null } && run.Run == inside.Run && GuardMessages.IdOf(run) == inside.Instance)
-        ?? throw new DriverException($"{inside.Instance} does not run in a container now.");
+        (await CallAsync(() => new GuardRequest { List = new GuardList() }, ct)).Runs.Runs.FirstOrDefault(run =>
+            run is { Container.Length: > 0, Pid: > 0, End: null }
+            && run.Run == inside.Run
+            && GuardMessages.IdOf(run) == inside.Instance
+        ) ?? throw new DriverException($"{inside.Instance} does not run in a container now.");
 
-    private Task<GuardReply> LeaseAsync(InstanceId instance, long run, long endBootMs, bool shorten, CancellationToken ct) => CallAsync(
-        () => new GuardRequest
-        {
-            Lease = new GuardLease { Component = instance.Component, Ordinal = instance.Number, Part = instance.Part, Run = run, LeaseEndBootMs = endBootMs, Shorten = shorten },
-        }, ct);
+    private Task<GuardReply> LeaseAsync(InstanceId instance, long run, long endBootMs, bool shorten, CancellationToken ct) =>
+        CallAsync(
+            () =>
+                new GuardRequest
+                {
+                    Lease = new GuardLease
+                    {
+                        Component = instance.Component,
+                        Ordinal = instance.Number,
+                        Part = instance.Part,
+                        Run = run,
+                        LeaseEndBootMs = endBootMs,
+                        Shorten = shorten,
+                    },
+                },
+            ct
+        );
 
     private static async Task WatchOn(GuardConnection connection, CancellationToken ct)
     {
@@ -288,7 +398,11 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     private async Task<GuardConnection> CommandsAsync(CancellationToken ct) =>
         _commands is { IsLost: false } open ? open : await ReopenAsync(() => _commands, opened => _commands = opened, ct);
 
-    private async Task<GuardConnection> ReopenAsync(Func<GuardConnection?> current, Action<GuardConnection> store, CancellationToken ct)
+    private async Task<GuardConnection> ReopenAsync(
+        Func<GuardConnection?> current,
+        Action<GuardConnection> store,
+        CancellationToken ct
+    )
     {
         await _opening.WaitAsync(ct);
         try
@@ -313,16 +427,22 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         try
         {
-            var result = (await connection.CallAsync(new GuardRequest { LetGo = new GuardLetGo { Id = request } }, CancellationToken.None)).Held;
+            var result = (
+                await connection.CallAsync(new GuardRequest { LetGo = new GuardLetGo { Id = request } }, CancellationToken.None)
+            ).Held;
             return new FreezeResult(TimeSpan.FromMilliseconds(result.HeldMs), result.Broken.Length > 0 ? result.Broken : null);
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
-            return new FreezeResult(TimeSpan.Zero, $"it is unknown whether the processes stayed frozen the whole time: {failure.Message}");
+            return new FreezeResult(
+                TimeSpan.Zero,
+                $"it is unknown whether the processes stayed frozen the whole time: {failure.Message}"
+            );
         }
     }
 
-    private static Task CancelAsync(GuardConnection connection, ulong request) => TrySendAsync(connection, new GuardRequest { Cancel = new GuardCancel { Id = request } });
+    private static Task CancelAsync(GuardConnection connection, ulong request) =>
+        TrySendAsync(connection, new GuardRequest { Cancel = new GuardCancel { Id = request } });
 
     private static async Task TrySendAsync(GuardConnection connection, GuardRequest request)
     {
@@ -380,7 +500,9 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
             await _launcher.StartAsync(ct);
             return await GuardConnection.TryOpenAsync(_folder.Address(), ct)
-                ?? throw new DriverException($"The guard was started but cannot be reached at {_folder.Address()}; {_folder.LogPath} may tell why.");
+                ?? throw new DriverException(
+                    $"The guard was started but cannot be reached at {_folder.Address()}; {_folder.LogPath} may tell why."
+                );
         }
         catch (ArgumentException e)
         {

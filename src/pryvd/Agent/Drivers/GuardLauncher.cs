@@ -18,7 +18,12 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
 
     // .NET runtime settings that keep the guard small: one small heap, no background GC thread, no recompilation.
     private static readonly string[] _lowMemorySettings =
-        ["DOTNET_gcConcurrent=0", "DOTNET_TieredPGO=0", "DOTNET_GCHeapHardLimit=0x8000000", "DOTNET_GCgen0size=0x80000"];
+    [
+        "DOTNET_gcConcurrent=0",
+        "DOTNET_TieredPGO=0",
+        "DOTNET_GCHeapHardLimit=0x8000000",
+        "DOTNET_GCgen0size=0x80000",
+    ];
 
     /// <summary>
     /// Where the systemd units bind-mount the executable. Each unit keeps the file that it started with, so the guard's may be
@@ -27,13 +32,16 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
     private const string MountedFolder = "/run/pryvd/program/";
 
     /// <summary>The command line with which other processes can run this executable.</summary>
-    public static IReadOnlyList<string> OwnCommand => Environment.ProcessPath is { } path && Path.GetFileNameWithoutExtension(path) != "dotnet"
-        ? [path.StartsWith(MountedFolder, StringComparison.Ordinal) ? $"/usr/bin/{path[MountedFolder.Length..]}" : path]
-        : ["dotnet", Path.Combine(AppContext.BaseDirectory, "pryvd.dll")];
+    public static IReadOnlyList<string> OwnCommand =>
+        Environment.ProcessPath is { } path && Path.GetFileNameWithoutExtension(path) != "dotnet"
+            ? [path.StartsWith(MountedFolder, StringComparison.Ordinal) ? $"/usr/bin/{path[MountedFolder.Length..]}" : path]
+            : ["dotnet", Path.Combine(AppContext.BaseDirectory, "pryvd.dll")];
 
     /// <summary>The environment that pryvd needs if the .NET runtime is not installed system-wide.</summary>
     public static IEnumerable<KeyValuePair<string, string>> OwnEnvironment =>
-        Environment.GetEnvironmentVariable(RuntimeVariable) is { Length: > 0 } runtime ? [KeyValuePair.Create(RuntimeVariable, runtime)] : [];
+        Environment.GetEnvironmentVariable(RuntimeVariable) is { Length: > 0 } runtime
+            ? [KeyValuePair.Create(RuntimeVariable, runtime)]
+            : [];
 
     /// <summary>Starts the guard and waits until it is ready.</summary>
     /// <exception cref="DriverException">The guard did not start.</exception>
@@ -69,8 +77,22 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
         }
 
         using var action = new SpawnAction("/dev/null", outputFd, outputFd);
-        using var arguments = new NativeStrings([setsid, "--fork", .. pryvdCommand, GuardOptions.Verb, GuardOptions.DataDirFlag, dataDir, GuardOptions.DetachFlag]);
-        using var environment = new NativeStrings(Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(v => $"{v.Key}={v.Value}").Concat(_lowMemorySettings));
+        using var arguments = new NativeStrings([
+            setsid,
+            "--fork",
+            .. pryvdCommand,
+            GuardOptions.Verb,
+            GuardOptions.DataDirFlag,
+            dataDir,
+            GuardOptions.DetachFlag,
+        ]);
+        using var environment = new NativeStrings(
+            Environment
+                .GetEnvironmentVariables()
+                .Cast<DictionaryEntry>()
+                .Select(v => $"{v.Key}={v.Value}")
+                .Concat(_lowMemorySettings)
+        );
         if (action.Spawn(setsid, arguments, environment, out var pid) is var error && error != 0)
         {
             throw new DriverException($"The guard could not be started: {Marshal.GetPInvokeErrorMessage(error)}.");
@@ -86,7 +108,10 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
         if (output != GuardProcess.Ready)
         {
             throw new DriverException(
-                output.Length > 0 ? output : $"The guard did not come up within {StartTimeoutMs / 1000} s; {Path.Combine(dataDir, "guard", "guard.log")} may tell why.");
+                output.Length > 0
+                    ? output
+                    : $"The guard did not come up within {StartTimeoutMs / 1000} s; {Path.Combine(dataDir, "guard", "guard.log")} may tell why."
+            );
         }
     }
 }

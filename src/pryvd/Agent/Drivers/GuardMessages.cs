@@ -8,26 +8,36 @@ namespace Pryvd.Agent.Drivers;
 /// <summary>Translates between the driver's records and the guard's messages.</summary>
 internal static class GuardMessages
 {
-    public static GuardRequest RequestOf(StartRequest request) => request.Driver switch
-    {
-        Driver.Systemd => new GuardRequest { StartUnit = ToUnitProto(request) },
-        Driver.Container => new GuardRequest { StartContainer = ToContainerProto(request, request.Container!) },
-        _ => new GuardRequest { Start = ToStartProto(request) },
-    };
+    public static GuardRequest RequestOf(StartRequest request) =>
+        request.Driver switch
+        {
+            Driver.Systemd => new GuardRequest { StartUnit = ToUnitProto(request) },
+            Driver.Container => new GuardRequest { StartContainer = ToContainerProto(request, request.Container!) },
+            _ => new GuardRequest { Start = ToStartProto(request) },
+        };
 
-    private static GuardContainerOrder ToContainerProto(StartRequest request, ContainerRequest container) => new()
-    {
-        Order = ToStartProto(request),
-        Engine = container.Engine,
-        Image = container.Image,
-        Mounts = { container.Mounts.Select(mount => new GuardMount { Source = mount.Source, Target = mount.Target, ReadOnly = mount.IsReadOnly }) },
-        MemoryBytes = (long)request.Limits.MemoryMb << 20,
-        CpuMillis = request.Limits.CpuMillis,
-        Tasks = request.Limits.Tasks,
-        Network = container.Network is { } network ? NetworkOf(network) : null,
-        Settings = EngineSettings.ToJson(container.Settings),
-        Volumes = { container.Settings.GetValueOrDefault(ContainerSettings.Shares, []).Select(VolumeOf) },
-    };
+    private static GuardContainerOrder ToContainerProto(StartRequest request, ContainerRequest container) =>
+        new()
+        {
+            Order = ToStartProto(request),
+            Engine = container.Engine,
+            Image = container.Image,
+            Mounts =
+            {
+                container.Mounts.Select(mount => new GuardMount
+                {
+                    Source = mount.Source,
+                    Target = mount.Target,
+                    ReadOnly = mount.IsReadOnly,
+                }),
+            },
+            MemoryBytes = (long)request.Limits.MemoryMb << 20,
+            CpuMillis = request.Limits.CpuMillis,
+            Tasks = request.Limits.Tasks,
+            Network = container.Network is { } network ? NetworkOf(network) : null,
+            Settings = EngineSettings.ToJson(container.Settings),
+            Volumes = { container.Settings.GetValueOrDefault(ContainerSettings.Shares, []).Select(VolumeOf) },
+        };
 
     private static GuardVolume VolumeOf(string share)
     {
@@ -41,31 +51,45 @@ internal static class GuardMessages
         return volume;
     }
 
-    private static GuardNetwork NetworkOf(ContainerNetwork network) => new()
-    {
-        Of = network.Mode,
-        Node = network.Node,
-        Containers = { network.Containers },
-        Programs = { network.HostParts },
-        Names = { network.Names.ToDictionary() },
-        Addresses = { network.Addresses.ToDictionary() },
-        Range = network.Range,
-        Ports = { network.Ports.SelectMany(port => ProtocolsOf(port.Protocol).Select(protocol => new GuardPublished { Node = port.Node, Inside = port.Inside, Host = port.Host, Protocol = protocol })) },
-    };
+    private static GuardNetwork NetworkOf(ContainerNetwork network) =>
+        new()
+        {
+            Of = network.Mode,
+            Node = network.Node,
+            Containers = { network.Containers },
+            Programs = { network.HostParts },
+            Names = { network.Names.ToDictionary() },
+            Addresses = { network.Addresses.ToDictionary() },
+            Range = network.Range,
+            Ports =
+            {
+                network.Ports.SelectMany(port =>
+                    ProtocolsOf(port.Protocol)
+                        .Select(protocol => new GuardPublished
+                        {
+                            Node = port.Node,
+                            Inside = port.Inside,
+                            Host = port.Host,
+                            Protocol = protocol,
+                        })
+                ),
+            },
+        };
 
     private static IEnumerable<string> ProtocolsOf(PortProtocol protocol) =>
         protocol == PortProtocol.Both ? [PortProtocol.Tcp.Word(), PortProtocol.Udp.Word()] : [protocol.Word()];
 
-    private static GuardUnitOrder ToUnitProto(StartRequest request) => new()
-    {
-        Order = ToStartProto(request),
-        MemoryBytes = (long)request.Limits.MemoryMb << 20,
-        CpuMillis = request.Limits.CpuMillis,
-        Tasks = request.Limits.Tasks,
-        StopSignal = PosixSignals.NumberOf(request.Stop.Signal),
-        StopGraceMs = request.Stop.GraceMs,
-        Settings = { request.Unit },
-    };
+    private static GuardUnitOrder ToUnitProto(StartRequest request) =>
+        new()
+        {
+            Order = ToStartProto(request),
+            MemoryBytes = (long)request.Limits.MemoryMb << 20,
+            CpuMillis = request.Limits.CpuMillis,
+            Tasks = request.Limits.Tasks,
+            StopSignal = PosixSignals.NumberOf(request.Stop.Signal),
+            StopGraceMs = request.Stop.GraceMs,
+            Settings = { request.Unit },
+        };
 
     private static GuardOrder ToStartProto(StartRequest request)
     {
@@ -99,44 +123,75 @@ internal static class GuardMessages
 
     public static InstanceId IdOf(GuardRun run) => InstanceId.FromNumber(run.Component, run.Ordinal) with { Part = run.Part };
 
-    public static DriverInstance InstanceOf(GuardRun run) => new(
-        IdOf(run), run.Generation, run.Run, run.SpecVersion, run.Restart, run.Pid, run.StartedBootMs,
-        run.HasLeaseEndBootMs ? run.LeaseEndBootMs : null, run.End is { } end ? EndOf(end) : null)
-    {
-        Stop = run.StopSignal > 0 ? new StopPolicy(PosixSignals.NameOf(run.StopSignal), run.StopGraceMs) : null,
-        IsStarting = run is { Pid: 0, End: null },
-        Error = run.Trouble,
-        HasProcessExited = run.ProgramEnded,
-        FrozenUntilBootMs = run.HeldUntilBootMs,
-    };
-
-    public static GuardCommand CommandOf(CommandRequest request) => new()
-    {
-        Command = { request.Command },
-        Environment = { request.Environment.Select(v => $"{v.Key}={v.Value}") },
-        WorkingDirectory = request.WorkingDirectory,
-        User = request.User ?? "",
-        TimeoutMs = request.TimeoutMs,
-        Output = request.Output,
-        Error = request.Error,
-        Input = request.Input ?? "",
-        OutputInode = CallerFile.InodeOf(request.Output),
-        ErrorInode = CallerFile.InodeOf(request.Error),
-        InputInode = CallerFile.InodeOf(request.Input ?? ""),
-        Terminal = request.Terminal is { } size ? new GuardSize { Columns = size.Columns, Rows = size.Rows } : null,
-        Limits = request.Limits == ResourceLimits.None ? null : new GuardLimits { MemoryBytes = (long)request.Limits.MemoryMb << 20, CpuMillis = request.Limits.CpuMillis, Tasks = request.Limits.Tasks },
-        Inside = request.Inside is { } inside ? new GuardInside { Component = inside.Instance.Component, Ordinal = inside.Instance.Number, Part = inside.Instance.Part, Run = inside.Run } : null,
-    };
-
-    private static RunEnd EndOf(GuardEnd end) => new(
-        end.Cause switch
+    public static DriverInstance InstanceOf(GuardRun run) =>
+        new(
+            IdOf(run),
+            run.Generation,
+            run.Run,
+            run.SpecVersion,
+            run.Restart,
+            run.Pid,
+            run.StartedBootMs,
+            run.HasLeaseEndBootMs ? run.LeaseEndBootMs : null,
+            run.End is { } end ? EndOf(end) : null
+        )
         {
-            GuardEndCause.Exited => RunEndCause.Exited,
-            GuardEndCause.Stopped => RunEndCause.Stopped,
-            GuardEndCause.Fenced => RunEndCause.Fenced,
-            GuardEndCause.OutOfMemory => RunEndCause.OutOfMemory,
-            GuardEndCause.NotStarted => RunEndCause.NotStarted,
-            _ => RunEndCause.Lost,
-        },
-        end.HasExitCode ? end.ExitCode : null, end.Signal, end.EndedBootMs, end.Reason);
+            Stop = run.StopSignal > 0 ? new StopPolicy(PosixSignals.NameOf(run.StopSignal), run.StopGraceMs) : null,
+            IsStarting = run is { Pid: 0, End: null },
+            Error = run.Trouble,
+            HasProcessExited = run.ProgramEnded,
+            FrozenUntilBootMs = run.HeldUntilBootMs,
+        };
+
+    public static GuardCommand CommandOf(CommandRequest request) =>
+        new()
+        {
+            Command = { request.Command },
+            Environment = { request.Environment.Select(v => $"{v.Key}={v.Value}") },
+            WorkingDirectory = request.WorkingDirectory,
+            User = request.User ?? "",
+            TimeoutMs = request.TimeoutMs,
+            Output = request.Output,
+            Error = request.Error,
+            Input = request.Input ?? "",
+            OutputInode = CallerFile.InodeOf(request.Output),
+            ErrorInode = CallerFile.InodeOf(request.Error),
+            InputInode = CallerFile.InodeOf(request.Input ?? ""),
+            Terminal = request.Terminal is { } size ? new GuardSize { Columns = size.Columns, Rows = size.Rows } : null,
+            Limits =
+                request.Limits == ResourceLimits.None
+                    ? null
+                    : new GuardLimits
+                    {
+                        MemoryBytes = (long)request.Limits.MemoryMb << 20,
+                        CpuMillis = request.Limits.CpuMillis,
+                        Tasks = request.Limits.Tasks,
+                    },
+            Inside = request.Inside is { } inside
+                ? new GuardInside
+                {
+                    Component = inside.Instance.Component,
+                    Ordinal = inside.Instance.Number,
+                    Part = inside.Instance.Part,
+                    Run = inside.Run,
+                }
+                : null,
+        };
+
+    private static RunEnd EndOf(GuardEnd end) =>
+        new(
+            end.Cause switch
+            {
+                GuardEndCause.Exited => RunEndCause.Exited,
+                GuardEndCause.Stopped => RunEndCause.Stopped,
+                GuardEndCause.Fenced => RunEndCause.Fenced,
+                GuardEndCause.OutOfMemory => RunEndCause.OutOfMemory,
+                GuardEndCause.NotStarted => RunEndCause.NotStarted,
+                _ => RunEndCause.Lost,
+            },
+            end.HasExitCode ? end.ExitCode : null,
+            end.Signal,
+            end.EndedBootMs,
+            end.Reason
+        );
 }

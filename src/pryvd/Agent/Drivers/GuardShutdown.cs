@@ -32,7 +32,9 @@ public static class GuardShutdown
         {
             await using var driver = new GuardDriver(dataDir);
             await StopRunsAsync(driver, timeout.Token);
-            using var kill = Process.Start(new ProcessStartInfo("kill", ["-TERM", folder.LockHolderPid()]) { RedirectStandardError = true })!;
+            using var kill = Process.Start(
+                new ProcessStartInfo("kill", ["-TERM", folder.LockHolderPid()]) { RedirectStandardError = true }
+            )!;
             await kill.WaitForExitAsync(timeout.Token);
             return null;
         }

@@ -9,7 +9,8 @@ internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
 {
     private readonly TaskCompletionSource _needed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public async Task<IReadOnlyList<DriverInstance>> ListAsync(CancellationToken ct) => IsNeeded() ? await inner.ListAsync(ct) : [];
+    public async Task<IReadOnlyList<DriverInstance>> ListAsync(CancellationToken ct) =>
+        IsNeeded() ? await inner.ListAsync(ct) : [];
 
     public Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct)
     {
@@ -17,15 +18,20 @@ internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
         return inner.StartAsync(request, ct);
     }
 
-    public Task StopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) => inner.StopAsync(instance, run, stop, ct);
+    public Task StopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) =>
+        inner.StopAsync(instance, run, stop, ct);
 
-    public Task SetLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) => inner.SetLeaseAsync(instance, run, leaseEndBootMs, ct);
+    public Task SetLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) =>
+        inner.SetLeaseAsync(instance, run, leaseEndBootMs, ct);
 
-    public Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) => inner.ShortenLeaseAsync(instance, run, leaseEndBootMs, ct);
+    public Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) =>
+        inner.ShortenLeaseAsync(instance, run, leaseEndBootMs, ct);
 
-    public Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct) => inner.FindPortConflictAsync(instance, run, port, ct);
+    public Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct) =>
+        inner.FindPortConflictAsync(instance, run, port, ct);
 
-    public Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) => inner.SetStopAsync(instance, run, stop, ct);
+    public Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) =>
+        inner.SetStopAsync(instance, run, stop, ct);
 
     public async Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct)
     {
@@ -39,7 +45,9 @@ internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
     }
 
     public async Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct) =>
-        IsNeeded() ? await inner.FreezeAsync(instance, maxDuration, ct) : new FrozenInstance(() => Task.FromResult(new FreezeResult(TimeSpan.Zero, null)));
+        IsNeeded()
+            ? await inner.FreezeAsync(instance, maxDuration, ct)
+            : new FrozenInstance(() => Task.FromResult(new FreezeResult(TimeSpan.Zero, null)));
 
     public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) => inner.ForgetAsync(instance, run, ct);
 

@@ -84,7 +84,8 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     public ContainerNetwork? Network { get; init; }
 
     /// <summary>Additional engine settings, keyed by the names in <see cref="ContainerSettings"/>.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<string>> Settings { get; init; } = new Dictionary<string, IReadOnlyList<string>>();
+    public IReadOnlyDictionary<string, IReadOnlyList<string>> Settings { get; init; } =
+        new Dictionary<string, IReadOnlyList<string>>();
 
     /// <summary>Maps a container path to its path within the home.</summary>
     public string HomePathOf(string target) => Folders.TryGetValue(target, out var name) ? $"/{name}" : PartFolder + target;
@@ -109,7 +110,12 @@ public sealed record ContainerMount(string Source, string Target, bool IsReadOnl
 /// <param name="Containers">Parts that have an address in the shared network, in a stable order.</param>
 /// <param name="HostParts">Parts that use the node's network.</param>
 /// <param name="Ports">Ports published on the node.</param>
-public sealed record ContainerNetwork(string Mode, IReadOnlyList<string> Containers, IReadOnlyList<string> HostParts, IReadOnlyList<PublishedPort> Ports)
+public sealed record ContainerNetwork(
+    string Mode,
+    IReadOnlyList<string> Containers,
+    IReadOnlyList<string> HostParts,
+    IReadOnlyList<PublishedPort> Ports
+)
 {
     /// <summary>
     /// The address at which containers reach the parts on the host. Empty for the node's address in the shared network.
@@ -135,7 +141,16 @@ public sealed record PublishedPort(int Node, int Inside, string Host, PortProtoc
 /// <param name="Pid">0 when it is not known.</param>
 /// <param name="End">Null while it runs.</param>
 public sealed record DriverInstance(
-    InstanceId Instance, long Generation, long Run, long SpecVersion, long Restart, int Pid, long StartedBootMs, long? LeaseEndBootMs, RunEnd? End)
+    InstanceId Instance,
+    long Generation,
+    long Run,
+    long SpecVersion,
+    long Restart,
+    int Pid,
+    long StartedBootMs,
+    long? LeaseEndBootMs,
+    RunEnd? End
+)
 {
     /// <summary>
     /// The policy that the driver uses when it has to stop the run on its own. Null if the driver does not know it.

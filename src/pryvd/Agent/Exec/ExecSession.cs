@@ -57,19 +57,35 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     /// <param name="disconnected">Signals that the client has disconnected.</param>
     /// <exception cref="DriverException">The program could not be started, or was lost.</exception>
     /// <exception cref="IOException">No terminal could be allocated.</exception>
-    public async Task RunAsync(CommandRequest command, TerminalSize? size, IAsyncStreamReader<ProgramInput> from, CancellationToken disconnected)
+    public async Task RunAsync(
+        CommandRequest command,
+        TerminalSize? size,
+        IAsyncStreamReader<ProgramInput> from,
+        CancellationToken disconnected
+    )
     {
         _terminal = size is not null && command.Inside is null ? PseudoTerminal.Open() : null;
         _terminal?.Resize(size!.Columns, size.Rows);
-        var ready = (_terminal is { } own ? InTerminal(command, own) : Piped(command)) with { OnStarted = running => _running = running };
+        var ready = (_terminal is { } own ? InTerminal(command, own) : Piped(command)) with
+        {
+            OnStarted = running => _running = running,
+        };
         await using var hangingUp = disconnected.Register(() => HangUp(""));
         _ = FeedAsync(from);
         var outputPump = _terminal is null
-            ? Task.WhenAll(DrainAsync(_output, data => new ProgramOutput { Data = data }), DrainAsync(_errors, data => new ProgramOutput { Errors = data }))
-            : _terminal.ReadAsync(shown => SendAsync(new ProgramOutput { Data = UnsafeByteOperations.UnsafeWrap(shown) }).GetAwaiter().GetResult());
+            ? Task.WhenAll(
+                DrainAsync(_output, data => new ProgramOutput { Data = data }),
+                DrainAsync(_errors, data => new ProgramOutput { Errors = data })
+            )
+            : _terminal.ReadAsync(shown =>
+                SendAsync(new ProgramOutput { Data = UnsafeByteOperations.UnsafeWrap(shown) }).GetAwaiter().GetResult()
+            );
         try
         {
-            var end = await driver.RunAsync(ready, _kill.Token) ?? throw new DriverException("The guard of this node is older than its daemon and cannot run interactive programs. Restart pryvd-guard when its leased instances may stop.");
+            var end = await driver.RunAsync(ready, _kill.Token)
+                ?? throw new DriverException(
+                    "The guard of this node is older than its daemon and cannot run interactive programs. Restart pryvd-guard when its leased instances may stop."
+                );
             await FinishAsync(outputPump);
             await EndAsync(end.ExitCode ?? KilledExitCode);
         }
@@ -108,25 +124,35 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         _errors.Dispose();
     }
 
-    private CommandRequest Piped(CommandRequest command) => command with
-    {
-        Input = PathOf(_input),
-        Output = PathOf(_output),
-        Error = PathOf(command.Terminal is null ? _errors : _output),
-    };
+    private CommandRequest Piped(CommandRequest command) =>
+        command with
+        {
+            Input = PathOf(_input),
+            Output = PathOf(_output),
+            Error = PathOf(command.Terminal is null ? _errors : _output),
+        };
 
     private static CommandRequest InTerminal(CommandRequest command, PseudoTerminal terminal)
     {
-        if (command.User is { } user && UserAccount.Find(user) is var owner && Libc.ChangeOwner(terminal.Path, owner.User, uint.MaxValue) != 0)
+        if (
+            command.User is { } user
+            && UserAccount.Find(user) is var owner
+            && Libc.ChangeOwner(terminal.Path, owner.User, uint.MaxValue) != 0
+        )
         {
             throw new IOException($"The terminal of the program could not be given to user {user}: {Libc.LastError()}.");
         }
 
-        return command with { Command = ["/bin/sh", "-c", EnterTerminal, terminal.Path, .. command.Command], Input = NullDevice.Path };
+        return command with
+        {
+            Command = ["/bin/sh", "-c", EnterTerminal, terminal.Path, .. command.Command],
+            Input = NullDevice.Path,
+        };
     }
 
     /// <summary>Returns the path through which another process opens its end of the pipe.</summary>
-    private static string PathOf(AnonymousPipeServerStream pipe) => $"/proc/{Environment.ProcessId}/fd/{pipe.ClientSafePipeHandle.DangerousGetHandle()}";
+    private static string PathOf(AnonymousPipeServerStream pipe) =>
+        $"/proc/{Environment.ProcessId}/fd/{pipe.ClientSafePipeHandle.DangerousGetHandle()}";
 
     /// <summary>Forwards the client's input until the program has exited.</summary>
     private async Task FeedAsync(IAsyncStreamReader<ProgramInput> from)
@@ -140,7 +166,8 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
 
             await _input.DisposeAsync();
         }
-        catch (Exception lost) when (lost is RpcException or IOException or OperationCanceledException or InvalidOperationException)
+        catch (Exception lost)
+            when (lost is RpcException or IOException or OperationCanceledException or InvalidOperationException)
         {
             if (!_end.IsCancellationRequested)
             {
@@ -186,7 +213,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     private async Task DrainAsync(Stream from, Func<ByteString, ProgramOutput> chunk)
     {
         var buffer = new byte[ChunkBytes];
-        for (int read; (read = await from.ReadAsync(buffer)) > 0;)
+        for (int read; (read = await from.ReadAsync(buffer)) > 0; )
         {
             await SendAsync(chunk(UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, read))));
         }
@@ -202,7 +229,8 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         {
             await (_isClientGone ? Task.CompletedTask : to.WriteAsync(chunk));
         }
-        catch (Exception lost) when (lost is RpcException or IOException or OperationCanceledException or InvalidOperationException)
+        catch (Exception lost)
+            when (lost is RpcException or IOException or OperationCanceledException or InvalidOperationException)
         {
             HangUp("");
         }
@@ -220,7 +248,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         _output.DisposeLocalCopyOfClientHandle();
         _errors.DisposeLocalCopyOfClientHandle();
         var end = Deadline.In(DrainTimeout);
-        for (var before = -1; !outputPump.IsCompleted && (_sending > 0 || (before != _chunkCount && !end.IsExpired));)
+        for (var before = -1; !outputPump.IsCompleted && (_sending > 0 || (before != _chunkCount && !end.IsExpired)); )
         {
             before = _chunkCount;
             await Task.WhenAny(outputPump, Task.Delay(DrainIdleTimeout));
@@ -232,7 +260,16 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         await _writeLock.WaitAsync();
         try
         {
-            await (_isClientGone ? Task.CompletedTask : to.WriteAsync(new ProgramOutput { End = new ProgramEnd { ExitCode = exitCode, Reason = _reason } }));
+            await (
+                _isClientGone
+                    ? Task.CompletedTask
+                    : to.WriteAsync(
+                        new ProgramOutput
+                        {
+                            End = new ProgramEnd { ExitCode = exitCode, Reason = _reason },
+                        }
+                    )
+            );
         }
         finally
         {

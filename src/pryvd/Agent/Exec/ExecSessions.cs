@@ -27,13 +27,24 @@ internal sealed class ExecSessions
     public bool AnyIn(InstanceId instance) => _running.Values.Contains(instance);
 
     /// <exception cref="RpcException">The program could not be started.</exception>
-    public async Task RunAsync(AgentContext context, ProgramOrder request, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken cancel)
+    public async Task RunAsync(
+        AgentContext context,
+        ProgramOrder request,
+        IAsyncStreamReader<ProgramInput> from,
+        IServerStreamWriter<ProgramOutput> to,
+        CancellationToken cancel
+    )
     {
         try
         {
             if (Interlocked.Increment(ref _count) > MaxSessions)
             {
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Operators are already running {MaxSessions} programs in instances of this node, which is the limit; exit some of them."));
+                throw new RpcException(
+                    new Status(
+                        StatusCode.ResourceExhausted,
+                        $"Operators are already running {MaxSessions} programs in instances of this node, which is the limit; exit some of them."
+                    )
+                );
             }
 
             _ = InstanceId.TryParseWithPart(request.Instance, out var instance);
@@ -47,7 +58,9 @@ internal sealed class ExecSessions
                 // the job.
                 if (JobOf(context, instance.Parent) is { } job)
                 {
-                    throw Errors.Conflict($"Job {job.Id} ({job.Kind}) is using the data of {instance.Parent}; follow it with 'pryvd job watch {job.Id}'.");
+                    throw Errors.Conflict(
+                        $"Job {job.Id} ({job.Kind}) is using the data of {instance.Parent}; follow it with 'pryvd job watch {job.Id}'."
+                    );
                 }
 
                 var command = await ExecCommandBuilder.BuildAsync(context, instance, request, cancel);
@@ -63,7 +76,12 @@ internal sealed class ExecSessions
         }
         catch (FileNotFoundException missing)
         {
-            await to.WriteAsync(new ProgramOutput { End = new ProgramEnd { ExitCode = NotFoundExitCode, Reason = missing.Message } });
+            await to.WriteAsync(
+                new ProgramOutput
+                {
+                    End = new ProgramEnd { ExitCode = NotFoundExitCode, Reason = missing.Message },
+                }
+            );
         }
         catch (Exception failure) when (failure is DriverException or IOException)
         {
@@ -76,11 +94,21 @@ internal sealed class ExecSessions
     }
 
     /// <summary>Returns the job that has exclusive use of the instance, such as a move during its final copy.</summary>
-    private static Job? JobOf(AgentContext context, InstanceId instance) => JobRules.LockedInstances(context.Session.Store.Read().State).GetValueOrDefault(instance);
+    private static Job? JobOf(AgentContext context, InstanceId instance) =>
+        JobRules.LockedInstances(context.Session.Store.Read().State).GetValueOrDefault(instance);
 
-    private static async Task HangUpOnChangeAsync(AgentContext context, InstanceId instance, ExecSession session, CancellationToken cancel)
+    private static async Task HangUpOnChangeAsync(
+        AgentContext context,
+        InstanceId instance,
+        ExecSession session,
+        CancellationToken cancel
+    )
     {
-        Assignment? LocalAssignment() => context.Session.Store.Read().State.Running.Assignments.Find(instance) is { } assignment && assignment.Node == context.Self.Node ? assignment : null;
+        Assignment? LocalAssignment() =>
+            context.Session.Store.Read().State.Running.Assignments.Find(instance) is { } assignment
+            && assignment.Node == context.Self.Node
+                ? assignment
+                : null;
         try
         {
             var wasWanted = LocalAssignment() is { Wanted: true };

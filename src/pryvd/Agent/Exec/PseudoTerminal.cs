@@ -53,7 +53,7 @@ internal sealed class PseudoTerminal : IDisposable
     /// <summary>Writes input as if it were typed. Input to a closed terminal is discarded.</summary>
     public async Task WriteAsync(ReadOnlyMemory<byte> input, CancellationToken cancel)
     {
-        for (var rest = input.ToArray(); rest.Length > 0;)
+        for (var rest = input.ToArray(); rest.Length > 0; )
         {
             var written = TryIo(() => Sys.Write(_master, rest, rest.Length));
             if (written < 0)
@@ -74,7 +74,12 @@ internal sealed class PseudoTerminal : IDisposable
     public Task ReadAsync(Action<ReadOnlyMemory<byte>> onOutput)
     {
         _isReading = true;
-        return Task.Factory.StartNew(() => Read(onOutput), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        return Task.Factory.StartNew(
+            () => Read(onOutput),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
     }
 
     public void Dispose()
@@ -118,7 +123,11 @@ internal sealed class PseudoTerminal : IDisposable
     private void ReadToEnd(Action<ReadOnlyMemory<byte>> onOutput)
     {
         var chunk = new byte[ChunkBytes];
-        Sys.PollItem[] items = [new() { Descriptor = _master, Events = Sys.Readable }, new() { Descriptor = _end.Descriptor, Events = Sys.Readable }];
+        Sys.PollItem[] items =
+        [
+            new() { Descriptor = _master, Events = Sys.Readable },
+            new() { Descriptor = _end.Descriptor, Events = Sys.Readable },
+        ];
         while (true)
         {
             _ = Sys.PollUninterrupted(items, int.MaxValue);

@@ -34,7 +34,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
     /// </summary>
     public bool MayRetry { get; private set; }
 
-    public IEnumerable<VarName> Secrets => _variables.Values.OfType<ExtraVar>().Where(item => item.IsSecret).Select(item => item.Name);
+    public IEnumerable<VarName> Secrets =>
+        _variables.Values.OfType<ExtraVar>().Where(item => item.IsSecret).Select(item => item.Name);
 
     /// <summary>
     /// Returns the names of the decrypted secrets, keyed by JSON value. Includes secrets used only in files, because the
@@ -43,7 +44,10 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
     public IReadOnlyDictionary<string, string> OpenSecrets()
     {
         var open = new Dictionary<string, string>(StringComparer.Ordinal);
-        var ofFiles = TemplateVariables.RequiredBy(assignment.Spec).SelectMany(TemplateVariables.Prefixes).Select(key => data.Variable(assignment.Instance.Component, key));
+        var ofFiles = TemplateVariables
+            .RequiredBy(assignment.Spec)
+            .SelectMany(TemplateVariables.Prefixes)
+            .Select(key => data.Variable(assignment.Instance.Component, key));
         foreach (var item in _variables.Values.Concat(ofFiles).OfType<ExtraVar>().Where(item => item.IsSecret))
         {
             secrets.CachedValues(item).ToList().ForEach(json => open[json] = ClusterVariables.Prefix + item.Name.Key);
@@ -52,7 +56,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
         return open;
     }
 
-    public bool IsUpToDate(TemplateData now) => (!MayRetry || (_slowAt != 0 && Stopwatch.GetElapsedTime(_slowAt) < SlowRetryInterval))
+    public bool IsUpToDate(TemplateData now) =>
+        (!MayRetry || (_slowAt != 0 && Stopwatch.GetElapsedTime(_slowAt) < SlowRetryInterval))
         && (now.Self.Address, now.Self.Bind) == (data.Self.Address, data.Self.Bind)
         && _variables.All(item => ReferenceEquals(now.Variable(assignment.Instance.Component, item.Key), item.Value))
         && _instances.All(item => ReferenceEquals(now.Instances(item.Key), item.Value))
@@ -98,14 +103,28 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
                         errorCode = StatusReason.TemplateRefused;
                     }
 
-                    error = error.Length > 0 ? error
-                        : isSlow ? $"file {file.Path} is not made yet: {failure.Message}, and is tried again every {SlowRetryInterval.TotalSeconds} s"
+                    error =
+                        error.Length > 0 ? error
+                        : isSlow
+                            ? $"file {file.Path} is not made yet: {failure.Message}, and is tried again every {SlowRetryInterval.TotalSeconds} s"
                         : $"file {file.Path} could not be made: {failure.Message}";
                 }
             }
         }
 
-        return new Configuration { Generation = assignment.Generation, SpecVersion = assignment.SpecVersion, Values = values, Secrets = Secrets.Any() ? OpenSecrets() : Configuration.None.Secrets, Error = error, ErrorCode = errorCode, Warning = warning, WarningCode = warningCode, ContentHashes = ComputeHashes(contents), Role = _role };
+        return new Configuration
+        {
+            Generation = assignment.Generation,
+            SpecVersion = assignment.SpecVersion,
+            Values = values,
+            Secrets = Secrets.Any() ? OpenSecrets() : Configuration.None.Secrets,
+            Error = error,
+            ErrorCode = errorCode,
+            Warning = warning,
+            WarningCode = warningCode,
+            ContentHashes = ComputeHashes(contents),
+            Role = _role,
+        };
     }
 
     /// <summary>
@@ -142,11 +161,14 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
         [
             ("instance", TemplateValues.OwnInstance(assignment, data.Self, data.Group, _role)),
             ("var", new VariableLookup("", key => FindAsync(key, cancel), Unset)),
-            ("instances", new InstancesLookup(component =>
-            {
-                var list = _instances[component] = data.Instances(component);
-                return file.OnChange == FileChange.Restart ? TemplateValues.StableFields(list) : list.Value;
-            })),
+            (
+                "instances",
+                new InstancesLookup(component =>
+                {
+                    var list = _instances[component] = data.Instances(component);
+                    return file.OnChange == FileChange.Restart ? TemplateValues.StableFields(list) : list.Value;
+                })
+            ),
         ];
         if (file.Template.Contains("nodes", StringComparison.Ordinal))
         {
@@ -165,7 +187,11 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
     private async Task<string> ValueAsync(string key, CancellationToken cancel)
     {
         var text = ExtraVar.Unquote(await FindAsync(key, cancel) ?? throw Unset(key));
-        return !text.Contains('\0') ? text : throw new ConfigurationException($"variable {key} has a NUL character, which is not allowed in arguments or environment variables");
+        return !text.Contains('\0')
+            ? text
+            : throw new ConfigurationException(
+                $"variable {key} has a NUL character, which is not allowed in arguments or environment variables"
+            );
     }
 
     private ConfigurationException Unset(string key) =>
@@ -189,9 +215,17 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
 
     private ImmutableSortedDictionary<string, string> ComputeHashes(IReadOnlyList<(FileSpec File, string Content)> contents)
     {
-        var hashes = contents.Where(item => item.File.OnChange is FileChange.Signal or FileChange.Command).ToDictionary(item => item.File.Path, item => Hash(item.Content));
-        var atStart = contents.Where(item => item.File.OnChange == FileChange.Restart).Select(item => $"{item.File.Path}\n{item.Content}").ToList();
-        var variables = ClusterVariables.KeysOf(assignment.Spec with { Files = [], Checks = [], Prepare = [], Hooks = new Dictionary<string, HookSpec>() }).Select(key => $"{key}\n{Identity(_variables.GetValueOrDefault(key))}").ToList();
+        var hashes = contents
+            .Where(item => item.File.OnChange is FileChange.Signal or FileChange.Command)
+            .ToDictionary(item => item.File.Path, item => Hash(item.Content));
+        var atStart = contents
+            .Where(item => item.File.OnChange == FileChange.Restart)
+            .Select(item => $"{item.File.Path}\n{item.Content}")
+            .ToList();
+        var variables = ClusterVariables
+            .KeysOf(assignment.Spec with { Files = [], Checks = [], Prepare = [], Hooks = new Dictionary<string, HookSpec>() })
+            .Select(key => $"{key}\n{Identity(_variables.GetValueOrDefault(key))}")
+            .ToList();
         if (atStart.Count + variables.Count > 0)
         {
             hashes[Configuration.StartKey] = Hash(string.Join('\0', atStart.Concat(variables)));
@@ -206,12 +240,13 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
     }
 
     /// <summary>A secret is identified by its ciphertext, because the hash of a short secret could be brute-forced.</summary>
-    private static string Identity(ExtraVar? item) => item switch
-    {
-        null => "",
-        { IsSecret: true } => item.Sealed.ToBase64(),
-        _ => item.Json,
-    };
+    private static string Identity(ExtraVar? item) =>
+        item switch
+        {
+            null => "",
+            { IsSecret: true } => item.Sealed.ToBase64(),
+            _ => item.Json,
+        };
 
     private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..32];
 }

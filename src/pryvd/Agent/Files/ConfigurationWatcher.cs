@@ -11,7 +11,13 @@ namespace Pryvd.Agent.Files;
 /// Keeps the configuration of this node's instances in sync with the state, and notifies the agent core of each change. It reads
 /// the local copy of the state, so it works without a leader.
 /// </summary>
-internal sealed class ConfigurationWatcher(StateStore store, Func<AgentSelf> self, SecretCache secrets, RenderedFiles folder, Func<AgentEvent, ValueTask> notify)
+internal sealed class ConfigurationWatcher(
+    StateStore store,
+    Func<AgentSelf> self,
+    SecretCache secrets,
+    RenderedFiles folder,
+    Func<AgentEvent, ValueTask> notify
+)
 {
     /// <summary>Changes often come in bursts, so a round waits this long for further changes.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(20);
@@ -26,7 +32,9 @@ internal sealed class ConfigurationWatcher(StateStore store, Func<AgentSelf> sel
 
     private readonly ConcurrentDictionary<InstanceId, Assignment> _assignments = new();
     private readonly Dictionary<InstanceId, ConfigurationLoader> _loaders = [];
-    private readonly Channel<bool> _assignmentSignal = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Channel<bool> _assignmentSignal = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
+    );
 
     /// <summary>Starts keeping the instance configured for this assignment.</summary>
     public void Watch(Assignment assignment)
@@ -55,7 +63,7 @@ internal sealed class ConfigurationWatcher(StateStore store, Func<AgentSelf> sel
 
     public async Task RunAsync(CancellationToken stop)
     {
-        for (TemplateData? data = null; ;)
+        for (TemplateData? data = null; ; )
         {
             var startedAt = Stopwatch.GetTimestamp();
             data = new TemplateData(store.Read().State, self(), data);
@@ -75,7 +83,11 @@ internal sealed class ConfigurationWatcher(StateStore store, Func<AgentSelf> sel
 
         foreach (var assignment in _assignments.Values)
         {
-            if (_loaders.TryGetValue(assignment.Instance, out var last) && ReferenceEquals(last.Assignment, assignment) && last.IsUpToDate(data))
+            if (
+                _loaders.TryGetValue(assignment.Instance, out var last)
+                && ReferenceEquals(last.Assignment, assignment)
+                && last.IsUpToDate(data)
+            )
             {
                 continue;
             }
@@ -92,7 +104,9 @@ internal sealed class ConfigurationWatcher(StateStore store, Func<AgentSelf> sel
     {
         using var woken = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var assigned = _assignmentSignal.Reader.ReadAsync(woken.Token).AsTask();
-        var retry = _loaders.Values.Any(loader => loader.MayRetry) ? Task.Delay(RetryInterval, woken.Token) : Task.Delay(Timeout.Infinite, woken.Token);
+        var retry = _loaders.Values.Any(loader => loader.MayRetry)
+            ? Task.Delay(RetryInterval, woken.Token)
+            : Task.Delay(Timeout.Infinite, woken.Token);
         var changed = _assignments.IsEmpty ? Task.Delay(Timeout.Infinite, woken.Token) : ChangedAsync(last, woken.Token);
         var first = await Task.WhenAny(assigned, retry, changed);
         await woken.CancelAsync();

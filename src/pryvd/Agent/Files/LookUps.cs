@@ -18,7 +18,8 @@ internal abstract class TemplateLookup : FluidValue
 
     public override object ToObjectValue(TemplateContext context) => throw UsageError();
 
-    public override ValueTask<FluidValue> GetIndexAsync(FluidValue index, TemplateContext context) => GetValueAsync(index.ToStringValue(context), context);
+    public override ValueTask<FluidValue> GetIndexAsync(FluidValue index, TemplateContext context) =>
+        GetValueAsync(index.ToStringValue(context), context);
 
     protected abstract Exception UsageError();
 }
@@ -30,7 +31,8 @@ internal abstract class TemplateLookup : FluidValue
 /// <param name="path">The key prefix so far: empty, or ending with a dot.</param>
 /// <param name="find">Returns the value of a key as JSON, or null if it is not set.</param>
 /// <param name="missing">Creates the error for a key that is not set.</param>
-internal sealed class VariableLookup(string path, Func<string, ValueTask<string?>> find, Func<string, Exception> missing) : TemplateLookup
+internal sealed class VariableLookup(string path, Func<string, ValueTask<string?>> find, Func<string, Exception> missing)
+    : TemplateLookup
 {
     public override async ValueTask<FluidValue> GetValueAsync(string name, TemplateContext context) =>
         await find(path + name) is { } json ? TemplateValues.FromJson(json) : new VariableLookup($"{path}{name}.", find, missing);
@@ -39,9 +41,16 @@ internal sealed class VariableLookup(string path, Func<string, ValueTask<string?
     public override async ValueTask<bool> ContainsAsync(FluidValue value, TemplateContext context) =>
         await find(path + value.ToStringValue(context)) is not null;
 
-    public override ValueTask WriteToAsync(IFluidOutput output, System.Text.Encodings.Web.TextEncoder encoder, TemplateContext context) => throw UsageError();
+    public override ValueTask WriteToAsync(
+        IFluidOutput output,
+        System.Text.Encodings.Web.TextEncoder encoder,
+        TemplateContext context
+    ) => throw UsageError();
 
-    protected override Exception UsageError() => path.Length == 0 ? new ConfigurationException("'var' needs the key of a variable, such as var.smtp.host") : missing(path[..^1]);
+    protected override Exception UsageError() =>
+        path.Length == 0
+            ? new ConfigurationException("'var' needs the key of a variable, such as var.smtp.host")
+            : missing(path[..^1]);
 }
 
 /// <summary>Resolves <c>instances.core</c> or <c>instances["my-core"]</c>.</summary>
@@ -49,7 +58,12 @@ internal sealed class InstancesLookup(Func<string, FluidValue> find) : TemplateL
 {
     public override ValueTask<FluidValue> GetValueAsync(string name, TemplateContext context) => ValueTask.FromResult(find(name));
 
-    public override ValueTask WriteToAsync(IFluidOutput output, System.Text.Encodings.Web.TextEncoder encoder, TemplateContext context) => throw UsageError();
+    public override ValueTask WriteToAsync(
+        IFluidOutput output,
+        System.Text.Encodings.Web.TextEncoder encoder,
+        TemplateContext context
+    ) => throw UsageError();
 
-    protected override Exception UsageError() => new ConfigurationException("'instances' needs the name of a component, such as instances.core");
+    protected override Exception UsageError() =>
+        new ConfigurationException("'instances' needs the name of a component, such as instances.core");
 }

@@ -22,18 +22,34 @@ internal static class ReloadNotifier
     private static readonly TimeSpan HandlerPollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <returns>The first error, or an empty string.</returns>
-    public static async Task<string> RunAsync(AgentEffect.NotifyReload reload, ProbeTarget target, IDriver driver, CancellationToken cancel)
+    public static async Task<string> RunAsync(
+        AgentEffect.NotifyReload reload,
+        ProbeTarget target,
+        IDriver driver,
+        CancellationToken cancel
+    )
     {
         var errors = new List<string>();
-        foreach (var signal in reload.Changed.Where(file => file.OnChange == FileChange.Signal).Select(file => file.Signal).Distinct())
+        foreach (
+            var signal in reload.Changed.Where(file => file.OnChange == FileChange.Signal).Select(file => file.Signal).Distinct()
+        )
         {
             errors.Add(await SignalAsync(reload.Run, signal, driver, cancel));
         }
 
-        foreach (var command in reload.Changed.Where(file => file.OnChange == FileChange.Command).Select(file => file.Command).DistinctBy(command => string.Join('\0', command)))
+        foreach (
+            var command in reload
+                .Changed.Where(file => file.OnChange == FileChange.Command)
+                .Select(file => file.Command)
+                .DistinctBy(command => string.Join('\0', command))
+        )
         {
             var run = new CheckSpec("on_change", CheckKind.Command, "", "", command, CommandTimeoutMs, CommandTimeoutMs, 1, 1, 0);
-            errors.Add(await RunAsync(run, target, cancel) is { } error ? $"'{command[0]}' failed after a change of its files: {error}" : "");
+            errors.Add(
+                await RunAsync(run, target, cancel) is { } error
+                    ? $"'{command[0]}' failed after a change of its files: {error}"
+                    : ""
+            );
         }
 
         return errors.FirstOrDefault(error => error.Length > 0) ?? "";
@@ -56,7 +72,9 @@ internal static class ReloadNotifier
     {
         try
         {
-            var found = (await driver.ListAsync(cancel)).FirstOrDefault(item => item.Instance == run.Instance && item.Run == run.Run && item.End is null);
+            var found = (await driver.ListAsync(cancel)).FirstOrDefault(item =>
+                item.Instance == run.Instance && item.Run == run.Run && item.End is null
+            );
             await AwaitHandlerAsync(found?.Pid ?? 0, PosixSignals.NumberOf(signal), cancel);
             if (found is null || (found.Pid > 0 && Sys.Kill(found.Pid, PosixSignals.NumberOf(signal)) == 0))
             {
@@ -73,7 +91,11 @@ internal static class ReloadNotifier
 
     private static async Task AwaitHandlerAsync(int pid, int signal, CancellationToken cancel)
     {
-        for (var waited = TimeSpan.Zero; waited < HandlerTimeout && ProcessTable.HasDefaultAction(pid, signal); waited += HandlerPollInterval)
+        for (
+            var waited = TimeSpan.Zero;
+            waited < HandlerTimeout && ProcessTable.HasDefaultAction(pid, signal);
+            waited += HandlerPollInterval
+        )
         {
             await Task.Delay(HandlerPollInterval, cancel);
         }

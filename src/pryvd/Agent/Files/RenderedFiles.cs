@@ -38,7 +38,12 @@ internal sealed class RenderedFiles(AgentPaths paths)
         AllowTraversal(assignment, account);
         var stat = FileStat.FromPath(path);
         var isOurs = stat is { IsFile: true } && stat.Owner == (account?.User ?? Libc.EffectiveUser());
-        if (isOurs && stat!.Mode == mode && RegularFile.Read(path, bytes.Length) is { } existing && existing.AsSpan().SequenceEqual(bytes))
+        if (
+            isOurs
+            && stat!.Mode == mode
+            && RegularFile.Read(path, bytes.Length) is { } existing
+            && existing.AsSpan().SequenceEqual(bytes)
+        )
         {
             return;
         }
@@ -60,7 +65,10 @@ internal sealed class RenderedFiles(AgentPaths paths)
     }
 
     /// <summary>Returns the file's current content, or null if it does not exist.</summary>
-    public string? Read(Assignment assignment, FileSpec file) => RegularFile.Read(PathOf(assignment.Instance, file), MaxFileBytes) is { } content ? Encoding.UTF8.GetString(content) : null;
+    public string? Read(Assignment assignment, FileSpec file) =>
+        RegularFile.Read(PathOf(assignment.Instance, file), MaxFileBytes) is { } content
+            ? Encoding.UTF8.GetString(content)
+            : null;
 
     /// <summary>Deletes all files that the assignment does not specify.</summary>
     public void KeepOnly(Assignment assignment)
@@ -69,7 +77,11 @@ internal sealed class RenderedFiles(AgentPaths paths)
         var wanted = assignment.Spec.Files.Select(file => PathOf(assignment.Instance, file)).ToHashSet(StringComparer.Ordinal);
         if (Directory.Exists(folder))
         {
-            Directory.GetFiles(folder, "*", SearchOption.AllDirectories).Where(path => !wanted.Contains(path)).ToList().ForEach(File.Delete);
+            Directory
+                .GetFiles(folder, "*", SearchOption.AllDirectories)
+                .Where(path => !wanted.Contains(path))
+                .ToList()
+                .ForEach(File.Delete);
         }
     }
 
@@ -100,11 +112,17 @@ internal sealed class RenderedFiles(AgentPaths paths)
 
     private void CreateFolders(InstanceId instance, FileSpec file)
     {
-        for (var (at, segments) = (paths.FilesOf(instance), new Queue<string>(file.Path.Split('/'))); segments.Count > 0; at = $"{at}/{segments.Dequeue()}")
+        for (
+            var (at, segments) = (paths.FilesOf(instance), new Queue<string>(file.Path.Split('/')));
+            segments.Count > 0;
+            at = $"{at}/{segments.Dequeue()}"
+        )
         {
             if (new DirectoryInfo(at).LinkTarget is { } target)
             {
-                throw new IOException($"{at} is a link to {target}, but files are only written inside the instance's own folder; delete the link");
+                throw new IOException(
+                    $"{at} is a link to {target}, but files are only written inside the instance's own folder; delete the link"
+                );
             }
 
             Directory.CreateDirectory(at);

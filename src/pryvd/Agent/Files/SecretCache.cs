@@ -13,7 +13,9 @@ namespace Pryvd.Agent.Files;
 internal sealed class SecretCache(Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> open)
 {
     /// <summary>Returns masked values, for callers who may not see secrets.</summary>
-    public static readonly SecretCache Masked = new((items, _) => Task.FromResult<IReadOnlyList<string>>([.. items.Select(_ => ExtraVar.Mask)]));
+    public static readonly SecretCache Masked = new(
+        (items, _) => Task.FromResult<IReadOnlyList<string>>([.. items.Select(_ => ExtraVar.Mask)])
+    );
 
     /// <summary>After a failure no request is sent for this long, because without a leader each request takes seconds.</summary>
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(1);
@@ -49,7 +51,8 @@ internal sealed class SecretCache(Func<IReadOnlyList<ExtraVar>, CancellationToke
     }
 
     /// <summary>Returns the cached value and the previous one, which a running program may still have.</summary>
-    public IEnumerable<string> CachedValues(ExtraVar item) => _opened.TryGetValue(item.Name, out var cached) ? new[] { cached.Former, cached.Json }.OfType<string>() : [];
+    public IEnumerable<string> CachedValues(ExtraVar item) =>
+        _opened.TryGetValue(item.Name, out var cached) ? new[] { cached.Former, cached.Json }.OfType<string>() : [];
 
     /// <summary>Evicts secrets that are no longer used.</summary>
     public void KeepOnly(IReadOnlySet<VarName> used)

@@ -32,26 +32,70 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
     {
         if (!_instances.TryGetValue(component, out var list))
         {
-            var items = state.Running.Assignments.ForComponent(component).Where(assignment => assignment.Wanted).Select(ToTemplateInstance).OfType<TemplateInstance>().ToList();
-            _instances[component] = _cache.Instances[component] = list = TemplateList<TemplateInstance>.CreateOrReuse(items, _cache.Instances.GetValueOrDefault(component), TemplateValues.From);
+            var items = state
+                .Running.Assignments.ForComponent(component)
+                .Where(assignment => assignment.Wanted)
+                .Select(ToTemplateInstance)
+                .OfType<TemplateInstance>()
+                .ToList();
+            _instances[component] =
+                _cache.Instances[component] =
+                list =
+                    TemplateList<TemplateInstance>.CreateOrReuse(
+                        items,
+                        _cache.Instances.GetValueOrDefault(component),
+                        TemplateValues.From
+                    );
         }
 
         return list;
     }
 
-    public TemplateList<TemplateNode> Nodes => _nodes ??= _cache.Nodes = TemplateList<TemplateNode>.CreateOrReuse(
-        [.. state.Nodes.Active.Select(node => new TemplateNode(node.Name, node.Host, node.Datacenter, node.Group, node.State.Word(), node.EffectiveTags))], _cache.Nodes, TemplateValues.From);
+    public TemplateList<TemplateNode> Nodes =>
+        _nodes ??= _cache.Nodes = TemplateList<TemplateNode>.CreateOrReuse(
+            [
+                .. state.Nodes.Active.Select(node => new TemplateNode(
+                    node.Name,
+                    node.Host,
+                    node.Datacenter,
+                    node.Group,
+                    node.State.Word(),
+                    node.EffectiveTags
+                )),
+            ],
+            _cache.Nodes,
+            TemplateValues.From
+        );
 
     /// <summary>Host names with the healthy instances behind them.</summary>
-    public TemplateList<Route> Routes => _routes ??= _cache.Routes = TemplateList<Route>.CreateOrReuse([.. RouteTable.Build(state)], _cache.Routes, TemplateValues.From);
+    public TemplateList<Route> Routes =>
+        _routes ??= _cache.Routes = TemplateList<Route>.CreateOrReuse(
+            [.. RouteTable.Build(state)],
+            _cache.Routes,
+            TemplateValues.From
+        );
 
     /// <summary>Whether this data is certainly still valid for the other state.</summary>
     public bool IsCurrentFor(ClusterState other) =>
-        ReferenceEquals(state.Vars, other.Vars) && ReferenceEquals(state.Nodes, other.Nodes) && ReferenceEquals(state.Running, other.Running);
+        ReferenceEquals(state.Vars, other.Vars)
+        && ReferenceEquals(state.Nodes, other.Nodes)
+        && ReferenceEquals(state.Running, other.Running);
 
-    private TemplateInstance? ToTemplateInstance(Assignment assignment) => state.Nodes.Find(assignment.Node) is not { } node ? null : new TemplateInstance(
-        assignment.Instance.ToString(), assignment.Instance.Component, assignment.Instance.Ordinal, node.Name, node.Datacenter, node.Host,
-        (state.Running.StatusOf(assignment)?.State ?? InstanceState.Pending).Word(), RouteTable.IsServing(state, assignment, node), assignment.Ports, assignment.Role);
+    private TemplateInstance? ToTemplateInstance(Assignment assignment) =>
+        state.Nodes.Find(assignment.Node) is not { } node
+            ? null
+            : new TemplateInstance(
+                assignment.Instance.ToString(),
+                assignment.Instance.Component,
+                assignment.Instance.Ordinal,
+                node.Name,
+                node.Datacenter,
+                node.Host,
+                (state.Running.StatusOf(assignment)?.State ?? InstanceState.Pending).Word(),
+                RouteTable.IsServing(state, assignment, node),
+                assignment.Ports,
+                assignment.Role
+            );
 
     /// <summary>Caches the latest lists across rounds, so that an unchanged list keeps its object identity.</summary>
     private sealed class ListCache

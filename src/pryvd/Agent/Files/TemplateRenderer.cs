@@ -28,8 +28,16 @@ internal static partial class TemplateRenderer
     /// <summary>The start of the library's error message when a limit is exceeded.</summary>
     private const string LimitErrorPrefix = "The maximum ";
 
-    private static readonly Lazy<TemplateOptions> Options = new(() => new TemplateOptionsBuilder()
-        .WithStrictVariables().WithStrictFilters().WithMaxSteps(MaxSteps).WithMaxOutputSize(MaxCharacters).WithMaxCollectionSize(MaxItems).WithMaxRecursion(MaxRecursion).Build());
+    private static readonly Lazy<TemplateOptions> Options = new(() =>
+        new TemplateOptionsBuilder()
+            .WithStrictVariables()
+            .WithStrictFilters()
+            .WithMaxSteps(MaxSteps)
+            .WithMaxOutputSize(MaxCharacters)
+            .WithMaxCollectionSize(MaxItems)
+            .WithMaxRecursion(MaxRecursion)
+            .Build()
+    );
 
     private static volatile bool _hasRendered;
 
@@ -37,7 +45,11 @@ internal static partial class TemplateRenderer
     private static readonly ConditionalWeakTable<string, IFluidTemplate> Parsed = [];
 
     /// <exception cref="ConfigurationException">Rendering failed. The message gives the line and the cause.</exception>
-    public static async Task<string> RunAsync(string template, IReadOnlyList<(string Name, FluidValue Value)> names, CancellationToken cancel)
+    public static async Task<string> RunAsync(
+        string template,
+        IReadOnlyList<(string Name, FluidValue Value)> names,
+        CancellationToken cancel
+    )
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var timeout = _hasRendered ? Timeout : FirstRenderTimeout;
@@ -68,27 +80,43 @@ internal static partial class TemplateRenderer
     /// <summary>The template library has no exception type for its limits, only a common start of the message.</summary>
     private static bool ExceedsLimit(Exception failure) => failure.Message.StartsWith(LimitErrorPrefix, StringComparison.Ordinal);
 
-    private static string Cause(string template, Exception failure) => failure switch
-    {
-        ParseException => Template.FindError(template),
-        FileNotFoundException => "templates cannot include other files; put the text into the template",
-        FluidException when UndefinedName().Match(failure.Message) is { Success: true } name => AppearsIn(template, name.Groups[2].Value)
-            ? WithLineNumber(template, name.Groups[2].Value, $"there is no {name.Groups[1].Value} '{name.Groups[2].Value}'")
-            : DescribeComputedName(template),
-        _ when ExceedsLimit(failure) => StatusReasons.TemplateRefused + failure.Message,
-        ConfigurationException { Name: { } name } => AppearsIn(template, name) ? WithLineNumber(template, name, failure.Message) : DescribeComputedName(template),
-        // The library may quote a value, which may be a secret. Only text that appears in the template is safe to show.
-        _ => Quote().Replace(failure.Message, quote => template.Contains(quote.Groups[1].Value, StringComparison.Ordinal) ? quote.Value : "'...'"),
-    };
+    private static string Cause(string template, Exception failure) =>
+        failure switch
+        {
+            ParseException => Template.FindError(template),
+            FileNotFoundException => "templates cannot include other files; put the text into the template",
+            FluidException when UndefinedName().Match(failure.Message) is { Success: true } name => AppearsIn(
+                template,
+                name.Groups[2].Value
+            )
+                ? WithLineNumber(template, name.Groups[2].Value, $"there is no {name.Groups[1].Value} '{name.Groups[2].Value}'")
+                : DescribeComputedName(template),
+            _ when ExceedsLimit(failure) => StatusReasons.TemplateRefused + failure.Message,
+            ConfigurationException { Name: { } name } => AppearsIn(template, name)
+                ? WithLineNumber(template, name, failure.Message)
+                : DescribeComputedName(template),
+            // The library may quote a value, which may be a secret. Only text that appears in the template is safe to show.
+            _ => Quote()
+                .Replace(failure.Message, quote =>
+                    template.Contains(quote.Groups[1].Value, StringComparison.Ordinal) ? quote.Value : "'...'"
+                ),
+        };
 
     /// <summary>A name that is not in the template may be the value of a variable, which must not appear in messages.</summary>
-    private static bool AppearsIn(string template, string name) => Regex.IsMatch(template, $@"(?<![\w-]){Regex.Escape(name)}(?![\w-])", RegexOptions.CultureInvariant);
+    private static bool AppearsIn(string template, string name) =>
+        Regex.IsMatch(template, $@"(?<![\w-]){Regex.Escape(name)}(?![\w-])", RegexOptions.CultureInvariant);
 
     /// <summary>Describes an undefined computed name by listing the expressions that could have produced it.</summary>
     private static string DescribeComputedName(string template)
     {
         var expressions = Indexed().Matches(template).Select(found => found.Value).Distinct(StringComparer.Ordinal).ToList();
-        return expressions.Count == 0 ? "a name that the template computes from values does not exist" : WithLineNumber(template, expressions[0], $"the name computed by {string.Join(" or ", expressions)} does not exist; 'pryvd var list' shows what is set");
+        return expressions.Count == 0
+            ? "a name that the template computes from values does not exist"
+            : WithLineNumber(
+                template,
+                expressions[0],
+                $"the name computed by {string.Join(" or ", expressions)} does not exist; 'pryvd var list' shows what is set"
+            );
     }
 
     /// <summary>The library reports no line number, so the line is found by searching the template for the name.</summary>

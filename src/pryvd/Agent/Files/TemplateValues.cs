@@ -10,66 +10,87 @@ namespace Pryvd.Agent.Files;
 /// <summary>Converts cluster data to template values.</summary>
 internal static class TemplateValues
 {
-    public static FluidValue From(TemplateInstance instance) => Record([.. StableFields(instance), ("state", Text(instance.State)), ("healthy", BooleanValue.Create(instance.Healthy))]);
+    public static FluidValue From(TemplateInstance instance) =>
+        Record([.. StableFields(instance), ("state", Text(instance.State)), ("healthy", BooleanValue.Create(instance.Healthy))]);
 
     /// <summary>
     /// Omits fields that change when an instance restarts. Otherwise a file that triggers a restart would cause a restart loop.
     /// </summary>
-    public static FluidValue StableFields(TemplateList<TemplateInstance> instances) => ArrayValue.Create([.. instances.Items.Select(instance => Record([.. StableFields(instance)]))]);
+    public static FluidValue StableFields(TemplateList<TemplateInstance> instances) =>
+        ArrayValue.Create([.. instances.Items.Select(instance => Record([.. StableFields(instance)]))]);
 
     private static IEnumerable<(string Name, FluidValue Value)> StableFields(TemplateInstance instance) =>
-    [
-        ("id", Text(instance.Id)),
-        ("component", Text(instance.Component)),
-        ("ordinal", NumberValue.Create(instance.Ordinal)),
-        ("node", Text(instance.Node)),
-        ("datacenter", Text(instance.Datacenter)),
-        ("address", Text(instance.Address)),
-        ("ports", Ports(instance.Ports)),
-        ("role", Text(instance.Role.Word())),
-    ];
+        [
+            ("id", Text(instance.Id)),
+            ("component", Text(instance.Component)),
+            ("ordinal", NumberValue.Create(instance.Ordinal)),
+            ("node", Text(instance.Node)),
+            ("datacenter", Text(instance.Datacenter)),
+            ("address", Text(instance.Address)),
+            ("ports", Ports(instance.Ports)),
+            ("role", Text(instance.Role.Word())),
+        ];
 
-    public static FluidValue From(TemplateNode node) => Record(
-        ("name", Text(node.Name)),
-        ("address", Text(node.Address)),
-        ("datacenter", Text(node.Datacenter)),
-        ("group", Text(node.Group)),
-        ("state", Text(node.State)),
-        ("tags", DictionaryValue.Create(new Tags(node.Tags.Items))));
+    public static FluidValue From(TemplateNode node) =>
+        Record(
+            ("name", Text(node.Name)),
+            ("address", Text(node.Address)),
+            ("datacenter", Text(node.Datacenter)),
+            ("group", Text(node.Group)),
+            ("state", Text(node.State)),
+            ("tags", DictionaryValue.Create(new Tags(node.Tags.Items)))
+        );
 
-    public static FluidValue From(Route route) => Record(
-        ("host", Text(HostPattern.ToWildcard(route.Host))),
-        ("targets", From(route.Targets)),
-        ("paths", ArrayValue.Create([.. route.Paths.Select(path => Record(("path", Text(path.Path)), ("targets", From(path.Targets))))])),
-        ("by_user", BooleanValue.Create(HostPattern.IsPerUser(route.Host))));
+    public static FluidValue From(Route route) =>
+        Record(
+            ("host", Text(HostPattern.ToWildcard(route.Host))),
+            ("targets", From(route.Targets)),
+            (
+                "paths",
+                ArrayValue.Create([
+                    .. route.Paths.Select(path => Record(("path", Text(path.Path)), ("targets", From(path.Targets)))),
+                ])
+            ),
+            ("by_user", BooleanValue.Create(HostPattern.IsPerUser(route.Host)))
+        );
 
     private static ArrayValue From(IReadOnlyList<RouteTarget> targets) => ArrayValue.Create([.. targets.Select(From)]);
 
     private static FluidValue From(RouteTarget target) =>
-        Record(("instance", Text(target.Instance.ToString())), ("node", Text(target.Node)), ("address", Text(target.Address)), ("port", NumberValue.Create(target.Port)), ("scheme", Text(target.IsHttps ? "https" : "http")));
+        Record(
+            ("instance", Text(target.Instance.ToString())),
+            ("node", Text(target.Node)),
+            ("address", Text(target.Address)),
+            ("port", NumberValue.Create(target.Port)),
+            ("scheme", Text(target.IsHttps ? "https" : "http"))
+        );
 
     /// <summary>Describes the instance for which the file is rendered.</summary>
-    public static FluidValue OwnInstance(Assignment assignment, AgentSelf self, string group, RoleInfo? role) => Record(
-        ("id", Text(assignment.Instance.ToString())),
-        ("component", Text(assignment.Instance.Component)),
-        ("ordinal", NumberValue.Create(assignment.Instance.Ordinal)),
-        ("node", Text(self.Name)),
-        ("datacenter", Text(self.Datacenter)),
-        ("group", Text(group)),
-        ("address", Text(self.Address)),
-        ("bind", Text(self.Bind)),
-        ("ipv6", BooleanValue.Create(Socket.OSSupportsIPv6)),
-        ("ports", Ports(assignment.Ports)),
-        ("role", Text(assignment.Role.Word())),
-        ("primary", role?.Primary is { } primary ? From(primary) : Absent.Value),
-        ("data", Text(self.Paths.DataOf(assignment))),
-        ("files", Text(self.Paths.FilesOf(assignment.Instance))));
+    public static FluidValue OwnInstance(Assignment assignment, AgentSelf self, string group, RoleInfo? role) =>
+        Record(
+            ("id", Text(assignment.Instance.ToString())),
+            ("component", Text(assignment.Instance.Component)),
+            ("ordinal", NumberValue.Create(assignment.Instance.Ordinal)),
+            ("node", Text(self.Name)),
+            ("datacenter", Text(self.Datacenter)),
+            ("group", Text(group)),
+            ("address", Text(self.Address)),
+            ("bind", Text(self.Bind)),
+            ("ipv6", BooleanValue.Create(Socket.OSSupportsIPv6)),
+            ("ports", Ports(assignment.Ports)),
+            ("role", Text(assignment.Role.Word())),
+            ("primary", role?.Primary is { } primary ? From(primary) : Absent.Value),
+            ("data", Text(self.Paths.DataOf(assignment))),
+            ("files", Text(self.Paths.FilesOf(assignment.Instance)))
+        );
 
-    private static DictionaryValue From(PrimaryInfo primary) => Record(
-        ("id", Text(primary.Instance.ToString())),
-        ("node", Text(primary.Node)),
-        ("address", Text(primary.Address)),
-        ("ports", Ports(primary.Ports)));
+    private static DictionaryValue From(PrimaryInfo primary) =>
+        Record(
+            ("id", Text(primary.Instance.ToString())),
+            ("node", Text(primary.Node)),
+            ("address", Text(primary.Address)),
+            ("ports", Ports(primary.Ports))
+        );
 
     /// <summary>Converts a variable's JSON value.</summary>
     public static FluidValue FromJson(string json)
@@ -78,19 +99,21 @@ internal static class TemplateValues
         return From(document.RootElement);
     }
 
-    private static FluidValue From(JsonElement value) => value.ValueKind switch
-    {
-        JsonValueKind.Object => Record([.. value.EnumerateObject().Select(field => (field.Name, From(field.Value)))]),
-        JsonValueKind.Array => ArrayValue.Create([.. value.EnumerateArray().Select(From)]),
-        JsonValueKind.String => Text(value.GetString()!),
-        JsonValueKind.Number when value.TryGetDecimal(out var number) => NumberValue.Create(number),
-        JsonValueKind.True => BooleanValue.True,
-        JsonValueKind.False => BooleanValue.False,
-        JsonValueKind.Null => Absent.Value,
-        _ => Text(value.GetRawText()),
-    };
+    private static FluidValue From(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Object => Record([.. value.EnumerateObject().Select(field => (field.Name, From(field.Value)))]),
+            JsonValueKind.Array => ArrayValue.Create([.. value.EnumerateArray().Select(From)]),
+            JsonValueKind.String => Text(value.GetString()!),
+            JsonValueKind.Number when value.TryGetDecimal(out var number) => NumberValue.Create(number),
+            JsonValueKind.True => BooleanValue.True,
+            JsonValueKind.False => BooleanValue.False,
+            JsonValueKind.Null => Absent.Value,
+            _ => Text(value.GetRawText()),
+        };
 
-    private static FluidValue Ports(IReadOnlyDictionary<string, int> ports) => Record([.. ports.Select(port => (port.Key, (FluidValue)NumberValue.Create(port.Value)))]);
+    private static FluidValue Ports(IReadOnlyDictionary<string, int> ports) =>
+        Record([.. ports.Select(port => (port.Key, (FluidValue)NumberValue.Create(port.Value)))]);
 
     private static FluidValue Text(string text) => StringValue.Create(text);
 

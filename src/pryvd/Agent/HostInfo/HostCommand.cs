@@ -12,7 +12,10 @@ internal static class HostCommand
 {
     public const UnixFileMode WritableByOthers = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
 
-    private static readonly Dictionary<string, string> Environment = new() { ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" };
+    private static readonly Dictionary<string, string> Environment = new()
+    {
+        ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+    };
 
     /// <summary>Runs the command and captures its output.</summary>
     /// <param name="driver">If null, the daemon runs the command itself.</param>
@@ -20,7 +23,13 @@ internal static class HostCommand
     /// <param name="timeout">The command is killed after this time.</param>
     /// <param name="maxOutput">In bytes; the rest is discarded.</param>
     /// <returns>The output, and an error phrase to print after the command's name, or null.</returns>
-    public static async Task<(string Output, string? Problem)> RunAsync(IDriver? driver, IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel)
+    public static async Task<(string Output, string? Problem)> RunAsync(
+        IDriver? driver,
+        IReadOnlyList<string> command,
+        TimeSpan timeout,
+        int maxOutput,
+        CancellationToken cancel
+    )
     {
         try
         {
@@ -29,15 +38,24 @@ internal static class HostCommand
                 return ("", "can be written by others and is not run; change that with chmod go-w");
             }
 
-            var outcome = await new BoundedCommand(command, Environment, "/") { Driver = driver, Timeout = timeout, MaxOutput = maxOutput }.RunAsync(cancel);
-            return (outcome.Output, outcome.ExitCode switch
+            var outcome = await new BoundedCommand(command, Environment, "/")
             {
-                0 => null,
-                { } code => $"exited with code {code}",
-                null => $"did not finish within {timeout.TotalSeconds:0.#} s and was killed",
-            });
+                Driver = driver,
+                Timeout = timeout,
+                MaxOutput = maxOutput,
+            }.RunAsync(cancel);
+            return (
+                outcome.Output,
+                outcome.ExitCode switch
+                {
+                    0 => null,
+                    { } code => $"exited with code {code}",
+                    null => $"did not finish within {timeout.TotalSeconds:0.#} s and was killed",
+                }
+            );
         }
-        catch (Exception failure) when (failure is Win32Exception or DriverException or IOException or UnauthorizedAccessException)
+        catch (Exception failure)
+            when (failure is Win32Exception or DriverException or IOException or UnauthorizedAccessException)
         {
             return ("", $"could not be run: {failure.Message}");
         }

@@ -52,7 +52,9 @@ internal static class HostWarnings
             yield return orphaned;
         }
 
-        foreach (var warning in context is null ? [] : MissingStandbys(session, context).Concat(CrashingInstances(session, context)))
+        foreach (
+            var warning in context is null ? [] : MissingStandbys(session, context).Concat(CrashingInstances(session, context))
+        )
         {
             yield return warning;
         }
@@ -68,12 +70,16 @@ internal static class HostWarnings
     {
         var state = session.Store.Read().State;
         return from standby in agent.Standbys.All
-               where standby.Value is { IsComplete: false, Error.Length: > 0 }
-               let assignment = state.Running.Assignments.Find(standby.Key)
-               where assignment?.Standby?.Value == session.NodeId && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
-               where state.Running.StatusOf(assignment!) is { } status && session.Time.NowMs - state.PastMs(status.SinceMs) > FirstRoundGrace.TotalMilliseconds
-               orderby standby.Key
-               select new NodeWarning(NodeWarningKind.StandbyMissing, $"{standby.Key}");
+            where standby.Value is { IsComplete: false, Error.Length: > 0 }
+            let assignment = state.Running.Assignments.Find(standby.Key)
+            where
+                assignment?.Standby?.Value == session.NodeId
+                && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
+            where
+                state.Running.StatusOf(assignment!) is { } status
+                && session.Time.NowMs - state.PastMs(status.SinceMs) > FirstRoundGrace.TotalMilliseconds
+            orderby standby.Key
+            select new NodeWarning(NodeWarningKind.StandbyMissing, $"{standby.Key}");
     }
 
     /// <summary>A crash loop has an alert of its own.</summary>
@@ -81,9 +87,9 @@ internal static class HostWarnings
     {
         var running = session.Store.Read().State.Running;
         return from assignment in running.Assignments.On(new NodeId(session.NodeId))
-               where assignment.Wanted && agent.Crashes.AreFrequent(assignment, session.Time.Now)
-               where running.StatusOf(assignment)?.State is not (InstanceState.CrashLoop or InstanceState.GaveUp)
-               select new NodeWarning(NodeWarningKind.FrequentCrashes, $"{assignment.Instance}");
+            where assignment.Wanted && agent.Crashes.AreFrequent(assignment, session.Time.Now)
+            where running.StatusOf(assignment)?.State is not (InstanceState.CrashLoop or InstanceState.GaveUp)
+            select new NodeWarning(NodeWarningKind.FrequentCrashes, $"{assignment.Instance}");
     }
 
     /// <summary>
@@ -93,10 +99,15 @@ internal static class HostWarnings
     {
         var state = session.Store.Read().State;
         return from assignment in state.Running.Assignments.All
-               where assignment.Standby?.Value == session.NodeId && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
-               let interval = TimeSpan.FromMilliseconds(Standbys.IntervalMs(state.Settings, assignment.Spec))
-               where interval > TimeSpan.Zero && context.Standbys.Find(assignment.Instance) is { IsComplete: true } copy
-                   && session.Time.NowMs - state.PastMs(copy.SnapshotTimeMs) > Math.Max(MaxMissedRounds * interval.TotalMilliseconds, MinStandbyAge.TotalMilliseconds)
-               select assignment.Instance;
+            where
+                assignment.Standby?.Value == session.NodeId
+                && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
+            let interval = TimeSpan.FromMilliseconds(Standbys.IntervalMs(state.Settings, assignment.Spec))
+            where
+                interval > TimeSpan.Zero
+                && context.Standbys.Find(assignment.Instance) is { IsComplete: true } copy
+                && session.Time.NowMs - state.PastMs(copy.SnapshotTimeMs)
+                    > Math.Max(MaxMissedRounds * interval.TotalMilliseconds, MinStandbyAge.TotalMilliseconds)
+            select assignment.Instance;
     }
 }

@@ -21,7 +21,11 @@ internal sealed class InstanceCounts
     }
 
     public IReadOnlyList<(string Component, long Starts, long Passed, long Failed)> Read() =>
-        [.. _counts.OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => (item.Key, item.Value.Starts, item.Value.Passed, item.Value.Failed))];
+        [
+            .. _counts
+                .OrderBy(item => item.Key, StringComparer.Ordinal)
+                .Select(item => (item.Key, item.Value.Starts, item.Value.Passed, item.Value.Failed)),
+        ];
 
     private Count GetOrAdd(string component)
     {

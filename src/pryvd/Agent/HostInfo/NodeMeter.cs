@@ -22,9 +22,18 @@ internal sealed class NodeMeter(string dataDir)
     {
         var memory = Memory();
         var disk = new DriveInfo(dataDir);
-        var own = Score(Load() / Environment.ProcessorCount, memory.AvailableKb / (double)memory.TotalKb, disk.AvailableFreeSpace / (double)disk.TotalSize);
+        var own = Score(
+            Load() / Environment.ProcessorCount,
+            memory.AvailableKb / (double)memory.TotalKb,
+            disk.AvailableFreeSpace / (double)disk.TotalSize
+        );
         return new NodeMeasure(
-            Environment.ProcessorCount * 1_000, (int)(memory.TotalKb >> 10), disk.AvailableFreeSpace >> 20, Math.Min(own, scoreOfPlugins ?? own), tags);
+            Environment.ProcessorCount * 1_000,
+            (int)(memory.TotalKb >> 10),
+            disk.AvailableFreeSpace >> 20,
+            Math.Min(own, scoreOfPlugins ?? own),
+            tags
+        );
     }
 
     /// <summary>Returns 100 while CPU, memory and disk have headroom, and 0 when memory or disk is exhausted.</summary>
@@ -46,5 +55,10 @@ internal sealed class NodeMeter(string dataDir)
     }
 
     private static long Line(List<string> lines, string name) =>
-        long.Parse(lines.First(l => l.StartsWith(name, StringComparison.Ordinal))[name.Length..].Replace("kB", "", StringComparison.Ordinal), CultureInfo.InvariantCulture);
+        long.Parse(
+            lines
+                .First(l => l.StartsWith(name, StringComparison.Ordinal))[name.Length..]
+                .Replace("kB", "", StringComparison.Ordinal),
+            CultureInfo.InvariantCulture
+        );
 }

@@ -29,12 +29,25 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The tags of all plugins. On a conflict, the plugin whose name sorts last wins.</summary>
-    public IReadOnlyDictionary<string, string> Tags => _results.OrderBy(p => p.Key, StringComparer.Ordinal).SelectMany(p => p.Value)
-        .Where(t => t.Key != ScoreKey).GroupBy(t => t.Key, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal).Take(MaxTags)
-        .ToDictionary(g => g.Key, g => g.Last().Value, StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, string> Tags =>
+        _results
+            .OrderBy(p => p.Key, StringComparer.Ordinal)
+            .SelectMany(p => p.Value)
+            .Where(t => t.Key != ScoreKey)
+            .GroupBy(t => t.Key, StringComparer.Ordinal)
+            .OrderBy(g => g.Key, StringComparer.Ordinal)
+            .Take(MaxTags)
+            .ToDictionary(g => g.Key, g => g.Last().Value, StringComparer.Ordinal);
 
     /// <summary>The lowest score of all plugins; null when none gave one.</summary>
-    public int? Score => _results.Values.Select(s => int.TryParse(s.GetValueOrDefault(ScoreKey), CultureInfo.InvariantCulture, out var score) ? Math.Clamp(score, 0, 100) : (int?)null).Min();
+    public int? Score =>
+        _results
+            .Values.Select(s =>
+                int.TryParse(s.GetValueOrDefault(ScoreKey), CultureInfo.InvariantCulture, out var score)
+                    ? Math.Clamp(score, 0, 100)
+                    : (int?)null
+            )
+            .Min();
 
     public PluginResults Results => new(Tags, Score);
 
@@ -68,7 +81,10 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            Warn(folder, $"The folder {folder} of tag plugins cannot be read: {failure.Message} Their last results stay in effect.");
+            Warn(
+                folder,
+                $"The folder {folder} of tag plugins cannot be read: {failure.Message} Their last results stay in effect."
+            );
             return [.. _results.Keys];
         }
     }
@@ -82,11 +98,18 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
 
         if ((File.GetUnixFileMode(folder) & HostCommand.WritableByOthers) != 0)
         {
-            Warn(folder, $"The folder {folder} of tag plugins can be written by others, so nothing in it is run; change that with chmod go-w.");
+            Warn(
+                folder,
+                $"The folder {folder} of tag plugins can be written by others, so nothing in it is run; change that with chmod go-w."
+            );
             return [];
         }
 
-        var executables = Directory.GetFiles(folder).Where(f => (File.GetUnixFileMode(f) & UnixFileMode.UserExecute) != 0).Order(StringComparer.Ordinal).ToList();
+        var executables = Directory
+            .GetFiles(folder)
+            .Where(f => (File.GetUnixFileMode(f) & UnixFileMode.UserExecute) != 0)
+            .Order(StringComparer.Ordinal)
+            .ToList();
         if (executables.Count > MaxPlugins)
         {
             Warn(folder, $"The folder {folder} holds {executables.Count} tag plugins; the first {MaxPlugins} are run.");
@@ -106,8 +129,13 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
 
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var tags = lines.Select(l => Tag().Match(l)).ToList();
-        _results[plugin] = tags.Where(m => m.Success && m.Groups[2].Length <= MaxValue).GroupBy(m => m.Groups[1].Value).Take(MaxTags).ToDictionary(g => g.Key, g => g.Last().Groups[2].Value);
-        return tags.Any(m => !m.Success) ? "printed lines that are not key=value with a key of lower-case letters, digits and ._-; those were left out" : null;
+        _results[plugin] = tags.Where(m => m.Success && m.Groups[2].Length <= MaxValue)
+            .GroupBy(m => m.Groups[1].Value)
+            .Take(MaxTags)
+            .ToDictionary(g => g.Key, g => g.Last().Groups[2].Value);
+        return tags.Any(m => !m.Success)
+            ? "printed lines that are not key=value with a key of lower-case letters, digits and ._-; those were left out"
+            : null;
     }
 
     private void Warn(string about, string message)

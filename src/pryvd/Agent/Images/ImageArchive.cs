@@ -21,7 +21,9 @@ internal static class ImageArchive
     {
         var name = Path.GetFileName(Image(path, image => image.GetProperty("Config").GetString()) ?? "");
         var digits = name.EndsWith(JsonSuffix, StringComparison.Ordinal) ? name[..^JsonSuffix.Length] : name;
-        return digits.Length == IdDigits && digits.All(char.IsAsciiHexDigitLower) ? $"sha256:{digits}" : throw InvalidImage(path, "its manifest names no configuration");
+        return digits.Length == IdDigits && digits.All(char.IsAsciiHexDigitLower)
+            ? $"sha256:{digits}"
+            : throw InvalidImage(path, "its manifest names no configuration");
     }
 
     /// <summary>Returns the image's stop signal, or an empty string for the default.</summary>
@@ -34,7 +36,9 @@ internal static class ImageArchive
             return Entry(path, config ?? "", content =>
             {
                 using var document = JsonDocument.Parse(content);
-                return document.RootElement.TryGetProperty("config", out var imageConfig) ? ImageInfo.StopSignalOf(imageConfig) : "";
+                return document.RootElement.TryGetProperty("config", out var imageConfig)
+                    ? ImageInfo.StopSignalOf(imageConfig)
+                    : "";
             });
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException)
@@ -51,7 +55,9 @@ internal static class ImageArchive
     public static string[] LayersOf(string path)
     {
         var links = new Dictionary<string, string>(StringComparer.Ordinal);
-        var layers = Image(path, image => image.GetProperty("Layers").EnumerateArray().Select(layer => layer.GetString() ?? "").ToArray());
+        var layers = Image(path, image =>
+            image.GetProperty("Layers").EnumerateArray().Select(layer => layer.GetString() ?? "").ToArray()
+        );
         using var archive = new TarReader(Open(path));
         while (Next(archive, path) is { } entry)
         {
@@ -73,7 +79,8 @@ internal static class ImageArchive
         return isCompressed ? new GZipStream(file, CompressionMode.Decompress) : file;
     }
 
-    private static T Image<T>(string path, Func<JsonElement, T> read) => Entry(path, Manifest, content => ImageIn(content, path, read));
+    private static T Image<T>(string path, Func<JsonElement, T> read) =>
+        Entry(path, Manifest, content => ImageIn(content, path, read));
 
     private static T Entry<T>(string path, string name, Func<Stream, T> read)
     {
@@ -119,5 +126,6 @@ internal static class ImageArchive
         }
     }
 
-    private static InvalidDataException InvalidImage(string path, string reason) => new($"{path} is not a container image: {reason}. Create one with 'docker save -o FILE IMAGE'.");
+    private static InvalidDataException InvalidImage(string path, string reason) =>
+        new($"{path} is not a container image: {reason}. Create one with 'docker save -o FILE IMAGE'.");
 }

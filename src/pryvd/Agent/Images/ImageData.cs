@@ -29,7 +29,11 @@ internal static class ImageData
         {
             var links = new ImageLinks();
             Collect(archive, targets, version, links.Add);
-            var resolvedPaths = targets.ToDictionary(target => target, target => links.Resolve(target) is var resolved and not "/" ? resolved : target, StringComparer.Ordinal);
+            var resolvedPaths = targets.ToDictionary(
+                target => target,
+                target => links.Resolve(target) is var resolved and not "/" ? resolved : target,
+                StringComparer.Ordinal
+            );
             if (resolvedPaths.Any(resolved => resolved.Key != resolved.Value))
             {
                 Directory.GetFiles(version, "*" + LayerSuffix).ToList().ForEach(File.Delete);
@@ -41,7 +45,10 @@ internal static class ImageData
         catch (Exception failure) when (failure is InvalidDataException or EndOfStreamException or FormatException)
         {
             throw new ArtifactException(
-                $"The layers of the image cannot be read, so its data folders cannot be populated with the image's files: {failure.Message} Save it again with 'docker save', uncompressed or with gzip.", true, failure);
+                $"The layers of the image cannot be read, so its data folders cannot be populated with the image's files: {failure.Message} Save it again with 'docker save', uncompressed or with gzip.",
+                true,
+                failure
+            );
         }
     }
 
@@ -84,13 +91,20 @@ internal static class ImageData
             var layerIndexes = Enumerable.Range(0, layers.Length).Where(at => layers[at] == entry.Name).ToList();
             if (layerIndexes.Count > 0 && entry.DataStream is { } content)
             {
-                Collect(content, targets, PathOf(version, layerIndexes[0]), part => layerIndexes.ForEach(at => onEntry(at, part)));
-                layerIndexes.Skip(1).Where(_ => File.Exists(PathOf(version, layerIndexes[0]))).ToList().ForEach(at => File.Copy(PathOf(version, layerIndexes[0]), PathOf(version, at)));
+                Collect(content, targets, PathOf(version, layerIndexes[0]), part =>
+                    layerIndexes.ForEach(at => onEntry(at, part))
+                );
+                layerIndexes
+                    .Skip(1)
+                    .Where(_ => File.Exists(PathOf(version, layerIndexes[0])))
+                    .ToList()
+                    .ForEach(at => File.Copy(PathOf(version, layerIndexes[0]), PathOf(version, at)));
             }
         }
     }
 
-    private static string PathOf(string version, int layer) => Path.Combine(version, layer.ToString("D4", CultureInfo.InvariantCulture) + LayerSuffix);
+    private static string PathOf(string version, int layer) =>
+        Path.Combine(version, layer.ToString("D4", CultureInfo.InvariantCulture) + LayerSuffix);
 
     private static void Collect(Stream layer, IReadOnlyList<string> targets, string path, Action<TarEntry> onEntry)
     {

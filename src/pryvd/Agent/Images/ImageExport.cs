@@ -37,23 +37,45 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         var (image, pullError) = await Task.Run(() => Find(engine, name, login, forcePull), cancel);
         var id = image.GetProperty("Id").GetString()!;
         _owned.Renew(id);
-        var (sha256, size) = FindExistingArtifact(id) ?? await store.ImportAsync(part => Task.Run(() => Write(engine, id, part), cancel));
-        return new ArtifactContent { Sha256 = sha256, Size = size, ImageId = id, StopSignal = ImageInfo.StopSignalOf(image.GetProperty("Config")), PresentId = PresentId(name, id), Kept = pullError };
+        var (sha256, size) = FindExistingArtifact(id)
+            ?? await store.ImportAsync(part => Task.Run(() => Write(engine, id, part), cancel));
+        return new ArtifactContent
+        {
+            Sha256 = sha256,
+            Size = size,
+            ImageId = id,
+            StopSignal = ImageInfo.StopSignalOf(image.GetProperty("Config")),
+            PresentId = PresentId(name, id),
+            Kept = pullError,
+        };
     }
 
     /// <summary>
     /// Returns the image id that the cluster currently runs under this name. If there are several, one that differs from the new
     /// id is preferred.
     /// </summary>
-    private string PresentId(string name, string id) => ProcessSpecs.Where(spec => spec.Image?.Name == name).Select(spec => spec.Image!.Id).OrderBy(present => present == id).FirstOrDefault() ?? "";
+    private string PresentId(string name, string id) =>
+        ProcessSpecs
+            .Where(spec => spec.Image?.Name == name)
+            .Select(spec => spec.Image!.Id)
+            .OrderBy(present => present == id)
+            .FirstOrDefault()
+        ?? "";
 
-    private IEnumerable<ComponentSpec> ProcessSpecs => host.Session?.Store.Read().State.Running.Components.Values.SelectMany(component => component.Spec.ProcessSpecs) ?? [];
+    private IEnumerable<ComponentSpec> ProcessSpecs =>
+        host.Session?.Store.Read().State.Running.Components.Values.SelectMany(component => component.Spec.ProcessSpecs) ?? [];
 
     private static void RequireName(string name)
     {
-        if (name.Length is 0 or > 255 || !char.IsAsciiLetterOrDigit(name[0]) || !name.All(c => char.IsAsciiLetterOrDigit(c) || "._-/:@".Contains(c, StringComparison.Ordinal)))
+        if (
+            name.Length is 0 or > 255
+            || !char.IsAsciiLetterOrDigit(name[0])
+            || !name.All(c => char.IsAsciiLetterOrDigit(c) || "._-/:@".Contains(c, StringComparison.Ordinal))
+        )
         {
-            throw new EngineException("that is not a valid image name; use NAME:TAG, such as redis:7, or a file such as ./core.tar.");
+            throw new EngineException(
+                "that is not a valid image name; use NAME:TAG, such as redis:7, or a file such as ./core.tar."
+            );
         }
     }
 
@@ -86,31 +108,40 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         var hasTag = name.LastIndexOf(':') > name.LastIndexOf('/');
         try
         {
-            using var answer = engine.Send("POST", $"/images/create?fromImage={Uri.EscapeDataString(hasTag ? name : $"{name}:latest")}", timeoutMs: PullTimeoutMs, login: login);
+            using var answer = engine.Send(
+                "POST",
+                $"/images/create?fromImage={Uri.EscapeDataString(hasTag ? name : $"{name}:latest")}",
+                timeoutMs: PullTimeoutMs,
+                login: login
+            );
             answer.EnsureSuccess();
             EngineProgress.EnsureSuccess(answer.Text());
         }
         catch (EngineException failure)
         {
-            throw new EngineException($"it has no such image, and pulling from the registry failed: {failure.Message.TrimEnd('.', '\n')}. {AdviceFor(name, failure.Message)}");
+            throw new EngineException(
+                $"it has no such image, and pulling from the registry failed: {failure.Message.TrimEnd('.', '\n')}. {AdviceFor(name, failure.Message)}"
+            );
         }
     }
 
     /// <summary>Returns advice for the operator after a failed pull.</summary>
     /// <param name="name">Name of the image.</param>
     /// <param name="reason">The engine's error message.</param>
-    internal static string AdviceFor(string name, string reason) => _authErrorKeywords.Any(word => reason.Contains(word, StringComparison.OrdinalIgnoreCase))
-        ? $"Check the name. If the registry requires a login: pryvd var set --secret {RegistryLogins.KeyOf(name)}=@FILE, with USER:PASSWORD in the file."
-        : $"Check the name, and that this node can reach the registry. To work without a registry, run 'docker save -o image.tar {name}' where the image is, put the file next to the component file, and set 'image: ./image.tar'.";
+    internal static string AdviceFor(string name, string reason) =>
+        _authErrorKeywords.Any(word => reason.Contains(word, StringComparison.OrdinalIgnoreCase))
+            ? $"Check the name. If the registry requires a login: pryvd var set --secret {RegistryLogins.KeyOf(name)}=@FILE, with USER:PASSWORD in the file."
+            : $"Check the name, and that this node can reach the registry. To work without a registry, run 'docker save -o image.tar {name}' where the image is, put the file next to the component file, and set 'image: ./image.tar'.";
 
     /// <summary>
     /// Returns the artifact under which the cluster already has the image. A new export might not be byte-identical, which would
     /// restart all instances.
     /// </summary>
-    private (string Sha256, long Size)? FindExistingArtifact(string id) => ProcessSpecs
-        .Where(spec => spec.Image?.Id == id)
-        .Select(spec => ((string, long)?)(spec.Artifact!.Sha256, spec.Artifact.Size))
-        .FirstOrDefault();
+    private (string Sha256, long Size)? FindExistingArtifact(string id) =>
+        ProcessSpecs
+            .Where(spec => spec.Image?.Id == id)
+            .Select(spec => ((string, long)?)(spec.Artifact!.Sha256, spec.Artifact.Size))
+            .FirstOrDefault();
 
     private static void Write(Engine engine, string id, string path)
     {

@@ -13,7 +13,14 @@ namespace Pryvd.Agent.Images;
 /// <param name="Volumes">Volumes that the image declares.</param>
 /// <param name="Environment">The image's variables, as NAME=VALUE.</param>
 /// <param name="IsOurs">Whether this node loaded the image and may therefore remove it.</param>
-internal sealed partial record ImageInfo(string Id, uint User, uint Group, IReadOnlyList<string> Volumes, IReadOnlyList<string> Environment, bool IsOurs)
+internal sealed partial record ImageInfo(
+    string Id,
+    uint User,
+    uint Group,
+    IReadOnlyList<string> Volumes,
+    IReadOnlyList<string> Environment,
+    bool IsOurs
+)
 {
     private const string FileName = "image.json";
 
@@ -37,10 +44,19 @@ internal sealed partial record ImageInfo(string Id, uint User, uint Group, IRead
     /// Returns the stop signal from an image's configuration, such as SIGINT. Empty if it has none that components support.
     /// </summary>
     public static string StopSignalOf(JsonElement config) =>
-        config.ValueKind == JsonValueKind.Object && config.TryGetProperty("StopSignal", out var signal) && signal.GetString() is { } signalName
-        && PosixSignals.NameOf(PosixSignals.NumberOf(signalName)) is var name && SpecRules.IsStopSignal(name) ? name : "";
+        config.ValueKind == JsonValueKind.Object
+        && config.TryGetProperty("StopSignal", out var signal)
+        && signal.GetString() is { } signalName
+        && PosixSignals.NameOf(PosixSignals.NumberOf(signalName)) is var name
+        && SpecRules.IsStopSignal(name)
+            ? name
+            : "";
 
-    public void Write(string version) => File.WriteAllBytes(Path.Combine(version, FileName), JsonSerializer.SerializeToUtf8Bytes(this, ImageFormat.Default.ImageInfo));
+    public void Write(string version) =>
+        File.WriteAllBytes(
+            Path.Combine(version, FileName),
+            JsonSerializer.SerializeToUtf8Bytes(this, ImageFormat.Default.ImageInfo)
+        );
 
     [JsonSerializable(typeof(ImageInfo))]
     private sealed partial class ImageFormat : JsonSerializerContext;

@@ -43,7 +43,7 @@ internal sealed class ImageLinks
     public string Resolve(string path)
     {
         var (resolved, remaining) = ("", new Stack<string>(ReversedSegments(path)));
-        for (var steps = 0; remaining.TryPop(out var segment);)
+        for (var steps = 0; remaining.TryPop(out var segment); )
         {
             var next = segment == ".." ? Path.GetDirectoryName(resolved) ?? "" : $"{resolved}/{segment}";
             if (Find(next) is not { } target || ++steps > MaxLinkDepth)
@@ -59,7 +59,13 @@ internal sealed class ImageLinks
         return resolved.Length == 0 ? "/" : resolved;
     }
 
-    private string? Find(string path) => _layers.Values.Reverse().Select(layer => (IsThere: layer.TryGetValue(path, out var target), target)).FirstOrDefault(found => found.IsThere).target;
+    private string? Find(string path) =>
+        _layers
+            .Values.Reverse()
+            .Select(layer => (IsThere: layer.TryGetValue(path, out var target), target))
+            .FirstOrDefault(found => found.IsThere)
+            .target;
 
-    private static IEnumerable<string> ReversedSegments(string path) => path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(segment => segment != ".").Reverse();
+    private static IEnumerable<string> ReversedSegments(string path) =>
+        path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(segment => segment != ".").Reverse();
 }

@@ -28,12 +28,15 @@ internal static class ImageUser
             return (userId, Number(group) ?? 0);
         }
 
-        var container = engine.Post("/containers/create", ContainerRequests.Empty(image))
-            .GetProperty("Id").GetString();
+        var container = engine.Post("/containers/create", ContainerRequests.Empty(image)).GetProperty("Id").GetString();
         try
         {
-            var account = Lines(engine, container!, "/etc/passwd").FirstOrDefault(line => line[NameField] == name || line[IdField] == name);
-            var groupLine = group.Length == 0 ? null : Lines(engine, container!, "/etc/group").FirstOrDefault(line => line[NameField] == group);
+            var account = Lines(engine, container!, "/etc/passwd")
+                .FirstOrDefault(line => line[NameField] == name || line[IdField] == name);
+            var groupLine =
+                group.Length == 0
+                    ? null
+                    : Lines(engine, container!, "/etc/group").FirstOrDefault(line => line[NameField] == group);
             return (account is null ? null : Number(account[IdField])) is { } number
                 ? (number, Number(group) ?? Number(groupLine?[IdField] ?? account!.ElementAtOrDefault(GroupField) ?? "") ?? 0)
                 : throw new EngineException($"The image has no user '{name}'. Name one that its /etc/passwd has, or a number.");
@@ -44,7 +47,8 @@ internal static class ImageUser
         }
     }
 
-    private static uint? Number(string text) => uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static uint? Number(string text) =>
+        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static List<string[]> Lines(Engine engine, string container, string path)
     {

@@ -43,7 +43,12 @@ internal sealed class LayeredFolder(string folder, string target)
     public void Add(TarEntry entry)
     {
         var path = PathOf(entry.Name);
-        if (WhiteoutTarget(path) is not null || !IsIn(path, target) || HostPathOf(path) is not { } hostPath || !TryCreate(entry, hostPath))
+        if (
+            WhiteoutTarget(path) is not null
+            || !IsIn(path, target)
+            || HostPathOf(path) is not { } hostPath
+            || !TryCreate(entry, hostPath)
+        )
         {
             return;
         }
@@ -87,7 +92,12 @@ internal sealed class LayeredFolder(string folder, string target)
             case TarEntryType.SymbolicLink when entry.LinkName.Length > 0:
                 File.CreateSymbolicLink(hostPath, entry.LinkName);
                 return true;
-            case TarEntryType.HardLink when PathOf(entry.LinkName) is var other && IsIn(other, target) && HostPathOf(other) is { } source && File.Exists(source) && new FileInfo(source).LinkTarget is null:
+            case TarEntryType.HardLink
+                when PathOf(entry.LinkName) is var other
+                    && IsIn(other, target)
+                    && HostPathOf(other) is { } source
+                    && File.Exists(source)
+                    && new FileInfo(source).LinkTarget is null:
                 File.Copy(source, hostPath);
                 return true;
             default:
@@ -141,5 +151,6 @@ internal sealed class LayeredFolder(string folder, string target)
     // Names begin with "./", "/" or neither.
     public static string PathOf(string name) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(name, "/"));
 
-    private static bool IsIn(string path, string parent) => path == parent || parent is "" or "/" || path.StartsWith(parent + "/", StringComparison.Ordinal);
+    private static bool IsIn(string path, string parent) =>
+        path == parent || parent is "" or "/" || path.StartsWith(parent + "/", StringComparison.Ordinal);
 }

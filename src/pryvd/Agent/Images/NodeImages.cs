@@ -87,21 +87,30 @@ internal sealed class NodeImages(string? enginePath)
     public StartRequest Complete(StartRequest request)
     {
         var container = request.Container!;
-        var image = ImageInfo.Read(container.Version) ?? throw new FileNotFoundException($"The image of {request.Instance} is not ready on this node.");
+        var image = ImageInfo.Read(container.Version)
+            ?? throw new FileNotFoundException($"The image of {request.Instance} is not ready on this node.");
         var readOnly = container.Settings.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
 
         // Outer folders come first, so that they are populated from the image before nested ones are created.
-        var mounts = Targets(container.Data, image.Volumes, container.Folders).OrderBy(target => container.HomePathOf(target).Length)
-            .Select(target => new ContainerMount(FolderOf(container, target, image), target, readOnly.Contains(target))).ToList();
+        var mounts = Targets(container.Data, image.Volumes, container.Folders)
+            .OrderBy(target => container.HomePathOf(target).Length)
+            .Select(target => new ContainerMount(FolderOf(container, target, image), target, readOnly.Contains(target)))
+            .ToList();
         if (container.Files is { } files)
         {
             // The files may have been rendered before the image's user was known.
-            Directory.GetFiles(files, "*", SearchOption.AllDirectories).ToList().ForEach(path => image.Account?.Chown(path, recursive: false));
+            Directory
+                .GetFiles(files, "*", SearchOption.AllDirectories)
+                .ToList()
+                .ForEach(path => image.Account?.Chown(path, recursive: false));
             mounts.Add(new ContainerMount(files, files, IsReadOnly: true));
             mounts.AddRange(container.FileMounts);
         }
 
-        return request with { Container = container with { Engine = Engine.Path, Image = image.Id, Mounts = mounts } };
+        return request with
+        {
+            Container = container with { Engine = Engine.Path, Image = image.Id, Mounts = mounts },
+        };
     }
 
     /// <summary>
@@ -111,9 +120,16 @@ internal sealed class NodeImages(string? enginePath)
     /// </summary>
     /// <param name="folders">Folder names by container path. A folder whose name is a path is shared with other parts, so it gets
     /// its own mount.</param>
-    internal static IReadOnlyList<string> Targets(IEnumerable<string> data, IEnumerable<string> volumes, IReadOnlyDictionary<string, string> folders)
+    internal static IReadOnlyList<string> Targets(
+        IEnumerable<string> data,
+        IEnumerable<string> volumes,
+        IReadOnlyDictionary<string, string> folders
+    )
     {
-        var all = data.Concat(volumes.Select(path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path, "/")))).Where(path => path != "/").Distinct(StringComparer.Ordinal).ToList();
+        var all = data.Concat(volumes.Select(path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path, "/"))))
+            .Where(path => path != "/")
+            .Distinct(StringComparer.Ordinal)
+            .ToList();
         return [.. all.Where(path => SpecRules.IsMount(path, all, folders))];
     }
 
@@ -144,7 +160,10 @@ internal sealed class NodeImages(string? enginePath)
         if (container.WritableFiles.Contains(homePath[1..], StringComparer.Ordinal))
         {
             EnsureParent(folder, image);
-            new WritableFile(folder, $"{container.Home}/{HashFolder}/{homePath[1..].Replace('/', '~')}").Update($"{container.Files}{homePath}", path => image.Account?.Chown(path, recursive: false));
+            new WritableFile(folder, $"{container.Home}/{HashFolder}/{homePath[1..].Replace('/', '~')}").Update(
+                $"{container.Files}{homePath}",
+                path => image.Account?.Chown(path, recursive: false)
+            );
             return folder;
         }
 
@@ -207,7 +226,9 @@ internal sealed class NodeImages(string? enginePath)
             at = $"{at}/{part}";
             if (new DirectoryInfo(at).LinkTarget is { } elsewhere)
             {
-                throw new IOException($"The container's folder {target} cannot be mounted: {at} is a link to {elsewhere}, which may lead out of its home. Replace the link with a folder, or name another one under 'data'.");
+                throw new IOException(
+                    $"The container's folder {target} cannot be mounted: {at} is a link to {elsewhere}, which may lead out of its home. Replace the link with a folder, or name another one under 'data'."
+                );
             }
         }
     }
@@ -221,7 +242,8 @@ internal sealed class NodeImages(string? enginePath)
             answer.EnsureSuccess();
             var output = answer.Text();
             EngineProgress.EnsureSuccess(output);
-            return engine.Find($"/images/{image.Id}/json") ?? FindLoadedImage(engine, output)
+            return engine.Find($"/images/{image.Id}/json")
+                ?? FindLoadedImage(engine, output)
                 ?? throw new EngineException($"the engine did not load it: {Model.Clip.To(output.Trim(), MaxErrorLength)}");
         }
         catch (EngineException failure) when (failure.Message.Contains(NoSpace, StringComparison.Ordinal))
@@ -234,10 +256,13 @@ internal sealed class NodeImages(string? enginePath)
     private static EngineException DiskFullError(Engine engine, string output)
     {
         var folder = engine.Find("/info") is { } info ? Text(info, "DockerRootDir") : "a folder of its own";
-        return new EngineException($"the disk of the container engine is full ({ExtractDiskError(output)}). It keeps its images in {folder}; free some space there, and the node will retry.");
+        return new EngineException(
+            $"the disk of the container engine is full ({ExtractDiskError(output)}). It keeps its images in {folder}; free some space there, and the node will retry."
+        );
     }
 
-    internal static string ExtractDiskError(string output) => output[..(output.IndexOf(NoSpace, StringComparison.Ordinal) + NoSpace.Length)].Split('(', ')', '\n')[^1].Trim(' ', ':');
+    internal static string ExtractDiskError(string output) =>
+        output[..(output.IndexOf(NoSpace, StringComparison.Ordinal) + NoSpace.Length)].Split('(', ')', '\n')[^1].Trim(' ', ':');
 
     // An engine with a different image store assigns a different id, and reports it in its output.
     private static JsonElement? FindLoadedImage(Engine engine, string output)
@@ -257,7 +282,8 @@ internal sealed class NodeImages(string? enginePath)
         if (info is { } engineInfo && Strings(engineInfo, "SecurityOptions").Any(option => option.Split(',')[0] == "name=userns"))
         {
             throw new EngineException(
-                "docker runs with 'userns-remap', so user ids in containers differ from those on the machine. Containers could not reach their data or the node's network. Remove the setting from /etc/docker/daemon.json and restart docker, or set container_engine to an engine without it, such as podman.");
+                "docker runs with 'userns-remap', so user ids in containers differ from those on the machine. Containers could not reach their data or the node's network. Remove the setting from /etc/docker/daemon.json and restart docker, or set container_engine to an engine without it, such as podman."
+            );
         }
     }
 
@@ -272,15 +298,22 @@ internal sealed class NodeImages(string? enginePath)
         };
         if (Text(image, "Architecture") is { Length: > 0 } architecture && architecture != own)
         {
-            throw new EngineException($"it is for {architecture} processors, and this node has {own}. Keep {spec.Name} away from here with a constraint, or build it for {own}.");
+            throw new EngineException(
+                $"it is for {architecture} processors, and this node has {own}. Keep {spec.Name} away from here with a constraint, or build it for {own}."
+            );
         }
     }
 
-    private static string Text(JsonElement item, string name) => item.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
+    private static string Text(JsonElement item, string name) =>
+        item.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
 
     private static List<string> Strings(JsonElement item, string name) =>
-        item.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array ? [.. list.EnumerateArray().Select(text => text.GetString()!)] : [];
+        item.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array
+            ? [.. list.EnumerateArray().Select(text => text.GetString()!)]
+            : [];
 
     private static List<string> Names(JsonElement item, string name) =>
-        item.TryGetProperty(name, out var map) && map.ValueKind == JsonValueKind.Object ? [.. map.EnumerateObject().Select(entry => entry.Name)] : [];
+        item.TryGetProperty(name, out var map) && map.ValueKind == JsonValueKind.Object
+            ? [.. map.EnumerateObject().Select(entry => entry.Name)]
+            : [];
 }

@@ -116,11 +116,14 @@ internal sealed class OwnedImages(AgentPaths paths)
     }
 
     /// <summary>The version before the current one counts, because a failed update returns to it.</summary>
-    private static bool IsNeeded(ComponentTables running, string id) => running.Components.Values
-        .SelectMany(component => new[] { component.Spec, running.Versions.DefaultRollbackTarget(component)?.Spec })
-        .Concat(running.Assignments.All.Select(assignment => assignment.Spec))
-        .SelectMany(spec => spec?.ProcessSpecs ?? [])
-        .Any(program => program.Image is { } image && Digits(image.Id) == id);
+    private static bool IsNeeded(ComponentTables running, string id) =>
+        running
+            .Components.Values.SelectMany(component =>
+                new[] { component.Spec, running.Versions.DefaultRollbackTarget(component)?.Spec }
+            )
+            .Concat(running.Assignments.All.Select(assignment => assignment.Spec))
+            .SelectMany(spec => spec?.ProcessSpecs ?? [])
+            .Any(program => program.Image is { } image && Digits(image.Id) == id);
 
     /// <returns>False if a container still uses the image.</returns>
     private static bool TryRemove(Engine engine, string id, string[] ownTags)
@@ -162,6 +165,10 @@ internal sealed class OwnedImages(AgentPaths paths)
         }
     }
 
-    private void Write(string id, IEnumerable<string> lines) => DurableFile.Write(
-        $"{Folder}/{id}", Encoding.UTF8.GetBytes(string.Join('\n', lines)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    private void Write(string id, IEnumerable<string> lines) =>
+        DurableFile.Write(
+            $"{Folder}/{id}",
+            Encoding.UTF8.GetBytes(string.Join('\n', lines)),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
 }

@@ -29,11 +29,25 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
         }
 
         var json = item.IsSecret
-            ? (await new SecretDecryptor(host, leader).OpenAsync([item], new Actor(session.NodeName, -1, 0), DateTime.UtcNow + Timeout, cancel))[0]
+            ? (
+                await new SecretDecryptor(host, leader).OpenAsync(
+                    [item],
+                    new Actor(session.NodeName, -1, 0),
+                    DateTime.UtcNow + Timeout,
+                    cancel
+                )
+            )[0]
             : item.Json;
         var fields = JsonElement.Parse(json) is { ValueKind: JsonValueKind.String } text ? text.GetString()!.Split(':', 2) : [];
         return fields.Length == 2
-            ? Encode(new JsonObject { ["username"] = fields[0], ["password"] = fields[1], ["serveraddress"] = registry })
+            ? Encode(
+                new JsonObject
+                {
+                    ["username"] = fields[0],
+                    ["password"] = fields[1],
+                    ["serveraddress"] = registry,
+                }
+            )
             : throw new EngineException($"The variable {key} is not a valid login; it must be USER:PASSWORD.");
     }
 
@@ -41,9 +55,13 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
     internal static string KeyOf(string image) => Prefix + HostOf(image).Replace(':', '_');
 
     private static string HostOf(string image) =>
-        image.Split('/') is [var first, _, ..] && (first == "localhost" || first.AsSpan().IndexOfAny('.', ':') >= 0) ? first : Hub;
+        image.Split('/') is [var first, _, ..] && (first == "localhost" || first.AsSpan().IndexOfAny('.', ':') >= 0)
+            ? first
+            : Hub;
 
-    private static ExtraVar? Find(VarTable vars, string node, string key) => vars.Find(new VarName(VarScope.ForNode(node), key)) ?? vars.Find(new VarName(VarScope.Cluster, key));
+    private static ExtraVar? Find(VarTable vars, string node, string key) =>
+        vars.Find(new VarName(VarScope.ForNode(node), key)) ?? vars.Find(new VarName(VarScope.Cluster, key));
 
-    private static string Encode(JsonObject login) => Convert.ToBase64String(Encoding.UTF8.GetBytes(login.ToJsonString())).Replace('+', '-').Replace('/', '_');
+    private static string Encode(JsonObject login) =>
+        Convert.ToBase64String(Encoding.UTF8.GetBytes(login.ToJsonString())).Replace('+', '-').Replace('/', '_');
 }

@@ -22,7 +22,12 @@ internal sealed class WritableFile(string file, string hashFile)
             File.Copy(source, file);
             chown(file);
         }
-        else if (File.Exists(hashFile) && File.ReadAllText(hashFile) is var previous && previous != next && previous == HashOf(file))
+        else if (
+            File.Exists(hashFile)
+            && File.ReadAllText(hashFile) is var previous
+            && previous != next
+            && previous == HashOf(file)
+        )
         {
             File.WriteAllBytes(file, File.ReadAllBytes(source));
         }

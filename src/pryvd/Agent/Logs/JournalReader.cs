@@ -42,7 +42,12 @@ internal sealed class JournalReader(string unit)
     /// <param name="follow">Whether to continue until cancelled.</param>
     /// <param name="after">A cursor to resume after, which overrides the tail. Empty for none.</param>
     /// <exception cref="DriverException">The journal cannot be read.</exception>
-    public async IAsyncEnumerable<LogLines> ReadAsync(int tail, bool follow, string after, [EnumeratorCancellation] CancellationToken ct)
+    public async IAsyncEnumerable<LogLines> ReadAsync(
+        int tail,
+        bool follow,
+        string after,
+        [EnumeratorCancellation] CancellationToken ct
+    )
     {
         using var journalctl = Start(Arguments($"{UnitField}={unit}", tail, follow, after));
         try
@@ -66,7 +71,8 @@ internal sealed class JournalReader(string unit)
     }
 
     /// <summary>Checks only the syntax of a cursor. Only systemd knows whether it exists.</summary>
-    public static bool IsCursor(string text) => text.Length is > 0 and <= MaxCursorLength && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '=' or ';' or '-' or '_');
+    public static bool IsCursor(string text) =>
+        text.Length is > 0 and <= MaxCursorLength && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '=' or ';' or '-' or '_');
 
     /// <summary>Parses one entry of journalctl's JSON output, in which text that is not UTF-8 is an array of bytes.</summary>
     internal static (LogLine Line, string Cursor, JournalRun Run, string Unit) LineOf(ReadOnlySpan<byte> entry)
@@ -76,33 +82,57 @@ internal sealed class JournalReader(string unit)
         var fields = document.RootElement;
         var line = new LogLine
         {
-            TimeMs = long.Parse(fields.GetProperty("__REALTIME_TIMESTAMP").GetString() ?? "0", CultureInfo.InvariantCulture) / MicrosecondsPerMs,
+            TimeMs =
+                long.Parse(fields.GetProperty("__REALTIME_TIMESTAMP").GetString() ?? "0", CultureInfo.InvariantCulture)
+                / MicrosecondsPerMs,
             Stream = BothStreams,
             Text = fields.TryGetProperty("MESSAGE", out var message) ? TextOf(message) : ByteString.Empty,
         };
-        return (line, TextOf(fields, "__CURSOR"), new JournalRun(TextOf(fields, RunField), TextOf(fields, StreamField)), TextOf(fields, UnitField));
+        return (
+            line,
+            TextOf(fields, "__CURSOR"),
+            new JournalRun(TextOf(fields, RunField), TextOf(fields, StreamField)),
+            TextOf(fields, UnitField)
+        );
     }
 
     /// <summary>Returns the sequence number from a cursor's <c>i=4e</c> field, or 0 if it has none.</summary>
     internal static long NumberOf(string cursor) =>
         cursor.Split(';').FirstOrDefault(part => part.StartsWith("i=", StringComparison.Ordinal)) is { } part
-        && long.TryParse(part.AsSpan(2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        && long.TryParse(part.AsSpan(2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : 0;
 
     /// <summary>
     /// Builds the arguments of journalctl. See <see cref="ReadAsync"/> for the tail, follow and after parameters.
     /// </summary>
     /// <param name="match">Selects the entries, as <c>FIELD=VALUE</c>.</param>
     /// <param name="includeLongEntries">If false, entries over 4 KiB have no text.</param>
-    internal static IReadOnlyList<string> Arguments(string match, int tail, bool follow, string after, bool includeLongEntries = true)
+    internal static IReadOnlyList<string> Arguments(
+        string match,
+        int tail,
+        bool follow,
+        string after,
+        bool includeLongEntries = true
+    )
     {
         // The match selects what the unit's own processes wrote; -u would add systemd's messages about it.
-        List<string> arguments = ["--quiet", "--no-pager", "--output=json", $"--output-fields=MESSAGE,{RunField},{StreamField},{UnitField}", match];
+        List<string> arguments =
+        [
+            "--quiet",
+            "--no-pager",
+            "--output=json",
+            $"--output-fields=MESSAGE,{RunField},{StreamField},{UnitField}",
+            match,
+        ];
         if (includeLongEntries)
         {
             arguments.Add("--all");
         }
 
-        arguments.Add(tail > 0 && after.Length == 0 ? string.Create(CultureInfo.InvariantCulture, $"--lines={tail}") : "--no-tail");
+        arguments.Add(
+            tail > 0 && after.Length == 0 ? string.Create(CultureInfo.InvariantCulture, $"--lines={tail}") : "--no-tail"
+        );
         if (after.Length > 0)
         {
             arguments.Add($"--after-cursor={after}");
@@ -123,22 +153,29 @@ internal sealed class JournalReader(string unit)
     {
         try
         {
-            return Process.Start(new ProcessStartInfo("journalctl", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+            return Process.Start(
+                new ProcessStartInfo("journalctl", arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
+            )!;
         }
         catch (Win32Exception missing)
         {
-            throw new DriverException($"journalctl cannot be run on this node; it is needed to read the output of components with 'driver: systemd': {missing.Message}", missing);
+            throw new DriverException(
+                $"journalctl cannot be run on this node; it is needed to read the output of components with 'driver: systemd': {missing.Message}",
+                missing
+            );
         }
     }
 
-    private static string TextOf(JsonElement fields, string name) => fields.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
+    private static string TextOf(JsonElement fields, string name) =>
+        fields.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
 
-    private static ByteString TextOf(JsonElement message) => message.ValueKind switch
-    {
-        JsonValueKind.String => ByteString.CopyFrom(message.GetString() ?? "", Encoding.UTF8),
-        JsonValueKind.Array => ByteString.CopyFrom([.. message.EnumerateArray().Select(item => item.GetByte())]),
-        _ => ByteString.Empty,
-    };
+    private static ByteString TextOf(JsonElement message) =>
+        message.ValueKind switch
+        {
+            JsonValueKind.String => ByteString.CopyFrom(message.GetString() ?? "", Encoding.UTF8),
+            JsonValueKind.Array => ByteString.CopyFrom([.. message.EnumerateArray().Select(item => item.GetByte())]),
+            _ => ByteString.Empty,
+        };
 
     private static async IAsyncEnumerable<LogLines> LinesAsync(Stream entries, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -153,7 +190,14 @@ internal sealed class JournalReader(string unit)
                 (var line, lines.Position, var lineRun, _) = LineOf(entry);
                 if (run?.DiffersFrom(lineRun) == true)
                 {
-                    lines.Lines.Add(new LogLine { TimeMs = line.TimeMs, Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(InstanceLog.StartsAgain) });
+                    lines.Lines.Add(
+                        new LogLine
+                        {
+                            TimeMs = line.TimeMs,
+                            Stream = InstanceLog.OwnStream,
+                            Text = ByteString.CopyFromUtf8(InstanceLog.StartsAgain),
+                        }
+                    );
                 }
 
                 run = lineRun;
@@ -176,7 +220,8 @@ internal readonly record struct JournalRun(string Invocation, string Stream)
     /// Whether the next line belongs to a different run. If an invocation id is missing, the stream ids are compared, because an
     /// instance is a single program.
     /// </summary>
-    public bool DiffersFrom(JournalRun next) => Invocation.Length > 0 && next.Invocation.Length > 0
-        ? Invocation != next.Invocation
-        : Stream.Length > 0 && next.Stream.Length > 0 && Stream != next.Stream;
+    public bool DiffersFrom(JournalRun next) =>
+        Invocation.Length > 0 && next.Invocation.Length > 0
+            ? Invocation != next.Invocation
+            : Stream.Length > 0 && next.Stream.Length > 0 && Stream != next.Stream;
 }

@@ -29,7 +29,11 @@ internal sealed class LogFiles(string folder)
     /// <summary>Returns the number of an open file, or 0 for the current file.</summary>
     public static long NumberOf(FileStream file)
     {
-        var name = File.ResolveLinkTarget($"/proc/self/fd/{file.SafeFileHandle.DangerousGetHandle()}", returnFinalTarget: false)?.Name ?? "";
+        var name = File.ResolveLinkTarget(
+            $"/proc/self/fd/{file.SafeFileHandle.DangerousGetHandle()}",
+            returnFinalTarget: false
+        )?.Name
+            ?? "";
         return long.TryParse(name.Split('.')[0], out var number) ? number : 0;
     }
 
@@ -47,20 +51,34 @@ internal sealed class LogFiles(string folder)
     public long BytesAfter(FileStream file, long offset)
     {
         var number = NumberOf(file);
-        var later = number == 0 ? [] : LogFolder.Older(folder).Where(other => other.Number > number).Select(other => other.Path).Append(LogFolder.CurrentOf(folder));
-        return file.Length - offset + later.Select(path => new FileInfo(path)).Where(other => other.Exists).Sum(other => other.Length);
+        var later =
+            number == 0
+                ? []
+                : LogFolder
+                    .Older(folder)
+                    .Where(other => other.Number > number)
+                    .Select(other => other.Path)
+                    .Append(LogFolder.CurrentOf(folder));
+        return file.Length
+            - offset
+            + later.Select(path => new FileInfo(path)).Where(other => other.Exists).Sum(other => other.Length);
     }
 
     /// <summary>Whether the position's file still exists and reaches that offset.</summary>
     public bool Has(OutputPosition position)
     {
         using var file = OpenAfter(position.File - 1);
-        return file is not null && FinalNumberOf(file) == position.File && file.Length >= position.Offset && OutputPosition.HeadOf(file) == position.Head;
+        return file is not null
+            && FinalNumberOf(file) == position.File
+            && file.Length >= position.Offset
+            && OutputPosition.HeadOf(file) == position.Head;
     }
 
     /// <summary>Whether the file was rotated or deleted, so that nothing more is written to it.</summary>
     public static bool IsRotated(FileStream file) =>
-        NumberOf(file) > 0 || File.ResolveLinkTarget($"/proc/self/fd/{file.SafeFileHandle.DangerousGetHandle()}", returnFinalTarget: false)?.Name != LogFolder.CurrentName;
+        NumberOf(file) > 0
+        || File.ResolveLinkTarget($"/proc/self/fd/{file.SafeFileHandle.DangerousGetHandle()}", returnFinalTarget: false)?.Name
+            != LogFolder.CurrentName;
 
     /// <summary>
     /// Finds where the last lines start: the number of the preceding file, and the offset. Returns (0, 0) if fewer lines are
@@ -100,7 +118,14 @@ internal sealed class LogFiles(string folder)
     {
         try
         {
-            return new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0, useAsync: false);
+            return new FileStream(
+                path,
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite | FileShare.Delete,
+                bufferSize: 0,
+                useAsync: false
+            );
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -112,7 +137,7 @@ internal sealed class LogFiles(string folder)
     private static long? LineStart(FileStream file, ref long wanted)
     {
         var buffer = new byte[64 << 10];
-        for (var end = file.Length; end > 0;)
+        for (var end = file.Length; end > 0; )
         {
             var start = Math.Max(0, end - buffer.Length);
             file.Position = start;

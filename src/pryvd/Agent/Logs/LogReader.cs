@@ -24,7 +24,12 @@ internal sealed class LogReader(string folder, TimeProvider clock)
     /// behind.</param>
     /// <param name="after">A position to resume after, which overrides the tail. If the following lines were deleted, a notice
     /// and all retained lines are returned.</param>
-    public async IAsyncEnumerable<LogLines> ReadAsync(int tail, bool follow, OutputPosition? after, [EnumeratorCancellation] CancellationToken ct)
+    public async IAsyncEnumerable<LogLines> ReadAsync(
+        int tail,
+        bool follow,
+        OutputPosition? after,
+        [EnumeratorCancellation] CancellationToken ct
+    )
     {
         using var cursor = new OutputCursor(folder, after);
         if (cursor.IsLost)
@@ -43,14 +48,19 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             var lines = new LogLines();
 
             // If a line ended with two carriage returns, the guard removed only one.
-            if (cursor.Next(buffer, (text, _) => lines.Lines.Add(LineOf(text is [.. var rest, (byte)'\r'] ? rest : text))) is var (_, position))
+            if (
+                cursor.Next(buffer, (text, _) => lines.Lines.Add(LineOf(text is [.. var rest, (byte)'\r'] ? rest : text)))
+                is var (_, position)
+            )
             {
                 lines.Position = position.ToString();
                 yield return lines;
                 if (follow && tail > 0 && cursor.RemainingBytes is > MaxBacklogBytes and var behind)
                 {
                     cursor.GoToLast(tail);
-                    yield return Notice($"{Quantities.FormatApproximateSize(behind)} were skipped here because they were written faster than they were read; --since or --tail 0 shows all retained lines");
+                    yield return Notice(
+                        $"{Quantities.FormatApproximateSize(behind)} were skipped here because they were written faster than they were read; --since or --tail 0 shows all retained lines"
+                    );
                 }
             }
             else if (follow)
@@ -65,7 +75,14 @@ internal sealed class LogReader(string folder, TimeProvider clock)
     }
 
     /// <summary>Creates a line with a message from pryvd itself.</summary>
-    public static LogLines Notice(string text) => new() { Lines = { new LogLine { Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) } } };
+    public static LogLines Notice(string text) =>
+        new()
+        {
+            Lines =
+            {
+                new LogLine { Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) },
+            },
+        };
 
     /// <summary>Parses a line. A line that is not in the guard's format is returned unchanged, without time and stream.</summary>
     internal static LogLine LineOf(ReadOnlySpan<byte> text)
@@ -73,7 +90,12 @@ internal sealed class LogReader(string folder, TimeProvider clock)
         var timeEnd = text.IndexOf((byte)' ');
         var streamEnd = timeEnd < 0 ? -1 : text[(timeEnd + 1)..].IndexOf((byte)' ');
         return streamEnd > 0 && TimeOf(text[..timeEnd]) is { } timeMs
-            ? new LogLine { TimeMs = timeMs, Stream = StreamOf(text.Slice(timeEnd + 1, streamEnd)), Text = ByteString.CopyFrom(text[(timeEnd + streamEnd + 2)..]) }
+            ? new LogLine
+            {
+                TimeMs = timeMs,
+                Stream = StreamOf(text.Slice(timeEnd + 1, streamEnd)),
+                Text = ByteString.CopyFrom(text[(timeEnd + streamEnd + 2)..]),
+            }
             : new LogLine { Text = ByteString.CopyFrom(text) };
     }
 
@@ -86,8 +108,12 @@ internal sealed class LogReader(string folder, TimeProvider clock)
         const int milliseconds = 23;
         Span<byte> time = stackalloc byte[milliseconds + 5];
         "0000Z"u8.CopyTo(time[milliseconds..]);
-        return text.Length == milliseconds + 1 && text[milliseconds] == (byte)'Z' && text[..milliseconds].TryCopyTo(time)
-            && Utf8Parser.TryParse(time, out DateTimeOffset parsed, out var read, 'O') && read == time.Length
+        return
+            text.Length == milliseconds + 1
+            && text[milliseconds] == (byte)'Z'
+            && text[..milliseconds].TryCopyTo(time)
+            && Utf8Parser.TryParse(time, out DateTimeOffset parsed, out var read, 'O')
+            && read == time.Length
             ? parsed.ToUnixTimeMilliseconds()
             : null;
     }

@@ -76,7 +76,7 @@ internal sealed class OutputCursor : IDisposable
 
     private void SplitLines(ReadOnlySpan<byte> lines, Action<ReadOnlySpan<byte>, long> line)
     {
-        for (var start = 0; start < lines.Length;)
+        for (var start = 0; start < lines.Length; )
         {
             var end = lines[start..].IndexOf((byte)'\n') is >= 0 and var length ? start + length : lines.Length;
             line(lines[start..end], _offset + end);

@@ -18,11 +18,13 @@ internal sealed record OutputPosition(long File, long Offset, string Head)
     public static bool TryParse(string text, [NotNullWhen(true)] out OutputPosition? position)
     {
         var fields = text.Split('@', 3);
-        position = fields.Length == 3
-            && long.TryParse(fields[0], NumberStyles.None, CultureInfo.InvariantCulture, out var file) && file > 0
+        position =
+            fields.Length == 3
+            && long.TryParse(fields[0], NumberStyles.None, CultureInfo.InvariantCulture, out var file)
+            && file > 0
             && long.TryParse(fields[1], NumberStyles.None, CultureInfo.InvariantCulture, out var offset)
-            ? new OutputPosition(file, offset, fields[2])
-            : null;
+                ? new OutputPosition(file, offset, fields[2])
+                : null;
         return position is not null;
     }
 

@@ -13,15 +13,20 @@ internal sealed class ControlGroups(ProcFile files, string root = "/sys/fs/cgrou
     /// <returns>Null if the process has no cgroup of its own, or the machine uses cgroup v1.</returns>
     public Usage? Read(int pid)
     {
-        if (PathOf(files.Read(string.Create(CultureInfo.InvariantCulture, $"{processes}/{pid}/cgroup"))) is not { Length: > 1 } path
-            || ProcFile.After(files.Read($"{root}{path}/cpu.stat"), "usage_usec"u8) is not (>= 0 and var cpu))
+        if (
+            PathOf(files.Read(string.Create(CultureInfo.InvariantCulture, $"{processes}/{pid}/cgroup")))
+                is not { Length: > 1 } path
+            || ProcFile.After(files.Read($"{root}{path}/cpu.stat"), "usage_usec"u8) is not (>= 0 and var cpu)
+        )
         {
             return null;
         }
 
         // Inactive page cache is not counted, because the kernel can reclaim it.
         var reclaimable = ProcFile.After(files.Read($"{root}{path}/memory.stat"), "inactive_file"u8);
-        var memory = files.Read($"{root}{path}/memory.current") is { Length: > 0 } current ? ProcFile.Number(current, 0) : double.NaN;
+        var memory = files.Read($"{root}{path}/memory.current") is { Length: > 0 } current
+            ? ProcFile.Number(current, 0)
+            : double.NaN;
         return new Usage(cpu / Micro, memory - reclaimable, Transferred(files.Read($"{root}{path}/io.stat")));
     }
 

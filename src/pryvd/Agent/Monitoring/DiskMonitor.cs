@@ -29,8 +29,10 @@ internal sealed class DiskMonitor(NodeHost host)
     private string _lastError = "";
 
     /// <summary>Each check has its own thread, because a disk that hangs must not block a thread of the pool.</summary>
-    public PeriodicTask Periodic => new(
-        "disk monitoring", Interval, _ => Task.Factory.StartNew(Check, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+    public PeriodicTask Periodic =>
+        new("disk monitoring", Interval, _ =>
+            Task.Factory.StartNew(Check, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+        );
 
     private string Name => host.Session?.NodeName ?? host.Options.Name;
 
@@ -47,7 +49,12 @@ internal sealed class DiskMonitor(NodeHost host)
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or Store.StoreException)
         {
-            host.Logger.Log(failure.Message == _lastError ? LogLevel.Debug : LogLevel.Warning, "The disk of {Folder} cannot be checked: {Reason}", host.Folder.Path, failure.Message);
+            host.Logger.Log(
+                failure.Message == _lastError ? LogLevel.Debug : LogLevel.Warning,
+                "The disk of {Folder} cannot be checked: {Reason}",
+                host.Folder.Path,
+                failure.Message
+            );
             _lastError = failure.Message;
         }
     }
@@ -56,7 +63,11 @@ internal sealed class DiskMonitor(NodeHost host)
     {
         if (condition?.Kind != host.Condition?.Kind)
         {
-            host.Logger.Log(condition is null ? LogLevel.Information : LogLevel.Warning, "{Trouble}", condition?.Text ?? $"The disk of {Name} is healthy again.");
+            host.Logger.Log(
+                condition is null ? LogLevel.Information : LogLevel.Warning,
+                "{Trouble}",
+                condition?.Text ?? $"The disk of {Name} is healthy again."
+            );
         }
 
         host.Condition = condition;
@@ -67,7 +78,10 @@ internal sealed class DiskMonitor(NodeHost host)
         // With a quota or a small disk, the log may fail to create a file although much space seems free.
         if (_freeSpace.Kind != NodeConditionKind.DiskFull && (host.Session as MemberSession)?.Runner.LogRefusal is { } writeError)
         {
-            return new(NodeConditionKind.DiskFull, $"The disk of {Name} is full for the node's log: {writeError} The node then resumes automatically.");
+            return new(
+                NodeConditionKind.DiskFull,
+                $"The disk of {Name} is full for the node's log: {writeError} The node then resumes automatically."
+            );
         }
 
         if (_freeSpace.Kind == NodeConditionKind.None)
@@ -91,7 +105,12 @@ internal sealed class DiskMonitor(NodeHost host)
         }
 
         var (used, backups) = (_freeSpace.Space.Bytes - _freeSpace.Space.FreeBytes, LocalBackupFolder());
-        var scan = _scan ??= Task.Factory.StartNew(() => _use.Describe(used, backups), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        var scan = _scan ??= Task.Factory.StartNew(
+            () => _use.Describe(used, backups),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
         if (Task.WaitAny([scan], ScanWaitTimeout) < 0)
         {
             return _cachedUsage?.Text ?? "not counted yet";
@@ -109,10 +128,18 @@ internal sealed class DiskMonitor(NodeHost host)
         var took = TimeSpan.Zero;
         if ((host.Session as MemberSession)?.Runner is { } runner)
         {
-            took = runner.DiskSilence > SlowFlush ? runner.DiskSilence : TimeSpan.FromMilliseconds(runner.FlushSamples.Fastest(SlowFlushes));
+            took =
+                runner.DiskSilence > SlowFlush
+                    ? runner.DiskSilence
+                    : TimeSpan.FromMilliseconds(runner.FlushSamples.Fastest(SlowFlushes));
         }
 
-        return took < SlowFlush ? null : new(NodeConditionKind.DiskSlow, $"The disk of {Name} is slow: a small write took {Age.Format((long)took.TotalMilliseconds)}. The node leads only if no other voter can. Check the kernel log for a failing disk, and check what else uses the disk.");
+        return took < SlowFlush
+            ? null
+            : new(
+                NodeConditionKind.DiskSlow,
+                $"The disk of {Name} is slow: a small write took {Age.Format((long)took.TotalMilliseconds)}. The node leads only if no other voter can. Check the kernel log for a failing disk, and check what else uses the disk."
+            );
     }
 
     /// <summary>Returns the backup folder if it is on this node, and otherwise an empty string.</summary>

@@ -33,37 +33,48 @@ internal sealed class DiskUsage(AgentPaths paths)
         }
 
         sizes["other files"] = Math.Max(0, used - sizes.Values.Sum());
-        return string.Join(", ", sizes.Where(item => item.Value > used / 50).OrderByDescending(item => item.Value).Take(MaxItems).Select(item => $"{item.Key} {Quantities.FormatApproximateSize(item.Value)}"));
+        return string.Join(
+            ", ",
+            sizes
+                .Where(item => item.Value > used / 50)
+                .OrderByDescending(item => item.Value)
+                .Take(MaxItems)
+                .Select(item => $"{item.Key} {Quantities.FormatApproximateSize(item.Value)}")
+        );
     }
 
     private IEnumerable<(string Folder, string Name)> Folders(string backups) =>
-    [
-        .. InstancesIn(paths.Homes),
-        .. InstancesIn(paths.Scratches),
-        (paths.Logs, "output of instances"),
-        (paths.Artifacts, "artifacts"),
-        (paths.Versions, "artifacts"),
-        ($"{paths.Data}/collected", "collected logs"),
-        .. backups.Length > 0 ? [(backups, "backups")] : ((string, string)[])[],
-    ];
+        [
+            .. InstancesIn(paths.Homes),
+            .. InstancesIn(paths.Scratches),
+            (paths.Logs, "output of instances"),
+            (paths.Artifacts, "artifacts"),
+            (paths.Versions, "artifacts"),
+            ($"{paths.Data}/collected", "collected logs"),
+            .. backups.Length > 0 ? [(backups, "backups")] : ((string, string)[])[],
+        ];
 
     /// <summary>Besides homes, the folder may contain retired homes and copies made by jobs.</summary>
     private static IEnumerable<(string Folder, string Name)> InstancesIn(string parent) =>
         from component in Entries(parent)
         from folder in Entries(component)
         let name = Path.GetRelativePath(parent, folder)
-        select (folder, CopyCatalog.Classify(default, name).Role switch
-        {
-            CopyRole.Home => name,
-            CopyRole.Standby => "standbys",
-            CopyRole.Staging => "copies that jobs make",
-            CopyRole.Orphaned => "orphaned folders",
-            _ => "former homes of instances",
-        });
+        select (
+            folder,
+            CopyCatalog.Classify(default, name).Role switch
+            {
+                CopyRole.Home => name,
+                CopyRole.Standby => "standbys",
+                CopyRole.Staging => "copies that jobs make",
+                CopyRole.Orphaned => "orphaned folders",
+                _ => "former homes of instances",
+            }
+        );
 
     private static string[] Entries(string folder) => Directory.Exists(folder) ? Directory.GetDirectories(folder) : [];
 
-    private bool IsOnDisk(string folder) => FileStat.FromPath(folder) is { } stat && stat.Device == FileStat.FromPath(paths.Data)?.Device;
+    private bool IsOnDisk(string folder) =>
+        FileStat.FromPath(folder) is { } stat && stat.Device == FileStat.FromPath(paths.Data)?.Device;
 
     private static long TrySize(string folder)
     {

@@ -15,11 +15,19 @@ internal sealed class InstanceMeter(ProcFile files)
     public IEnumerable<MetricSample> Read(IReadOnlyList<DriverInstance> runs, Func<InstanceId, bool> isProcess, Rates rates)
     {
         _networks.StartRound();
-        var grouped = runs.Where(run => !isProcess(run.Instance)).Select(run => (run.Pid, Usage: _groups.Read(run.Pid))).Where(one => one.Usage is not null).ToDictionary(one => one.Pid, one => one.Usage!.Value);
+        var grouped = runs.Where(run => !isProcess(run.Instance))
+            .Select(run => (run.Pid, Usage: _groups.Read(run.Pid)))
+            .Where(one => one.Usage is not null)
+            .ToDictionary(one => one.Pid, one => one.Usage!.Value);
         var others = _families.Read(runs.Select(run => run.Pid).Where(pid => !grouped.ContainsKey(pid)).ToHashSet());
-        return runs.SelectMany(run => (grouped.TryGetValue(run.Pid, out var usage) || others.TryGetValue(run.Pid, out usage)) ? ToSamples(run, usage, rates) : [])
+        return runs.SelectMany(run =>
+                (grouped.TryGetValue(run.Pid, out var usage) || others.TryGetValue(run.Pid, out usage))
+                    ? ToSamples(run, usage, rates)
+                    : []
+            )
             .Where(one => double.IsFinite(one.Value))
-            .GroupBy(one => (one.Subject, one.Measure), one => one.Value).Select(values => new MetricSample(values.Key.Subject, values.Key.Measure, values.Sum()));
+            .GroupBy(one => (one.Subject, one.Measure), one => one.Value)
+            .Select(values => new MetricSample(values.Key.Subject, values.Key.Measure, values.Sum()));
     }
 
     private MetricSample[] ToSamples(DriverInstance run, Usage usage, Rates rates)

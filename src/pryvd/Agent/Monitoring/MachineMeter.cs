@@ -27,11 +27,21 @@ internal sealed class MachineMeter(ProcFile files, string dataDir)
         var (all, available) = (ProcFile.After(memory, "MemTotal:"u8) * Kilo, ProcFile.After(memory, "MemAvailable:"u8) * Kilo);
         var disk = new DriveInfo(dataDir);
         return (
-        [
-            new(subject, MetricKind.Cpu, rates.PerSecond(subject, MetricKind.Cpu, ticks / TicksPerSecond)),
-            new(subject, MetricKind.Memory, all - available),
-            new(subject, MetricKind.Disk, disk.TotalSize - disk.TotalFreeSpace),
-            new(subject, MetricKind.Network, rates.PerSecond(subject, MetricKind.Network, NetworkMeter.Bytes(files.Read("/proc/net/dev"), NetworkMeter.IsPhysicalDevice))),
-        ], (Environment.ProcessorCount, all, disk.TotalSize));
+            [
+                new(subject, MetricKind.Cpu, rates.PerSecond(subject, MetricKind.Cpu, ticks / TicksPerSecond)),
+                new(subject, MetricKind.Memory, all - available),
+                new(subject, MetricKind.Disk, disk.TotalSize - disk.TotalFreeSpace),
+                new(
+                    subject,
+                    MetricKind.Network,
+                    rates.PerSecond(
+                        subject,
+                        MetricKind.Network,
+                        NetworkMeter.Bytes(files.Read("/proc/net/dev"), NetworkMeter.IsPhysicalDevice)
+                    )
+                ),
+            ],
+            (Environment.ProcessorCount, all, disk.TotalSize)
+        );
     }
 }

@@ -23,7 +23,11 @@ internal static class MetricFile
         writer.Write(cluster);
         history.Write(writer);
         writer.Write(SHA256.HashData(content.GetBuffer().AsSpan(0, (int)content.Length)));
-        DurableFile.Write(path, content.GetBuffer().AsSpan(0, (int)content.Length), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        DurableFile.Write(
+            path,
+            content.GetBuffer().AsSpan(0, (int)content.Length),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
     }
 
     /// <summary>Loads the history from the file.</summary>
@@ -33,7 +37,11 @@ internal static class MetricFile
     {
         var bytes = File.ReadAllBytes(path);
         var length = bytes.Length - SHA256.HashSizeInBytes;
-        if (length < sizeof(long) || !SHA256.HashData(bytes.AsSpan(0, length)).AsSpan().SequenceEqual(bytes.AsSpan(length)) || BitConverter.ToInt64(bytes) != FormatVersion)
+        if (
+            length < sizeof(long)
+            || !SHA256.HashData(bytes.AsSpan(0, length)).AsSpan().SequenceEqual(bytes.AsSpan(length))
+            || BitConverter.ToInt64(bytes) != FormatVersion
+        )
         {
             return false;
         }

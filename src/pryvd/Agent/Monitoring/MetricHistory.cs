@@ -54,7 +54,10 @@ internal sealed class MetricHistory
             Evict(samples);
             foreach (var (subject, measure, value) in samples.Where(one => double.IsFinite(one.Value)))
             {
-                if (_rings.TryGetValue((subject, measure), out var ring) || (_rings.Count < MaxSeries && _rings.TryAdd((subject, measure), ring = new MetricRingBuffer())))
+                if (
+                    _rings.TryGetValue((subject, measure), out var ring)
+                    || (_rings.Count < MaxSeries && _rings.TryAdd((subject, measure), ring = new MetricRingBuffer()))
+                )
                 {
                     ring.Set(now, value);
                 }
@@ -69,26 +72,48 @@ internal sealed class MetricHistory
         {
             var isDay = request is { Subject.Length: > 0, Span: DaySpan };
             var step = (long)Step.TotalMilliseconds * (isDay ? MetricRingBuffer.ShortStepsPerLongStep : 1);
-            var hosts = request.Subject != HostPrefix ? [] : _rings.Keys.Select(key => key.Subject).Where(subject => subject.StartsWith(HostPrefix, StringComparison.Ordinal)).Distinct().Order(StringComparer.Ordinal).Take(MaxHosts).ToHashSet();
-            var rings = _rings.Where(item => request.Subject.Length > 0 ? item.Key.Subject == request.Subject || hosts.Contains(item.Key.Subject) : !item.Key.Subject.StartsWith(HostPrefix, StringComparison.Ordinal) && item.Value.Last(_now) >= 0);
+            var hosts =
+                request.Subject != HostPrefix
+                    ? []
+                    : _rings
+                        .Keys.Select(key => key.Subject)
+                        .Where(subject => subject.StartsWith(HostPrefix, StringComparison.Ordinal))
+                        .Distinct()
+                        .Order(StringComparer.Ordinal)
+                        .Take(MaxHosts)
+                        .ToHashSet();
+            var rings = _rings.Where(item =>
+                request.Subject.Length > 0
+                    ? item.Key.Subject == request.Subject || hosts.Contains(item.Key.Subject)
+                    : !item.Key.Subject.StartsWith(HostPrefix, StringComparison.Ordinal) && item.Value.Last(_now) >= 0
+            );
             return new GetFiguresReply
             {
                 StepMs = step,
                 EndMs = _now * (long)Step.TotalMilliseconds / step * step,
-                            Figures = { rings.GroupBy(item => item.Key.Subject, item => (item.Key.Measure, Values: ValuesOf(item.Value, isCurrent: request.Subject.Length == 0, isDay))).Select(ToProto) },
-                        };
-                    }
-                }
-
-                private IEnumerable<float> ValuesOf(MetricRingBuffer ring, bool isCurrent, bool isDay)
+                Figures =
                 {
-                    if (isCurrent)
-                    {
-                        return [ring.Last(_now)];
-                    }
+                    rings
+                        .GroupBy(
+                            item => item.Key.Subject,
+                            item =>
+                                (item.Key.Measure, Values: ValuesOf(item.Value, isCurrent: request.Subject.Length == 0, isDay))
+                        )
+                        .Select(ToProto),
+                },
+            };
+        }
+    }
 
-                    return isDay ? ring.Day(_now) : ring.Hour(_now);
-                }
+    private IEnumerable<float> ValuesOf(MetricRingBuffer ring, bool isCurrent, bool isDay)
+    {
+        if (isCurrent)
+        {
+            return [ring.Last(_now)];
+        }
+
+        return isDay ? ring.Day(_now) : ring.Hour(_now);
+    }
 
     public void Write(BinaryWriter file)
     {
@@ -109,7 +134,9 @@ internal sealed class MetricHistory
     public void Read(BinaryReader file)
     {
         var now = file.ReadInt64();
-        var rings = Enumerable.Range(0, file.ReadInt32()).ToDictionary(_ => (file.ReadString(), (MetricKind)file.ReadByte()), _ => MetricRingBuffer.Read(file));
+        var rings = Enumerable
+            .Range(0, file.ReadInt32())
+            .ToDictionary(_ => (file.ReadString(), (MetricKind)file.ReadByte()), _ => MetricRingBuffer.Read(file));
         lock (_gate)
         {
             (_now, _rings) = (now, rings);
@@ -138,8 +165,14 @@ internal sealed class MetricHistory
     /// </summary>
     private void Evict(IReadOnlyList<MetricSample> samples)
     {
-        var present = _rings.Count + samples.Count > MaxSeries ? samples.Select(one => (one.Subject, one.Measure)).ToHashSet() : null;
-        foreach (var key in _rings.Where(item => present?.Contains(item.Key) == false || item.Value.IsEmpty).Select(item => item.Key).ToList())
+        var present =
+            _rings.Count + samples.Count > MaxSeries ? samples.Select(one => (one.Subject, one.Measure)).ToHashSet() : null;
+        foreach (
+            var key in _rings
+                .Where(item => present?.Contains(item.Key) == false || item.Value.IsEmpty)
+                .Select(item => item.Key)
+                .ToList()
+        )
         {
             _rings.Remove(key);
         }

@@ -25,33 +25,55 @@ internal static class MetricMerger
             {
                 if (!bySubject.TryGetValue(metrics.Subject, out var all))
                 {
-                    sum.Figures.Add(bySubject[metrics.Subject] = all = new SubjectFigures { Subject = metrics.Subject, CpuMost = metrics.CpuMost, MemoryMost = metrics.MemoryMost, DiskMost = metrics.DiskMost });
+                    sum.Figures.Add(
+                        bySubject[metrics.Subject] = all =
+                            new SubjectFigures
+                            {
+                                Subject = metrics.Subject,
+                                CpuMost = metrics.CpuMost,
+                                MemoryMost = metrics.MemoryMost,
+                                DiskMost = metrics.DiskMost,
+                            }
+                    );
                 }
 
-                Array.ForEach(_measures, measure => Add(Field(all, measure), Field(metrics, measure), lagSteps, measure >= MetricKind.Median ? Math.Max : (one, other) => one + other));
+                Array.ForEach(_measures, measure =>
+                    Add(
+                        Field(all, measure),
+                        Field(metrics, measure),
+                        lagSteps,
+                        measure >= MetricKind.Median ? Math.Max : (one, other) => one + other
+                    )
+                );
             }
         }
 
         return sum;
     }
 
-    public static RepeatedField<float> Field(SubjectFigures metrics, MetricKind measure) => measure switch
-    {
-        MetricKind.Cpu => metrics.Cpu,
-        MetricKind.Memory => metrics.Memory,
-        MetricKind.Disk => metrics.Disk,
-        MetricKind.Network => metrics.Network,
-        MetricKind.Requests => metrics.Requests,
-        MetricKind.Errors => metrics.Errors,
-        MetricKind.Median => metrics.MedianSeconds,
-        MetricKind.Late => metrics.LateSeconds,
-        _ => metrics.SlowSeconds,
-    };
+    public static RepeatedField<float> Field(SubjectFigures metrics, MetricKind measure) =>
+        measure switch
+        {
+            MetricKind.Cpu => metrics.Cpu,
+            MetricKind.Memory => metrics.Memory,
+            MetricKind.Disk => metrics.Disk,
+            MetricKind.Network => metrics.Network,
+            MetricKind.Requests => metrics.Requests,
+            MetricKind.Errors => metrics.Errors,
+            MetricKind.Median => metrics.MedianSeconds,
+            MetricKind.Late => metrics.LateSeconds,
+            _ => metrics.SlowSeconds,
+        };
 
     /// <summary>Merges one node's series into the total.</summary>
     /// <param name="lagSteps">Number of steps by which the series ends earlier than the total.</param>
     /// <param name="combine">Combines two values. Latencies cannot be added.</param>
-    private static void Add(RepeatedField<float> sum, RepeatedField<float> values, int lagSteps, Func<float, float, float> combine)
+    private static void Add(
+        RepeatedField<float> sum,
+        RepeatedField<float> values,
+        int lagSteps,
+        Func<float, float, float> combine
+    )
     {
         if (sum.Count == 0)
         {

@@ -98,9 +98,11 @@ internal sealed class MetricRingBuffer
         }
     }
 
-    private static IEnumerable<float> Read(ushort[] steps, long now) => Enumerable.Range(1, steps.Length).Select(after => Unpack(steps[(now + after) % steps.Length]));
+    private static IEnumerable<float> Read(ushort[] steps, long now) =>
+        Enumerable.Range(1, steps.Length).Select(after => Unpack(steps[(now + after) % steps.Length]));
 
-    private static ushort Pack(double value) => (ushort)((BitConverter.SingleToUInt32Bits((float)Math.Max(0, value)) + 0x8000) >> 16);
+    private static ushort Pack(double value) =>
+        (ushort)((BitConverter.SingleToUInt32Bits((float)Math.Max(0, value)) + 0x8000) >> 16);
 
     private static float Unpack(ushort value) => value == NoValue ? Unknown : BitConverter.UInt32BitsToSingle((uint)value << 16);
 }

@@ -13,7 +13,13 @@ namespace Pryvd.Agent.Monitoring;
 /// </summary>
 /// <param name="history">The history, shared by all sessions.</param>
 /// <param name="traffic">Request counters of this node's proxies.</param>
-internal sealed class MetricSampler(ClusterSession session, Func<CancellationToken, Task<IReadOnlyList<DriverInstance>>> listRuns, MetricHistory history, TrafficStats traffic, string dataDir)
+internal sealed class MetricSampler(
+    ClusterSession session,
+    Func<CancellationToken, Task<IReadOnlyList<DriverInstance>>> listRuns,
+    MetricHistory history,
+    TrafficStats traffic,
+    string dataDir
+)
 {
     /// <summary>Number of steps between saves. A crash loses at most this many.</summary>
     private const int StepsToSave = 30;
@@ -62,7 +68,10 @@ internal sealed class MetricSampler(ClusterSession session, Func<CancellationTok
         history.Clear();
         if (File.Exists(_path) && !MetricFile.Load(_path, session.ClusterId, history))
         {
-            session.Context.Logger.LogWarning("{Path} is damaged, or from another version or cluster. The metric history of this node starts empty", _path);
+            session.Context.Logger.LogWarning(
+                "{Path} is damaged, or from another version or cluster. The metric history of this node starts empty",
+                _path
+            );
         }
     }
 
@@ -87,44 +96,78 @@ internal sealed class MetricSampler(ClusterSession session, Func<CancellationTok
         _rates.StartRound();
         var (machine, capacity) = _machine.Read(_node, _rates);
         var assigned = session.Store.Read().State.Running.Assignments;
-        history.Add(Clock.GetUtcNow(), [.. machine, .. _instances.Read(runs, IsProcess, _rates), .. Requests(), .. Latencies()], capacity);
+        history.Add(
+            Clock.GetUtcNow(),
+            [.. machine, .. _instances.Read(runs, IsProcess, _rates), .. Requests(), .. Latencies()],
+            capacity
+        );
 
-        bool IsProcess(InstanceId instance) => assigned.Find(instance.Parent) is not { } assignment || (PartAssignments.For(assignment).FirstOrDefault(part => part.Instance == instance)?.Spec.Driver ?? Driver.Process) == Driver.Process;
+        bool IsProcess(InstanceId instance) =>
+            assigned.Find(instance.Parent) is not { } assignment
+            || (PartAssignments.For(assignment).FirstOrDefault(part => part.Instance == instance)?.Spec.Driver ?? Driver.Process)
+                == Driver.Process;
     }
 
     private IEnumerable<MetricSample> Requests()
     {
         _requests.StartRound();
-        return traffic.Read().Where(item => item.Host.Length > 0).GroupBy(item => $"{MetricHistory.HostPrefix}{item.Host}").SelectMany(host => new MetricSample[]
-        {
-            new(host.Key, Monitoring.MetricKind.Requests, _requests.PerSecondFromZero(host.Key, Monitoring.MetricKind.Requests, host.Sum(item => item.Requests))),
-            new(host.Key, Monitoring.MetricKind.Errors, _requests.PerSecondFromZero(host.Key, Monitoring.MetricKind.Errors, host.Sum(item => item.Errors))),
-        });
+        return traffic
+            .Read()
+            .Where(item => item.Host.Length > 0)
+            .GroupBy(item => $"{MetricHistory.HostPrefix}{item.Host}")
+            .SelectMany(host =>
+                new MetricSample[]
+                {
+                    new(
+                        host.Key,
+                        Monitoring.MetricKind.Requests,
+                        _requests.PerSecondFromZero(host.Key, Monitoring.MetricKind.Requests, host.Sum(item => item.Requests))
+                    ),
+                    new(
+                        host.Key,
+                        Monitoring.MetricKind.Errors,
+                        _requests.PerSecondFromZero(host.Key, Monitoring.MetricKind.Errors, host.Sum(item => item.Errors))
+                    ),
+                }
+            );
     }
 
-    private IEnumerable<MetricSample> Latencies() => traffic.Latencies().SelectMany(host => new MetricSample[]
-    {
-        new($"{MetricHistory.HostPrefix}{host.Host}", Monitoring.MetricKind.Median, host.Median),
-        new($"{MetricHistory.HostPrefix}{host.Host}", Monitoring.MetricKind.Late, host.Late),
-        new($"{MetricHistory.HostPrefix}{host.Host}", Monitoring.MetricKind.Slow, host.Slow),
-    });
+    private IEnumerable<MetricSample> Latencies() =>
+        traffic
+            .Latencies()
+            .SelectMany(host =>
+                new MetricSample[]
+                {
+                    new($"{MetricHistory.HostPrefix}{host.Host}", Monitoring.MetricKind.Median, host.Median),
+                    new($"{MetricHistory.HostPrefix}{host.Host}", Monitoring.MetricKind.Late, host.Late),
+                    new($"{MetricHistory.HostPrefix}{host.Host}", Monitoring.MetricKind.Slow, host.Slow),
+                }
+            );
 
     /// <summary>
     /// Uses a dedicated thread, because reading disks and processes is slow and the pool is small. A recurring failure is logged
     /// as a warning only once.
     /// </summary>
-    private Task OnThreadAsync(Action action) => Task.Factory.StartNew(
-        () =>
-        {
-            try
+    private Task OnThreadAsync(Action action) =>
+        Task.Factory.StartNew(
+            () =>
             {
-                action();
-            }
-            catch (Exception failure)
-            {
-                session.Context.Logger.Log(failure.Message == _lastError ? LogLevel.Debug : LogLevel.Warning, "The metrics of this node are incomplete: {Reason}", failure.Message);
-                _lastError = failure.Message;
-            }
-        },
-        CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+                try
+                {
+                    action();
+                }
+                catch (Exception failure)
+                {
+                    session.Context.Logger.Log(
+                        failure.Message == _lastError ? LogLevel.Debug : LogLevel.Warning,
+                        "The metrics of this node are incomplete: {Reason}",
+                        failure.Message
+                    );
+                    _lastError = failure.Message;
+                }
+            },
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
 }

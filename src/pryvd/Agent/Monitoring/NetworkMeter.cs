@@ -27,16 +27,22 @@ internal sealed class NetworkMeter(ProcFile files)
         // The file's inode identifies the network namespace. Querying the namespace itself requires a capability that the daemon
         // lacks.
         var path = string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}/net/dev");
-        return FileStat.FromPath(path) is { } stat && _counted.Add(stat.Inode) ? Bytes(files.Read(path), name => name != "lo") : double.NaN;
+        return FileStat.FromPath(path) is { } stat && _counted.Add(stat.Inode)
+            ? Bytes(files.Read(path), name => name != "lo")
+            : double.NaN;
     }
 
     /// <summary>
     /// Bridges and tunnels are excluded, because their traffic also passes a physical device. If there is none, as in a
     /// container, all devices except loopback count.
     /// </summary>
-    public static bool IsPhysicalDevice(string name) => name != "lo" && (Directory.Exists($"/sys/class/net/{name}/device") || !_hasDevices.Value);
+    public static bool IsPhysicalDevice(string name) =>
+        name != "lo" && (Directory.Exists($"/sys/class/net/{name}/device") || !_hasDevices.Value);
 
-    private static readonly Lazy<bool> _hasDevices = new(() => Directory.Exists("/sys/class/net") && Directory.EnumerateDirectories("/sys/class/net").Any(device => Directory.Exists($"{device}/device")));
+    private static readonly Lazy<bool> _hasDevices = new(() =>
+        Directory.Exists("/sys/class/net")
+        && Directory.EnumerateDirectories("/sys/class/net").Any(device => Directory.Exists($"{device}/device"))
+    );
 
     internal static double Bytes(ReadOnlySpan<byte> text, Func<string, bool> counts)
     {

@@ -13,8 +13,11 @@ internal sealed class ProcessTreeMeter(ProcFile files)
     public Dictionary<int, Usage> Read(IReadOnlySet<int> roots)
     {
         var processes = roots.Count == 0 ? [] : All();
-        return processes.Keys.Select(pid => (Pid: pid, Head: RootOf(pid, roots, processes))).Where(one => one.Head > 0)
-            .GroupBy(one => one.Head, one => one.Pid).ToDictionary(tree => tree.Key, tree => Sum(tree, processes));
+        return processes
+            .Keys.Select(pid => (Pid: pid, Head: RootOf(pid, roots, processes)))
+            .Where(one => one.Head > 0)
+            .GroupBy(one => one.Head, one => one.Pid)
+            .ToDictionary(tree => tree.Key, tree => Sum(tree, processes));
     }
 
     /// <summary>Shared memory is counted once. Disk I/O is not reported, because only a process's owner may read it.</summary>
@@ -34,7 +37,11 @@ internal sealed class ProcessTreeMeter(ProcFile files)
     /// <summary>Finds the root through the parent chain, or through the session if a parent has exited.</summary>
     private static int RootOf(int pid, IReadOnlySet<int> roots, Dictionary<int, Process> processes)
     {
-        for (var (at, steps) = (pid, 0); steps < processes.Count && processes.TryGetValue(at, out var process); (at, steps) = (process.Parent, steps + 1))
+        for (
+            var (at, steps) = (pid, 0);
+            steps < processes.Count && processes.TryGetValue(at, out var process);
+            (at, steps) = (process.Parent, steps + 1)
+        )
         {
             if (roots.Contains(at) || roots.Contains(process.Session))
             {
@@ -65,8 +72,14 @@ internal sealed class ProcessTreeMeter(ProcFile files)
     internal static Process? Parse(ReadOnlySpan<byte> stat)
     {
         var rest = stat[(stat.LastIndexOf((byte)')') + 1)..];
-        return rest.Length == 0 || rest.Length == stat.Length ? null
-            : new Process((int)ProcFile.Number(rest, 1), (int)ProcFile.Number(rest, 3), (ProcFile.Number(rest, 11) + ProcFile.Number(rest, 12) + ProcFile.Number(rest, 13) + ProcFile.Number(rest, 14)) / TicksPerSecond);
+        return rest.Length == 0 || rest.Length == stat.Length
+            ? null
+            : new Process(
+                (int)ProcFile.Number(rest, 1),
+                (int)ProcFile.Number(rest, 3),
+                (ProcFile.Number(rest, 11) + ProcFile.Number(rest, 12) + ProcFile.Number(rest, 13) + ProcFile.Number(rest, 14))
+                    / TicksPerSecond
+            );
     }
 
     /// <param name="Cpu">CPU time in seconds.</param>

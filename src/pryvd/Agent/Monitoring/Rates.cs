@@ -19,7 +19,9 @@ internal sealed class Rates
     {
         var now = Stopwatch.GetTimestamp();
         _now[(key, measure)] = (counter, now);
-        return _before.TryGetValue((key, measure), out var before) ? Math.Max(0, counter - before.Counter) / Stopwatch.GetElapsedTime(before.Timestamp, now).TotalSeconds : double.NaN;
+        return _before.TryGetValue((key, measure), out var before)
+            ? Math.Max(0, counter - before.Counter) / Stopwatch.GetElapsedTime(before.Timestamp, now).TotalSeconds
+            : double.NaN;
     }
 
     /// <summary>

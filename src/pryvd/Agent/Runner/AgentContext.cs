@@ -4,10 +4,10 @@ using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
-using Pryvd.Agent.HostInfo;
-using Pryvd.Agent.Files;
-using Pryvd.Agent.Images;
 using Pryvd.Agent.Exec;
+using Pryvd.Agent.Files;
+using Pryvd.Agent.HostInfo;
+using Pryvd.Agent.Images;
 using Pryvd.Agent.Traffic;
 using Pryvd.Membership;
 using Pryvd.Model;
@@ -87,11 +87,24 @@ internal sealed record AgentContext
     public async Task<AgentReportReply> ReportAsync(AgentReport report, TimeSpan timeout, CancellationToken cancel)
     {
         report.ClockMs = Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-        report.Work.Add(Work.ResultsFor(Session.Store.Read().State, Self.Node).Select(result => new WorkReport { Id = result.Id, State = result.State.Word(), Detail = result.Detail }));
+        report.Work.Add(
+            Work.ResultsFor(Session.Store.Read().State, Self.Node)
+                .Select(result => new WorkReport
+                {
+                    Id = result.Id,
+                    State = result.State.Word(),
+                    Detail = result.Detail,
+                })
+        );
         report.Restarts.Add(Restarts.Reports());
         report.Standbys.Add(Standbys.Reports());
         var reply = await Leader.CallAsync<AgentReportReply>(
-            ReportMethod, report, new Actor(Session.NodeName, -1, 0), DateTime.UtcNow + timeout, cancel);
+            ReportMethod,
+            report,
+            new Actor(Session.NodeName, -1, 0),
+            DateTime.UtcNow + timeout,
+            cancel
+        );
         if (reply.TimeMs > 0 && !Session.Leads)
         {
             Session.Time.SetFromLeader(reply.TimeMs);
@@ -107,9 +120,17 @@ internal sealed record AgentContext
     {
         var state = session.Store.Read().State;
         var holders = state.Running.Assignments.All.Where(a => Has(a.Spec, sha256)).Select(a => a.Node).ToHashSet();
-        var nodes = state.Nodes.Active.Where(n => n.Id.Value != session.NodeId && n.State is not (NodeState.Dead or NodeState.Unreachable)).ToArray();
+        var nodes = state
+            .Nodes.Active.Where(n => n.Id.Value != session.NodeId && n.State is not (NodeState.Dead or NodeState.Unreachable))
+            .ToArray();
         Random.Shared.Shuffle(nodes);
-        return [.. nodes.OrderBy(n => !holders.Contains(n.Id)).ThenBy(n => n.Member.IsNone).Select(n => new ArtifactPeer(n.Name, () => session.Channels.Client(n.Id.Value, n.Address)))];
+        return
+        [
+            .. nodes
+                .OrderBy(n => !holders.Contains(n.Id))
+                .ThenBy(n => n.Member.IsNone)
+                .Select(n => new ArtifactPeer(n.Name, () => session.Channels.Client(n.Id.Value, n.Address))),
+        ];
     }
 
     /// <summary>Whether a component or an assignment references the artifact.</summary>

@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Threading.Channels;
 using Pryv.V1;
-using Pryvd.Guard.Native;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.HostInfo;
+using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -14,7 +14,12 @@ using Pryvd.Rpc;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>The I/O shell around the agent core: a single loop feeds events to the core and dispatches its effects.</summary>
-internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, Task> operations, NodeMeter meter, TagPlugins plugins)
+internal sealed class AgentRunner(
+    AgentContext context,
+    Func<CancellationToken, Task> operations,
+    NodeMeter meter,
+    TagPlugins plugins
+)
 {
     private const int InboxSize = 4_096;
 
@@ -34,7 +39,9 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
     /// <summary>Interval at which the core receives states that do not change its assignments.</summary>
     private static readonly TimeSpan StateRefreshInterval = TimeSpan.FromMilliseconds(200);
 
-    private readonly Channel<AgentEvent> _inbox = Channel.CreateBounded<AgentEvent>(new BoundedChannelOptions(InboxSize) { SingleReader = true });
+    private readonly Channel<AgentEvent> _inbox = Channel.CreateBounded<AgentEvent>(
+        new BoundedChannelOptions(InboxSize) { SingleReader = true }
+    );
     private readonly CancellationTokenSource _stop = new();
     private AgentSelf _reportedSelf = context.Self;
     private readonly TaskCompletionSource _stopAnswered = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -56,7 +63,8 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
         _effectRunner = effectRunner;
         context.Work.Changed += () => _inbox.Writer.TryWrite(new AgentEvent.WorkChanged());
         context.SuspendForRemovedUsers = instance => _inbox.Writer.TryWrite(new AgentEvent.RemovedUsersFound(instance));
-        Task RunWithRestart(string work, Func<Task> run) => context.Session.Faults.RunWithRestartAsync(work, run, context.Session.Ended, _stop.Token);
+        Task RunWithRestart(string work, Func<Task> run) =>
+            context.Session.Faults.RunWithRestartAsync(work, run, context.Session.Ended, _stop.Token);
         Task Repeat(PeriodicTask task) => context.Session.Faults.RunWithRestartAsync(task, context.Session.Ended, _stop.Token);
         var first = await Task.WhenAny(
             LoopAsync(effectRunner),
@@ -70,7 +78,8 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
             RunWithRestart("reading the positions of copies", () => new PositionPoller(context, PostAsync).RunAsync(_stop.Token)),
             RunWithRestart("prefetching artifacts", () => context.Mirror(_stop.Token)),
             operations(_stop.Token),
-            effectRunner.Fault.Task);
+            effectRunner.Fault.Task
+        );
         var ended = _stop.IsCancellationRequested || context.Session.Ended.IsCompleted;
         await _stop.CancelAsync();
         if (!ended)
@@ -122,7 +131,8 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
     }
 
     /// <summary>Returns the status of the parts of a component's instances on this node.</summary>
-    public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) => PartStates.ToProto(context, await QueryPartsAsync(component, cancel));
+    public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) =>
+        PartStates.ToProto(context, await QueryPartsAsync(component, cancel));
 
     /// <exception cref="Grpc.Core.RpcException">The part is not on this node, or its instance is stopped.</exception>
     public async Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel)
@@ -132,7 +142,9 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
             ?? throw Errors.Conflict($"{request.Part} is not on node {context.Self.Name} any more; try again.");
         if (runtime is not { Assignment.Wanted: true })
         {
-            throw Errors.Conflict($"{part.Parent} is stopped, so its parts cannot be restarted; 'pryvd component start {part.Component}' starts it.");
+            throw Errors.Conflict(
+                $"{part.Parent} is stopped, so its parts cannot be restarted; 'pryvd component start {part.Component}' starts it."
+            );
         }
 
         await PostAsync(new AgentEvent.RestartRequested(part));
@@ -147,7 +159,8 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
         return await answer.Task.WaitAsync(QueryTimeout, cancel);
     }
 
-    public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) => ConfigurationPreview.RunAsync(context, request, cancel);
+    public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) =>
+        ConfigurationPreview.RunAsync(context, request, cancel);
 
     private ValueTask PostAsync(AgentEvent answer) => _inbox.Writer.WriteAsync(answer, _stop.Token);
 
@@ -155,7 +168,8 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
     /// The loop has a dedicated thread because it blocks on the disk. A small machine has only two pool threads, and the leader's
     /// replies need one of them.
     /// </summary>
-    private Task LoopAsync(EffectRunner effectRunner) => Task.Factory.StartNew(() => Loop(effectRunner), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    private Task LoopAsync(EffectRunner effectRunner) =>
+        Task.Factory.StartNew(() => Loop(effectRunner), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private void Loop(EffectRunner effectRunner)
     {
@@ -174,7 +188,10 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
                 query(core);
             }
 
-            timer.Change(TimeSpan.FromMilliseconds(Math.Clamp(core.NextWakeBootMs - BootClock.NowMs(), 1, 60_000)), Timeout.InfiniteTimeSpan);
+            timer.Change(
+                TimeSpan.FromMilliseconds(Math.Clamp(core.NextWakeBootMs - BootClock.NowMs(), 1, 60_000)),
+                Timeout.InfiniteTimeSpan
+            );
         }
     }
 
@@ -196,10 +213,16 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
     {
         if (_lastReport == 0)
         {
-            _lastReport = effects.OfType<AgentEffect.Report>().FirstOrDefault(report => report.Message.Stopping)?.Message.Sequence ?? 0;
+            _lastReport = effects.OfType<AgentEffect.Report>().FirstOrDefault(report => report.Message.Stopping)?.Message.Sequence
+                ?? 0;
         }
 
-        if (_lastReport > 0 && events.Any(one => ((one as AgentEvent.ReportAnswered)?.Sequence ?? (one as AgentEvent.ReportFailed)?.Sequence) >= _lastReport))
+        if (
+            _lastReport > 0
+            && events.Any(one =>
+                ((one as AgentEvent.ReportAnswered)?.Sequence ?? (one as AgentEvent.ReportFailed)?.Sequence) >= _lastReport
+            )
+        )
         {
             _stopAnswered.TrySetResult();
         }
@@ -223,7 +246,7 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
     {
         var (session, self) = (context.Session, context.Self.Node);
         var last = NodeAssignments.None;
-        for (var at = 0L; !_removal.Confirmed.IsCompleted;)
+        for (var at = 0L; !_removal.Confirmed.IsCompleted; )
         {
             var moved = session.Store.WorkloadChanged;
             var trustChanged = session.Context.Trust.Changed;
@@ -235,7 +258,10 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
                 continue;
             }
 
-            var assignments = NodeAssignments.FromState(view.State, self, session.Epoch, view.Position.Index) with { Unverified = unverified };
+            var assignments = NodeAssignments.FromState(view.State, self, session.Epoch, view.Position.Index) with
+            {
+                Unverified = unverified,
+            };
             if (!assignments.IsEquivalentTo(last) || Stopwatch.GetElapsedTime(at) > StateRefreshInterval)
             {
                 (last, at) = (assignments, Stopwatch.GetTimestamp());
@@ -243,9 +269,10 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
             }
 
             using var woken = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-            var more = last.Applied < view.Position.Index
-                ? Task.Delay(StateRefreshInterval, woken.Token)
-                : session.Store.WaitAppliedAsync(view.Position.Index.Next(), woken.Token);
+            var more =
+                last.Applied < view.Position.Index
+                    ? Task.Delay(StateRefreshInterval, woken.Token)
+                    : session.Store.WaitAppliedAsync(view.Position.Index.Next(), woken.Token);
             await Task.WhenAny(moved, more, trustChanged, _removal.Confirmed);
             await woken.CancelAsync();
             _stop.Token.ThrowIfCancellationRequested();
@@ -288,7 +315,12 @@ internal sealed class AgentRunner(AgentContext context, Func<CancellationToken, 
         }
 
         // Scanning a thousand homes on a busy disk is slow, so it must not block the small thread pool.
-        var homes = await Task.Factory.StartNew(context.Folders.All, _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        var homes = await Task.Factory.StartNew(
+            context.Folders.All,
+            _stop.Token,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
         await PostAsync(new AgentEvent.Measured(meter.Measure(_tags.Items, _tags.Score) with { Homes = homes }));
     }
 

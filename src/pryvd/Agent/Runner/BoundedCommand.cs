@@ -15,18 +15,29 @@ internal sealed record CommandOutcome(int? ExitCode, string Output)
 {
     /// <summary>The last non-empty line of output, which usually explains a failure. Empty if there was no output.</summary>
     public string LastLine =>
-        new string([.. (Output.Split('\n', '\r').LastOrDefault(line => !string.IsNullOrWhiteSpace(line)) ?? "").Where(letter => !char.IsControl(letter))]).Trim();
+        new string([
+            .. (Output.Split('\n', '\r').LastOrDefault(line => !string.IsNullOrWhiteSpace(line)) ?? "").Where(letter =>
+                !char.IsControl(letter)
+            ),
+        ]).Trim();
 }
 
 /// <summary>
 /// A short command of a component or plugin, with limits on time and output. At the timeout, the command and all its child
 /// processes are killed. It runs through the driver, or as a child of this daemon if no driver can run it.
 /// </summary>
-internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDictionary<string, string> Environment, string Folder)
+internal sealed record BoundedCommand(
+    IReadOnlyList<string> Command,
+    IReadOnlyDictionary<string, string> Environment,
+    string Folder
+)
 {
     private static long _commands;
 
-    private readonly string _marker = string.Create(CultureInfo.InvariantCulture, $"{System.Environment.ProcessId}.{Interlocked.Increment(ref _commands)}");
+    private readonly string _marker = string.Create(
+        CultureInfo.InvariantCulture,
+        $"{System.Environment.ProcessId}.{Interlocked.Increment(ref _commands)}"
+    );
 
     /// <summary>Time for reading the pipes after the command has ended.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
@@ -75,7 +86,14 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
         using var output = MaxOutput > 0 ? new CommandOutput(captured, MaxOutput) : null;
         var path = output?.Path ?? NullDevice.Path;
         var request = new CommandRequest(
-            [Inside is null ? Path.GetFullPath(Command[0]) : Command[0], .. Command.Skip(1)], Environment, Folder, User, (int)Timeout.TotalMilliseconds, path, CapturesBothStreams ? path : NullDevice.Path)
+            [Inside is null ? Path.GetFullPath(Command[0]) : Command[0], .. Command.Skip(1)],
+            Environment,
+            Folder,
+            User,
+            (int)Timeout.TotalMilliseconds,
+            path,
+            CapturesBothStreams ? path : NullDevice.Path
+        )
         {
             Inside = Inside,
         };
@@ -102,7 +120,8 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
         using var gate = new SemaphoreSlim(1);
         var reading = Task.WhenAll(
             DrainAsync(process.StandardOutput.BaseStream, captured, gate, timeout.Token),
-            DrainAsync(process.StandardError.BaseStream, CapturesBothStreams ? captured : Stream.Null, gate, timeout.Token));
+            DrainAsync(process.StandardError.BaseStream, CapturesBothStreams ? captured : Stream.Null, gate, timeout.Token)
+        );
         try
         {
             await process.WaitForExitAsync(timeout.Token);
@@ -128,7 +147,10 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         timeout.CancelAfter(Timeout);
         _ = PumpAsync(input, process.StandardInput.BaseStream, timeout.Token);
-        var reading = Task.WhenAll(PumpAsync(process.StandardOutput.BaseStream, output, timeout.Token), PumpAsync(process.StandardError.BaseStream, errors, timeout.Token));
+        var reading = Task.WhenAll(
+            PumpAsync(process.StandardOutput.BaseStream, output, timeout.Token),
+            PumpAsync(process.StandardError.BaseStream, errors, timeout.Token)
+        );
         try
         {
             await process.WaitForExitAsync(timeout.Token);
@@ -212,7 +234,7 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     private async Task DrainAsync(Stream from, Stream captured, SemaphoreSlim gate, CancellationToken cancel)
     {
         var buffer = new byte[8_192];
-        for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0;)
+        for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0; )
         {
             if (captured == Stream.Null)
             {
@@ -226,5 +248,6 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
         }
     }
 
-    private static string Text(Stream captured) => captured is MemoryStream memory ? System.Text.Encoding.UTF8.GetString(memory.ToArray()) : "";
+    private static string Text(Stream captured) =>
+        captured is MemoryStream memory ? System.Text.Encoding.UTF8.GetString(memory.ToArray()) : "";
 }

@@ -51,9 +51,13 @@ internal sealed class CommandOutput : IDisposable
 
     private void Read()
     {
-        Sys.PollItem[] items = [new() { Descriptor = _pipe[0], Events = Sys.Readable }, new() { Descriptor = _ended.Descriptor, Events = Sys.Readable }];
+        Sys.PollItem[] items =
+        [
+            new() { Descriptor = _pipe[0], Events = Sys.Readable },
+            new() { Descriptor = _ended.Descriptor, Events = Sys.Readable },
+        ];
         var buffer = new byte[BufferBytes];
-        for (var after = 0; after < PipeBytes;)
+        for (var after = 0; after < PipeBytes; )
         {
             _ = Sys.PollUninterrupted(items, int.MaxValue);
             if (items[0].ReturnedEvents == 0 && items[1].ReturnedEvents != 0)

@@ -13,21 +13,40 @@ namespace Pryvd.Agent.Runner;
 internal static class ConfigurationPreview
 {
     /// <exception cref="RpcException">The instance is not on this node.</exception>
-    public static async Task<RenderInstanceReply> RunAsync(AgentContext context, RenderInstanceRequest request, CancellationToken cancel)
+    public static async Task<RenderInstanceReply> RunAsync(
+        AgentContext context,
+        RenderInstanceRequest request,
+        CancellationToken cancel
+    )
     {
         var state = context.Session.Store.Read().State;
-        if (!InstanceId.TryParseWithPart(request.Instance, out var instance) || state.Running.Assignments.Find(instance.Parent) is not { } parent || parent.Node != context.Self.Node)
+        if (
+            !InstanceId.TryParseWithPart(request.Instance, out var instance)
+            || state.Running.Assignments.Find(instance.Parent) is not { } parent
+            || parent.Node != context.Self.Node
+        )
         {
             throw Errors.NotFound($"{request.Instance} is not on node {context.Self.Name}; try again.");
         }
 
         var assignment = PartAssignments.For(parent).FirstOrDefault(part => part.Instance == instance)
-            ?? throw Errors.Invalid($"{instance.Parent} has these parts, each with an environment and files of its own; name one: {string.Join(", ", PartAssignments.For(parent).Select(part => part.Instance))}");
+            ?? throw Errors.Invalid(
+                $"{instance.Parent} has these parts, each with an environment and files of its own; name one: {string.Join(", ", PartAssignments.For(parent).Select(part => part.Instance))}"
+            );
 
-        var loader = new ConfigurationLoader(assignment, new TemplateData(state, context.Self, null), request.Reveal ? context.Secrets : SecretCache.Masked);
+        var loader = new ConfigurationLoader(
+            assignment,
+            new TemplateData(state, context.Self, null),
+            request.Reveal ? context.Secrets : SecretCache.Masked
+        );
         var (values, error) = await loader.ValuesAsync(cancel);
         var configuration = Configuration.None with { Values = values, Role = RoleInfo.From(state, assignment) };
-        var reply = new RenderInstanceReply { Node = context.Self.Name, Problem = error, Environment = { StartRequestBuilder.EnvironmentOf(assignment, context.Self, context.Session.Epoch, configuration) } };
+        var reply = new RenderInstanceReply
+        {
+            Node = context.Self.Name,
+            Problem = error,
+            Environment = { StartRequestBuilder.EnvironmentOf(assignment, context.Self, context.Session.Epoch, configuration) },
+        };
         foreach (var file in assignment.Spec.Files)
         {
             reply.Files.Add(await RenderAsync(loader, file, $"{context.Self.Paths.FilesOf(instance)}/{file.Path}", cancel));
@@ -37,7 +56,12 @@ internal static class ConfigurationPreview
         return reply;
     }
 
-    private static async Task<RenderedFile> RenderAsync(ConfigurationLoader loader, FileSpec file, string path, CancellationToken cancel)
+    private static async Task<RenderedFile> RenderAsync(
+        ConfigurationLoader loader,
+        FileSpec file,
+        string path,
+        CancellationToken cancel
+    )
     {
         var rendered = new RenderedFile { Path = path, Mode = file.ModeText };
         try

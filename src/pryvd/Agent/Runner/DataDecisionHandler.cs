@@ -16,9 +16,16 @@ internal static class DataDecisionHandler
 {
     /// <returns>The instance that has data again, and the reply.</returns>
     /// <exception cref="RpcException">The home is not on this node, or the decision was rejected or failed.</exception>
-    public static async Task<(InstanceId Instance, DecideDataReply Reply)> RunAsync(AgentContext context, DecideDataRequest request, CancellationToken cancel)
+    public static async Task<(InstanceId Instance, DecideDataReply Reply)> RunAsync(
+        AgentContext context,
+        DecideDataRequest request,
+        CancellationToken cancel
+    )
     {
-        var here = context.Session.Store.Read().State.Running.Assignments.On(context.Self.Node).ToDictionary(assignment => assignment.Instance);
+        var here = context
+            .Session.Store.Read()
+            .State.Running.Assignments.On(context.Self.Node)
+            .ToDictionary(assignment => assignment.Instance);
         if (!InstanceId.TryParse(request.Instance, out var instance) || !here.TryGetValue(instance, out var assignment))
         {
             throw Errors.NotFound($"The home of {request.Instance} is not on node {context.Self.Name}; try again.");
@@ -39,13 +46,26 @@ internal static class DataDecisionHandler
             if (request.DecisionCase == DecideDataRequest.DecisionOneofCase.Adopt)
             {
                 await AdoptAsync(context, assignment, request, here.ContainsKey, cancel);
-                context.Session.Context.Logger.LogWarning("{Instance} now uses the data of {Folder}, as an operator requested", instance, request.Adopt);
+                context.Session.Context.Logger.LogWarning(
+                    "{Instance} now uses the data of {Folder}, as an operator requested",
+                    instance,
+                    request.Adopt
+                );
             }
             else
             {
-                await DataReports.RecordReplacementAsync(context.Leader, context.Session, assignment, "its data was given up", cancel);
+                await DataReports.RecordReplacementAsync(
+                    context.Leader,
+                    context.Session,
+                    assignment,
+                    "its data was given up",
+                    cancel
+                );
                 reply.PutAside = context.Folders.ResetToEmpty(assignment) ?? "";
-                context.Session.Context.Logger.LogWarning("{Instance} starts with an empty home, because an operator abandoned its data", instance);
+                context.Session.Context.Logger.LogWarning(
+                    "{Instance} starts with an empty home, because an operator abandoned its data",
+                    instance
+                );
             }
 
             context.Session.Context.Trust.Release(instance);
@@ -61,19 +81,31 @@ internal static class DataDecisionHandler
     private static bool IsUnverifiedHome(AgentContext context, Assignment assignment, string folder)
     {
         var home = context.Self.Paths.Home(assignment.Instance);
-        return context.Session.Context.Trust.Waiting(context.Session.Store.Read().State, context.Self.Node).Contains(assignment.Instance)
+        return context
+                .Session.Context.Trust.Waiting(context.Session.Store.Read().State, context.Self.Node)
+                .Contains(assignment.Instance)
             && Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Combine(context.Self.Paths.Data, folder))) == home
             && HomeFolders.FindDataError(assignment, home) is null;
     }
 
     private static async Task AdoptAsync(
-        AgentContext context, Assignment assignment, DecideDataRequest request, Func<InstanceId, bool> isHome, CancellationToken cancel)
+        AgentContext context,
+        Assignment assignment,
+        DecideDataRequest request,
+        Func<InstanceId, bool> isHome,
+        CancellationToken cancel
+    )
     {
         var (folder, removedUsers) = (Path.Combine(context.Self.Paths.Data, request.Adopt), RemovedUserCleaner.Create(context));
-        var marker = request.AsOfMs > 0 ? removedUsers.MarkerAsOf(assignment, DateTimeOffset.FromUnixTimeMilliseconds(request.AsOfMs)) : context.Folders.MarkerOf(assignment, folder);
+        var marker =
+            request.AsOfMs > 0
+                ? removedUsers.MarkerAsOf(assignment, DateTimeOffset.FromUnixTimeMilliseconds(request.AsOfMs))
+                : context.Folders.MarkerOf(assignment, folder);
         if (Directory.Exists(folder) && removedUsers.Check(assignment, marker).Problem is { Length: > 0 } error)
         {
-            throw new IOException($"{folder} was not adopted: {error}.{(marker is null ? " If you know the date of its data, pass it with --as-of." : "")}");
+            throw new IOException(
+                $"{folder} was not adopted: {error}.{(marker is null ? " If you know the date of its data, pass it with --as-of." : "")}"
+            );
         }
 
         context.Folders.RequireAdoptable(assignment, folder, isHome);

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Pryvd.Guard.Native;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Checks;
 using Pryvd.Agent.Core;
@@ -8,6 +7,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.Images;
+using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Sessions;
@@ -38,7 +38,13 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         (_context, _post, _stop) = (context, post, stop);
         _removedUsers = RemovedUserCleaner.Create(context);
-        _configurationWatcher = new ConfigurationWatcher(context.Session.Store, context.GetSelf, context.Secrets, context.Files, post);
+        _configurationWatcher = new ConfigurationWatcher(
+            context.Session.Store,
+            context.GetSelf,
+            context.Secrets,
+            context.Files,
+            post
+        );
         _checks = new CheckRunner(changed => post(changed), BootClock.NowMs, fails => post(fails), context.Counts);
     }
 
@@ -56,11 +62,25 @@ internal sealed class EffectRunner : IAsyncDisposable
             await Task.Delay(PruneInterval, _stop);
             try
             {
-                await Task.Run(() => _context.Versions.Prune((component, content) => VersionRetentionPolicy.RetentionOf(_context.Session.Store.Read().State.Running, component, content)), _stop);
+                await Task.Run(
+                    () =>
+                        _context.Versions.Prune(
+                            (component, content) =>
+                                VersionRetentionPolicy.RetentionOf(
+                                    _context.Session.Store.Read().State.Running,
+                                    component,
+                                    content
+                                )
+                        ),
+                    _stop
+                );
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                _context.Session.Context.Logger.LogWarning("Unused unpacked versions could not be deleted: {Reason}", failure.Message);
+                _context.Session.Context.Logger.LogWarning(
+                    "Unused unpacked versions could not be deleted: {Reason}",
+                    failure.Message
+                );
             }
         }
     }
@@ -104,45 +124,139 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         switch (effect)
         {
-            case AgentEffect.PersistMemory remember: _context.Memory.Write(remember.Memory); break;
-            case AgentEffect.Fault fault: _context.Session.Faults.Record($"{fault.Instance}", fault.Failure); break;
-            case AgentEffect.Log { Warning: true } log: _context.Session.Context.Logger.LogWarning("{Message}", log.Message); break;
-            case AgentEffect.Log log: _context.Session.Context.Logger.LogInformation("{Message}", log.Message); break;
-            case AgentEffect.Watch watch: Watch(watch); break;
-            case AgentEffect.NotifyReload reload: RunInBackground(effect, () => NotifyReloadAsync(reload)); break;
-            case AgentEffect.Follow follow: RunInBackground(effect, async () => await _post(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.RoleKey, await RoleHooks.FollowAsync(_context.Hooks, follow.Assignment, _stop)))); break;
-            case AgentEffect.ChangeRole change: RunInBackground(effect, async () => await _post(new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.RoleKey, await RoleHooks.ChangeAsync(_context.Hooks, _context.Driver, change, _stop)))); break;
-            case AgentEffect.Verify verify: RunInBackground(effect, () => VerifyAsync(verify)); break;
-            case AgentEffect.DeleteRemovedUsers deletion: RunInBackground(effect, async () => await _post(new AgentEvent.RemovedUsersDeleted(deletion.Run.Instance, deletion.Run.Run, await _removedUsers.DeleteAsync(deletion.Assignment, _stop)))); break;
-            case AgentEffect.Thaw thaw: RunInBackground(effect, () => ThawAsync(thaw)); break;
-            case AgentEffect.CountRestart restart: RunInBackground(effect, () =>
-            {
-                if (_context.Session.Store.Read().State.Running.Assignments.Find(restart.Instance.Parent) is { } crashed)
+            case AgentEffect.PersistMemory remember:
+                _context.Memory.Write(remember.Memory);
+                break;
+            case AgentEffect.Fault fault:
+                _context.Session.Faults.Record($"{fault.Instance}", fault.Failure);
+                break;
+            case AgentEffect.Log { Warning: true } log:
+                _context.Session.Context.Logger.LogWarning("{Message}", log.Message);
+                break;
+            case AgentEffect.Log log:
+                _context.Session.Context.Logger.LogInformation("{Message}", log.Message);
+                break;
+            case AgentEffect.Watch watch:
+                Watch(watch);
+                break;
+            case AgentEffect.NotifyReload reload:
+                RunInBackground(effect, () => NotifyReloadAsync(reload));
+                break;
+            case AgentEffect.Follow follow:
+                RunInBackground(effect, async () =>
+                    await _post(
+                        new AgentEvent.RoleTaken(
+                            follow.Assignment.Instance,
+                            null,
+                            follow.RoleKey,
+                            await RoleHooks.FollowAsync(_context.Hooks, follow.Assignment, _stop)
+                        )
+                    )
+                );
+                break;
+            case AgentEffect.ChangeRole change:
+                RunInBackground(effect, async () =>
+                    await _post(
+                        new AgentEvent.RoleTaken(
+                            change.Run.Instance,
+                            change.Run.Run,
+                            change.RoleKey,
+                            await RoleHooks.ChangeAsync(_context.Hooks, _context.Driver, change, _stop)
+                        )
+                    )
+                );
+                break;
+            case AgentEffect.Verify verify:
+                RunInBackground(effect, () => VerifyAsync(verify));
+                break;
+            case AgentEffect.DeleteRemovedUsers deletion:
+                RunInBackground(effect, async () =>
+                    await _post(
+                        new AgentEvent.RemovedUsersDeleted(
+                            deletion.Run.Instance,
+                            deletion.Run.Run,
+                            await _removedUsers.DeleteAsync(deletion.Assignment, _stop)
+                        )
+                    )
+                );
+                break;
+            case AgentEffect.Thaw thaw:
+                RunInBackground(effect, () => ThawAsync(thaw));
+                break;
+            case AgentEffect.CountRestart restart:
+                RunInBackground(effect, () =>
                 {
-                    _context.Crashes.Add(crashed, _context.Session.Time.Now);
-                }
+                    if (_context.Session.Store.Read().State.Running.Assignments.Find(restart.Instance.Parent) is { } crashed)
+                    {
+                        _context.Crashes.Add(crashed, _context.Session.Time.Now);
+                    }
 
-                _context.Restarts.Count(restart.Instance, restart.Run, restart.ExitDescription);
-                return Task.CompletedTask;
-            }); break;
-            case AgentEffect.Unwatch unwatch: _checks.Unwatch(unwatch.Instance, unwatch.Run); break;
-            case AgentEffect.Configure configure: _configurationWatcher.Watch(configure.Assignment); break;
-            case AgentEffect.KeepVersions: break;
+                    _context.Restarts.Count(restart.Instance, restart.Run, restart.ExitDescription);
+                    return Task.CompletedTask;
+                });
+                break;
+            case AgentEffect.Unwatch unwatch:
+                _checks.Unwatch(unwatch.Instance, unwatch.Run);
+                break;
+            case AgentEffect.Configure configure:
+                _configurationWatcher.Watch(configure.Assignment);
+                break;
+            case AgentEffect.KeepVersions:
+                break;
             case AgentEffect.CleanUp cleanUp:
                 _configurationWatcher.Unwatch(cleanUp.Instance);
-                EnqueueFolderWork(effect, cleanUp.Instance, () => CleanUp(cleanUp), $"the remains of {cleanUp.Instance} could not be cleaned up");
+                EnqueueFolderWork(
+                    effect,
+                    cleanUp.Instance,
+                    () => CleanUp(cleanUp),
+                    $"the remains of {cleanUp.Instance} could not be cleaned up"
+                );
                 break;
-            case AgentEffect.CreateFolder folder: RunInBackground(effect, _folderQueue.Enqueue($"{folder.Assignment.Instance.Parent}", () => _post(CreateFolder(folder.Assignment)).AsTask())); break;
-            case AgentEffect.InstallVersion version: RunInBackground(effect, () => InstallVersionAsync(version)); break;
-            case AgentEffect.ListRuns: RunInBackground(effect, () => DriverAsync(ListAsync)); break;
-            case AgentEffect.Start start: RunInBackground(effect, () => StartAsync(start.Request)); break;
-            case AgentEffect.Stop stop: RunInBackground(effect, () => DriverAsync(() => _context.Driver.StopAsync(stop.Instance, stop.Run, stop.Policy, _stop))); break;
-            case AgentEffect.SetStop stop: RunInBackground(effect, () => DriverAsync(() => _context.Driver.SetStopAsync(stop.Instance, stop.Run, stop.Policy, _stop))); break;
-            case AgentEffect.SetLease lease: RunInBackground(effect, () => CallAsync(() => _context.Driver.SetLeaseAsync(lease.Instance, lease.Run, lease.LeaseEndBootMs, _stop))); break;
-            case AgentEffect.ShortenLease lease: RunInBackground(effect, () => CallAsync(() => _context.Driver.ShortenLeaseAsync(lease.Instance, lease.Run, lease.LeaseEndBootMs, _stop))); break;
-            case AgentEffect.Forget forget: RunInBackground(effect, () => DriverAsync(() => _context.Driver.ForgetAsync(forget.Instance, forget.Run, _stop))); break;
-            case AgentEffect.Report report: RunInBackground(effect, () => ReportAsync(report)); break;
-            default: throw new InvalidOperationException($"there is no handler for {effect.GetType().Name}");
+            case AgentEffect.CreateFolder folder:
+                RunInBackground(
+                    effect,
+                    _folderQueue.Enqueue($"{folder.Assignment.Instance.Parent}", () =>
+                        _post(CreateFolder(folder.Assignment)).AsTask()
+                    )
+                );
+                break;
+            case AgentEffect.InstallVersion version:
+                RunInBackground(effect, () => InstallVersionAsync(version));
+                break;
+            case AgentEffect.ListRuns:
+                RunInBackground(effect, () => DriverAsync(ListAsync));
+                break;
+            case AgentEffect.Start start:
+                RunInBackground(effect, () => StartAsync(start.Request));
+                break;
+            case AgentEffect.Stop stop:
+                RunInBackground(effect, () =>
+                    DriverAsync(() => _context.Driver.StopAsync(stop.Instance, stop.Run, stop.Policy, _stop))
+                );
+                break;
+            case AgentEffect.SetStop stop:
+                RunInBackground(effect, () =>
+                    DriverAsync(() => _context.Driver.SetStopAsync(stop.Instance, stop.Run, stop.Policy, _stop))
+                );
+                break;
+            case AgentEffect.SetLease lease:
+                RunInBackground(effect, () =>
+                    CallAsync(() => _context.Driver.SetLeaseAsync(lease.Instance, lease.Run, lease.LeaseEndBootMs, _stop))
+                );
+                break;
+            case AgentEffect.ShortenLease lease:
+                RunInBackground(effect, () =>
+                    CallAsync(() => _context.Driver.ShortenLeaseAsync(lease.Instance, lease.Run, lease.LeaseEndBootMs, _stop))
+                );
+                break;
+            case AgentEffect.Forget forget:
+                RunInBackground(effect, () => DriverAsync(() => _context.Driver.ForgetAsync(forget.Instance, forget.Run, _stop)));
+                break;
+            case AgentEffect.Report report:
+                RunInBackground(effect, () => ReportAsync(report));
+                break;
+            default:
+                throw new InvalidOperationException($"there is no handler for {effect.GetType().Name}");
         }
     }
 
@@ -162,7 +276,8 @@ internal sealed class EffectRunner : IAsyncDisposable
                     _work.Remove(done);
                 }
             },
-            TaskScheduler.Default);
+            TaskScheduler.Default
+        );
     }
 
     private async Task GuardedAsync(AgentEffect effect, Func<Task> work)
@@ -187,46 +302,79 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>Returns the event for an effect that failed unexpectedly. The core waits for an answer to each effect.</summary>
-    internal static AgentEvent FailureOf(AgentEffect effect, string reason) => effect switch
-    {
-        AgentEffect.CreateFolder folder => new AgentEvent.FolderFailed(folder.Assignment.Instance, folder.Assignment.Generation, reason, false),
-        AgentEffect.InstallVersion version => new AgentEvent.VersionFailed(version.Key, reason, false),
-        AgentEffect.Start start => new AgentEvent.StartFailed(start.Request.Instance, start.Request.Run, reason),
-        AgentEffect.Verify verify => new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, reason),
-        AgentEffect.NotifyReload reload => new AgentEvent.ReloadNotified(reload.Run.Instance, reload.Run.Run, reload.Changed.ToDictionary(file => file.Path, file => reload.Configuration.ContentHashes[file.Path]), reason),
-        AgentEffect.Follow follow => new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.RoleKey, reason),
-        AgentEffect.ChangeRole change => new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.RoleKey, reason),
-        AgentEffect.DeleteRemovedUsers deletion => new AgentEvent.RemovedUsersDeleted(deletion.Run.Instance, deletion.Run.Run, reason),
-        AgentEffect.Thaw thaw => new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, reason),
-        AgentEffect.Report report => new AgentEvent.ReportFailed(report.Message.Sequence),
-        _ => new AgentEvent.DriverFailed(reason),
-    };
-
-    private void EnqueueFolderWork(AgentEffect effect, InstanceId instance, Action work, string failed) => RunInBackground(effect, _folderQueue.Enqueue($"{instance.Parent}", () =>
-    {
-        try
+    internal static AgentEvent FailureOf(AgentEffect effect, string reason) =>
+        effect switch
         {
-            work();
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            _context.Session.Context.Logger.LogWarning("On this node {What}: {Reason}", failed, failure.Message);
-        }
+            AgentEffect.CreateFolder folder => new AgentEvent.FolderFailed(
+                folder.Assignment.Instance,
+                folder.Assignment.Generation,
+                reason,
+                false
+            ),
+            AgentEffect.InstallVersion version => new AgentEvent.VersionFailed(version.Key, reason, false),
+            AgentEffect.Start start => new AgentEvent.StartFailed(start.Request.Instance, start.Request.Run, reason),
+            AgentEffect.Verify verify => new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, reason),
+            AgentEffect.NotifyReload reload => new AgentEvent.ReloadNotified(
+                reload.Run.Instance,
+                reload.Run.Run,
+                reload.Changed.ToDictionary(file => file.Path, file => reload.Configuration.ContentHashes[file.Path]),
+                reason
+            ),
+            AgentEffect.Follow follow => new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.RoleKey, reason),
+            AgentEffect.ChangeRole change => new AgentEvent.RoleTaken(
+                change.Run.Instance,
+                change.Run.Run,
+                change.RoleKey,
+                reason
+            ),
+            AgentEffect.DeleteRemovedUsers deletion => new AgentEvent.RemovedUsersDeleted(
+                deletion.Run.Instance,
+                deletion.Run.Run,
+                reason
+            ),
+            AgentEffect.Thaw thaw => new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, reason),
+            AgentEffect.Report report => new AgentEvent.ReportFailed(report.Message.Sequence),
+            _ => new AgentEvent.DriverFailed(reason),
+        };
 
-        return Task.CompletedTask;
-    }));
+    private void EnqueueFolderWork(AgentEffect effect, InstanceId instance, Action work, string failed) =>
+        RunInBackground(effect, _folderQueue.Enqueue($"{instance.Parent}", () =>
+            {
+                try
+                {
+                    work();
+                }
+                catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+                {
+                    _context.Session.Context.Logger.LogWarning("On this node {What}: {Reason}", failed, failure.Message);
+                }
+
+                return Task.CompletedTask;
+            }));
 
     private AgentEvent CreateFolder(Assignment assignment)
     {
         try
         {
-            CopyStore.TrashIfPurged(_context.Self.Paths, assignment.Instance, _context.Session.ClusterId, _context.Session.Store.Read().State);
+            CopyStore.TrashIfPurged(
+                _context.Self.Paths,
+                assignment.Instance,
+                _context.Session.ClusterId,
+                _context.Session.Store.Read().State
+            );
             if (_context.Folders.Ensure(assignment) is { } warning)
             {
                 _context.Session.Context.Logger.LogWarning("{Message}", warning);
             }
 
-            return new AgentEvent.FolderCreated(assignment.Instance, assignment.Generation, _removedUsers.MustDeleteBeforeServing(assignment)) { NeedsThaw = NeedsThaw(assignment) };
+            return new AgentEvent.FolderCreated(
+                assignment.Instance,
+                assignment.Generation,
+                _removedUsers.MustDeleteBeforeServing(assignment)
+            )
+            {
+                NeedsThaw = NeedsThaw(assignment),
+            };
         }
         catch (DataLostException lost)
         {
@@ -249,7 +397,13 @@ internal sealed class EffectRunner : IAsyncDisposable
         string? error = null;
         if (NeedsThaw(thaw.Assignment))
         {
-            var result = await _context.Hooks.RunAsync(thaw.Assignment, HookNames.Thaw, HookRunner.NoVariables, readsOutput: false, _stop);
+            var result = await _context.Hooks.RunAsync(
+                thaw.Assignment,
+                HookNames.Thaw,
+                HookRunner.NoVariables,
+                readsOutput: false,
+                _stop
+            );
             error = result.Error;
         }
 
@@ -273,7 +427,11 @@ internal sealed class EffectRunner : IAsyncDisposable
         var hasMoved = _context.Session.Store.Read().State.Running.Assignments.Find(instance) is { HomeJob: > 0 };
         if (_context.Folders.CleanUp(instance) is { } home && !hasMoved)
         {
-            _context.Session.Context.Logger.LogWarning("{Instance} is no longer assigned to this node; its data stays in {Folder}. Delete it if it is not needed.", instance, home);
+            _context.Session.Context.Logger.LogWarning(
+                "{Instance} is no longer assigned to this node; its data stays in {Folder}. Delete it if it is not needed.",
+                instance,
+                home
+            );
         }
     }
 
@@ -284,7 +442,13 @@ internal sealed class EffectRunner : IAsyncDisposable
         await limiter.WaitAsync(_stop);
         try
         {
-            await _context.Versions.InstallAsync(version.Key, version.Spec, version.Configuration, stage => _ = _post(new AgentEvent.VersionStaged(version.Key, stage)).AsTask(), _stop);
+            await _context.Versions.InstallAsync(
+                version.Key,
+                version.Spec,
+                version.Configuration,
+                stage => _ = _post(new AgentEvent.VersionStaged(version.Key, stage)).AsTask(),
+                _stop
+            );
             await _post(new AgentEvent.VersionInstalled(version.Key));
         }
         catch (ArtifactException failure)
@@ -312,10 +476,18 @@ internal sealed class EffectRunner : IAsyncDisposable
         await _driverCalls.WaitAsync(_stop);
         try
         {
-            var run = await _context.Driver.StartAsync(request.Container is null ? OnMachine(request) : await CompleteAsync(request), _stop);
+            var run = await _context.Driver.StartAsync(
+                request.Container is null ? OnMachine(request) : await CompleteAsync(request),
+                _stop
+            );
             _context.Counts.Started(request.Instance.Component);
             await _post(new AgentEvent.Started(run));
-            EnqueueFolderWork(new AgentEffect.ListRuns(), request.Instance, () => _configurationWatcher.Started(request.Instance), $"files that {request.Instance} does not need any more could not be deleted");
+            EnqueueFolderWork(
+                new AgentEffect.ListRuns(),
+                request.Instance,
+                () => _configurationWatcher.Started(request.Instance),
+                $"files that {request.Instance} does not need any more could not be deleted"
+            );
         }
         catch (Exception failure) when (failure is DriverException or IOException)
         {
@@ -348,8 +520,16 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private static StartRequest OnMachine(StartRequest request)
     {
-        var executable = ExecutablePath.Find(request.Command[0], request.Environment[InstanceVariables.Artifact], request.Environment["PATH"]);
-        return request with { Command = [executable, .. request.Command.Skip(1)], User = request.User is null ? null : UserAccount.Find(request.User).Name };
+        var executable = ExecutablePath.Find(
+            request.Command[0],
+            request.Environment[InstanceVariables.Artifact],
+            request.Environment["PATH"]
+        );
+        return request with
+        {
+            Command = [executable, .. request.Command.Skip(1)],
+            User = request.User is null ? null : UserAccount.Find(request.User).Name,
+        };
     }
 
     private async Task DriverAsync(Func<Task> call)
@@ -395,24 +575,39 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    private void Watch(AgentEffect.Watch watch) => _checks.Watch(watch.Run, watch.Assignment, TargetOf(watch.Run, watch.Assignment, watch.Configuration));
+    private void Watch(AgentEffect.Watch watch) =>
+        _checks.Watch(watch.Run, watch.Assignment, TargetOf(watch.Run, watch.Assignment, watch.Configuration));
 
     private async Task VerifyAsync(AgentEffect.Verify verify)
     {
-        var error = verify.Assignment.Spec.Update?.Verify is { } check ? await VersionCheck.RunAsync(check, TargetOf(verify.Run, verify.Assignment, verify.Configuration), _stop) : null;
+        var error = verify.Assignment.Spec.Update?.Verify is { } check
+            ? await VersionCheck.RunAsync(check, TargetOf(verify.Run, verify.Assignment, verify.Configuration), _stop)
+            : null;
         await _post(new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, error));
     }
 
     private async Task NotifyReloadAsync(AgentEffect.NotifyReload reload)
     {
-        var error = await ReloadNotifier.RunAsync(reload, TargetOf(reload.Run, reload.Assignment, reload.Configuration), _context.Driver, _stop);
+        var error = await ReloadNotifier.RunAsync(
+            reload,
+            TargetOf(reload.Run, reload.Assignment, reload.Configuration),
+            _context.Driver,
+            _stop
+        );
         var (run, paths) = (reload.Run, reload.Changed.Select(file => file.Path).ToList());
         if (error.Length > 0)
         {
             _context.Session.Context.Logger.LogWarning("{Instance}: {Problem}", run.Instance, error);
         }
 
-        await _post(new AgentEvent.ReloadNotified(run.Instance, run.Run, paths.ToDictionary(path => path, path => reload.Configuration.ContentHashes[path]), error));
+        await _post(
+            new AgentEvent.ReloadNotified(
+                run.Instance,
+                run.Run,
+                paths.ToDictionary(path => path, path => reload.Configuration.ContentHashes[path]),
+                error
+            )
+        );
     }
 
     /// <summary>Builds the target for the instance's checks and commands.</summary>
@@ -420,12 +615,33 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         var environment = StartRequestBuilder.EnvironmentOf(assignment, _context.Self, _context.Session.Epoch, configuration);
         var target = assignment.Spec.Image is null
-            ? new ProbeTarget(() => _context.Self.Bind, assignment.Ports, environment, environment[InstanceVariables.Data], environment[InstanceVariables.Artifact], assignment.Spec.User)
-            : new ProbeTarget(() => _context.Self.Bind, assignment.Ports, NodeImages.EnvironmentOf(_context.Self.Paths.Version(VersionKey.For(assignment)), environment), "/", "", null)
+            ? new ProbeTarget(
+                () => _context.Self.Bind,
+                assignment.Ports,
+                environment,
+                environment[InstanceVariables.Data],
+                environment[InstanceVariables.Artifact],
+                assignment.Spec.User
+            )
+            : new ProbeTarget(
+                () => _context.Self.Bind,
+                assignment.Ports,
+                NodeImages.EnvironmentOf(_context.Self.Paths.Version(VersionKey.For(assignment)), environment),
+                "/",
+                "",
+                null
+            )
             {
                 Container = (run.Instance, run.Run),
             };
         var isKnown = configuration.IsFor(assignment) || !Configuration.IsNeededBy(assignment.Spec);
-        return target with { Driver = _context.Driver, CanQuoteOutput = isKnown, Variables = configuration.Values, Redactor = Redactor.Create(assignment.Spec, environment, configuration), Published = [.. assignment.Spec.Ports.Where(port => port.Inside is not null)] };
+        return target with
+        {
+            Driver = _context.Driver,
+            CanQuoteOutput = isKnown,
+            Variables = configuration.Values,
+            Redactor = Redactor.Create(assignment.Spec, environment, configuration),
+            Published = [.. assignment.Spec.Ports.Where(port => port.Inside is not null)],
+        };
     }
 }

@@ -11,7 +11,12 @@ internal static class ExecutablePath
     {
         if (executable.StartsWith('/'))
         {
-            return File.Exists(executable) ? executable : throw Missing(redactor, $"There is no program {executable} on this node. Install it, or correct the command of the component.");
+            return File.Exists(executable)
+                ? executable
+                : throw Missing(
+                    redactor,
+                    $"There is no program {executable} on this node. Install it, or correct the command of the component."
+                );
         }
 
         var inArtifact = Path.GetFullPath(Path.Combine(artifact, executable));
@@ -20,9 +25,16 @@ internal static class ExecutablePath
             return inArtifact;
         }
 
-        var found = executable.Contains('/', StringComparison.Ordinal) ? null : searchPath.Split(':').Select(folder => Path.Combine(folder, executable)).FirstOrDefault(File.Exists);
-        return found ?? throw Missing(redactor, $"There is no program {executable} in the artifact of the component or on the search path ({searchPath}) of this node. Install it, or correct the command of the component.");
+        var found = executable.Contains('/', StringComparison.Ordinal)
+            ? null
+            : searchPath.Split(':').Select(folder => Path.Combine(folder, executable)).FirstOrDefault(File.Exists);
+        return found
+            ?? throw Missing(
+                redactor,
+                $"There is no program {executable} in the artifact of the component or on the search path ({searchPath}) of this node. Install it, or correct the command of the component."
+            );
     }
 
-    private static FileNotFoundException Missing(Redactor? redactor, string message) => new((redactor ?? Redactor.None).Redact(message));
+    private static FileNotFoundException Missing(Redactor? redactor, string message) =>
+        new((redactor ?? Redactor.None).Redact(message));
 }

@@ -46,7 +46,9 @@ internal sealed class FolderWorkQueue : IDisposable
         await _slots.WaitAsync();
         try
         {
-            await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
+            await Task
+                .Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                .Unwrap();
         }
         finally
         {

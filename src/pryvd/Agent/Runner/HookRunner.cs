@@ -37,7 +37,12 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     /// <param name="readsOutput">True if the output is a result. Otherwise it is only used to explain a failure.</param>
     /// <param name="cancel">Kills the hook.</param>
     public async Task<HookOutcome> RunAsync(
-        Assignment assignment, string hook, IReadOnlyDictionary<string, string> variables, bool readsOutput, CancellationToken cancel)
+        Assignment assignment,
+        string hook,
+        IReadOnlyDictionary<string, string> variables,
+        bool readsOutput,
+        CancellationToken cancel
+    )
     {
         try
         {
@@ -50,15 +55,23 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     }
 
     /// <summary>Runs a hook that was already prepared.</summary>
-    public static async Task<HookOutcome> RunAsync(string hook, BoundedCommand prepared, bool readsOutput, CancellationToken cancel)
+    public static async Task<HookOutcome> RunAsync(
+        string hook,
+        BoundedCommand prepared,
+        bool readsOutput,
+        CancellationToken cancel
+    )
     {
         try
         {
             var command = prepared with { MaxOutput = MaxOutput, IncludesStderr = !readsOutput };
             var outcome = await command.RunAsync(cancel);
-            return outcome.ExitCode == 0 ? new HookOutcome(null, outcome.Output) : new HookOutcome(DescribeFailure(hook, command, outcome, readsOutput), "");
+            return outcome.ExitCode == 0
+                ? new HookOutcome(null, outcome.Output)
+                : new HookOutcome(DescribeFailure(hook, command, outcome, readsOutput), "");
         }
-        catch (Exception failure) when (failure is Win32Exception or DriverException or IOException or UnauthorizedAccessException)
+        catch (Exception failure)
+            when (failure is Win32Exception or DriverException or IOException or UnauthorizedAccessException)
         {
             return new HookOutcome($"hook {hook} could not be run: {prepared.Redactor.Redact(failure.Message)}", "");
         }
@@ -68,7 +81,12 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     /// <exception cref="IOException">A variable has no value, the executable is missing, or the container is not
     /// running.</exception>
     /// <exception cref="DriverException">The driver could not list the containers.</exception>
-    public async Task<BoundedCommand> PrepareAsync(Assignment assignment, string hook, IReadOnlyDictionary<string, string> variables, CancellationToken cancel)
+    public async Task<BoundedCommand> PrepareAsync(
+        Assignment assignment,
+        string hook,
+        IReadOnlyDictionary<string, string> variables,
+        CancellationToken cancel
+    )
     {
         assignment = PartAssignments.ForHook(assignment, hook);
         var (spec, node) = (assignment.Spec.Hooks[hook], self());
@@ -79,13 +97,21 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
             throw new IOException(error);
         }
 
-        var configuration = Configuration.None with { Values = values, Secrets = loader.OpenSecrets(), Role = RoleInfo.From(state(), assignment) };
+        var configuration = Configuration.None with
+        {
+            Values = values,
+            Secrets = loader.OpenSecrets(),
+            Role = RoleInfo.From(state(), assignment),
+        };
         var environment = StartRequestBuilder.EnvironmentOf(assignment, node, state().Cluster!.Epoch, configuration);
         var redactor = Redactor.Create(assignment.Spec, environment, configuration);
         var folder = variables.GetValueOrDefault(InstanceVariables.Data) ?? environment[InstanceVariables.Data];
         if (assignment.Spec.Image is not null)
         {
-            environment = new(NodeImages.EnvironmentOf(node.Paths.Version(VersionKey.For(assignment)), environment), StringComparer.Ordinal);
+            environment = new(
+                NodeImages.EnvironmentOf(node.Paths.Version(VersionKey.For(assignment)), environment),
+                StringComparer.Ordinal
+            );
         }
 
         environment[InstanceVariables.Hook] = hook;
@@ -94,7 +120,10 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
             environment[name] = value;
         }
 
-        List<string> command = [.. spec.Command.Select(argument => StartRequestBuilder.Interpolate(argument, environment, values))];
+        List<string> command =
+        [
+            .. spec.Command.Select(argument => StartRequestBuilder.Interpolate(argument, environment, values)),
+        ];
         if (assignment.Spec.Image is null)
         {
             command[0] = ExecutablePath.Find(command[0], environment[InstanceVariables.Artifact], environment["PATH"], redactor);
@@ -111,14 +140,19 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     }
 
     private async Task<long> RunOfAsync(InstanceId instance, CancellationToken cancel) =>
-        (driver is null ? [] : await driver.ListAsync(cancel)).LastOrDefault(run => run.Instance == instance && run.End is null)?.Run
+        (driver is null ? [] : await driver.ListAsync(cancel))
+            .LastOrDefault(run => run.Instance == instance && run.End is null)
+            ?.Run
         ?? throw new IOException($"{instance} is not running, and its hooks run in its container");
 
     private static string DescribeFailure(string hook, BoundedCommand command, CommandOutcome outcome, bool readsOutput)
     {
         var ended = outcome.ExitCode is { } code
             ? string.Create(CultureInfo.InvariantCulture, $"exited with code {code}")
-            : string.Create(CultureInfo.InvariantCulture, $"did not finish within {command.Timeout.TotalSeconds:0.#} s and was killed");
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"did not finish within {command.Timeout.TotalSeconds:0.#} s and was killed"
+            );
         var last = readsOutput ? "" : command.Redactor.Redact(outcome.Output).Trim();
         return $"hook {hook} {ended}{(last.Length == 0 ? "" : $": {last[Math.Max(0, last.Length - MaxErrorLength)..].ReplaceLineEndings(" ")}")}";
     }

@@ -39,7 +39,10 @@ internal static class LoginLocale
     private static (string Name, string Value)? Setting(string line)
     {
         var fields = line.Trim().Split('=', 2);
-        return fields.Length == 2 && (fields[0] is Language or "LANGUAGE" || fields[0].StartsWith("LC_", StringComparison.Ordinal)) && fields[1].Trim('"', '\'') is { Length: > 0 } value
+        return
+            fields.Length == 2
+            && (fields[0] is Language or "LANGUAGE" || fields[0].StartsWith("LC_", StringComparison.Ordinal))
+            && fields[1].Trim('"', '\'') is { Length: > 0 } value
             ? (fields[0], value)
             : null;
     }

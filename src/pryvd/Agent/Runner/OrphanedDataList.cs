@@ -7,5 +7,9 @@ internal sealed class OrphanedDataList
 {
     private volatile IReadOnlyList<NodeWarning> _all = [];
 
-    public IReadOnlyList<NodeWarning> All { get => _all; set => _all = value; }
+    public IReadOnlyList<NodeWarning> All
+    {
+        get => _all;
+        set => _all = value;
+    }
 }

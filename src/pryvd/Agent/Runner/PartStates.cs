@@ -17,14 +17,35 @@ internal static class PartStates
     {
         var files = new ProcFile();
         var groups = new ControlGroups(files);
-        var cgroupUsage = all.Where(runtime => runtime.Current is not null && runtime.Assignment!.Spec.Driver != Driver.Process).ToDictionary(runtime => runtime.Instance, runtime => groups.Read(runtime.Current!.Pid));
-        var rootPids = all.Where(runtime => runtime.Current is { Pid: > 0 } && cgroupUsage.GetValueOrDefault(runtime.Instance) is null).Select(runtime => runtime.Current!.Pid).ToHashSet();
+        var cgroupUsage = all.Where(runtime => runtime.Current is not null && runtime.Assignment!.Spec.Driver != Driver.Process)
+            .ToDictionary(runtime => runtime.Instance, runtime => groups.Read(runtime.Current!.Pid));
+        var rootPids = all.Where(runtime =>
+                runtime.Current is { Pid: > 0 } && cgroupUsage.GetValueOrDefault(runtime.Instance) is null
+            )
+            .Select(runtime => runtime.Current!.Pid)
+            .ToHashSet();
         var treeUsage = new ProcessTreeMeter(files).Read(rootPids);
 
         // Rounded to seconds, because the two clocks are not read at the same instant and repeated queries should return the same
         // time.
-        var bootedMs = (context.Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds() - BootClock.NowMs()) / SecondMs * SecondMs;
-        return new ReadPartsReply { Parts = { all.Select(runtime => ToProto(runtime, bootedMs, cgroupUsage.GetValueOrDefault(runtime.Instance) ?? (runtime.Current is { } run && treeUsage.TryGetValue(run.Pid, out var usage) ? (Usage?)usage : null))) } };
+        var bootedMs =
+            (context.Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds() - BootClock.NowMs()) / SecondMs * SecondMs;
+        return new ReadPartsReply
+        {
+            Parts =
+            {
+                all.Select(runtime =>
+                    ToProto(
+                        runtime,
+                        bootedMs,
+                        cgroupUsage.GetValueOrDefault(runtime.Instance)
+                            ?? (
+                                runtime.Current is { } run && treeUsage.TryGetValue(run.Pid, out var usage) ? (Usage?)usage : null
+                            )
+                    )
+                ),
+            },
+        };
     }
 
     private static Part ToProto(InstanceRuntime runtime, long bootedMs, Usage? usage)
@@ -33,7 +54,10 @@ internal static class PartStates
         return new Part
         {
             Id = runtime.Instance.ToString(),
-            State = runtime.Status?.Note == StatusReason.Done ? StatusReason.Done.Word() : (runtime.Status?.State ?? InstanceState.Pending).Word(),
+            State =
+                runtime.Status?.Note == StatusReason.Done
+                    ? StatusReason.Done.Word()
+                    : (runtime.Status?.State ?? InstanceState.Pending).Word(),
             Detail = runtime.Status?.Detail ?? "",
             SinceMs = sinceBootMs > 0 ? bootedMs + sinceBootMs : 0,
             Restarts = runtime.Crashes.Failures,

@@ -40,5 +40,7 @@ internal static class PortConflicts
     /// Under systemd the daemon cannot inspect processes of other users or with more privileges, so the owner may be unknown.
     /// </summary>
     private static string HolderOf(int port) =>
-        Listeners.FindOlderListener(port, long.MaxValue) is { } pid ? $"{Path.GetFileName(ProcessTable.ExecutableOf(pid)) ?? "another program"} (process {pid})" : "another program";
+        Listeners.FindOlderListener(port, long.MaxValue) is { } pid
+            ? $"{Path.GetFileName(ProcessTable.ExecutableOf(pid)) ?? "another program"} (process {pid})"
+            : "another program";
 }

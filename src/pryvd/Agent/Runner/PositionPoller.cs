@@ -20,7 +20,10 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
     /// <summary>A hook that takes longer counts as having no position.</summary>
     private static readonly TimeSpan HookTimeout = TimeSpan.FromSeconds(2);
 
-    private static readonly Dictionary<string, string> Running = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "1" };
+    private static readonly Dictionary<string, string> Running = new(StringComparer.Ordinal)
+    {
+        [InstanceVariables.Running] = "1",
+    };
 
     private static readonly Dictionary<string, string> Stopped = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "" };
 
@@ -32,7 +35,10 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
             var startedAt = Stopwatch.GetTimestamp();
             var moved = store.WorkloadChanged;
             var view = store.Read();
-            var copies = view.State.Running.Assignments.On(context.Self.Node).Where(copy => ShouldPoll(view.State, copy)).ToList();
+            var copies = view
+                .State.Running.Assignments.On(context.Self.Node)
+                .Where(copy => ShouldPoll(view.State, copy))
+                .ToList();
             await Task.WhenAll(copies.Select(copy => ReadAsync(view.State, copy, view.Position.Index.Value, cancel)));
             await WaitForNextPollAsync(view.State, copies, moved, Interval - Stopwatch.GetElapsedTime(startedAt), cancel);
         }
@@ -41,13 +47,28 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
     /// <summary>
     /// A primary that was stopped for a role change is polled too, because another replica must reach its position.
     /// </summary>
-    private static bool ShouldPoll(ClusterState state, Assignment copy) => copy.Role != InstanceRole.Alone && copy.Spec.Hooks.ContainsKey(HookNames.Position)
-        && (copy.Wanted || (copy.Role == InstanceRole.Primary && state.Running.Components[copy.Instance.Component] is { Stopped: false, Deleting: false } && state.Running.StatusOf(copy)?.State == InstanceState.Stopped));
+    private static bool ShouldPoll(ClusterState state, Assignment copy) =>
+        copy.Role != InstanceRole.Alone
+        && copy.Spec.Hooks.ContainsKey(HookNames.Position)
+        && (
+            copy.Wanted
+            || (
+                copy.Role == InstanceRole.Primary
+                && state.Running.Components[copy.Instance.Component] is { Stopped: false, Deleting: false }
+                && state.Running.StatusOf(copy)?.State == InstanceState.Stopped
+            )
+        );
 
     /// <summary>
     /// Wakes early when assignments change, because a primary may have stopped. A node without replicas waits until it gets one.
     /// </summary>
-    private static async Task WaitForNextPollAsync(ClusterState state, List<Assignment> copies, Task moved, TimeSpan delay, CancellationToken cancel)
+    private static async Task WaitForNextPollAsync(
+        ClusterState state,
+        List<Assignment> copies,
+        Task moved,
+        TimeSpan delay,
+        CancellationToken cancel
+    )
     {
         await Task.Delay(MinDelay, cancel);
         if (copies.Count == 0)
@@ -57,7 +78,10 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
         else if (delay > MinDelay)
         {
             using var woken = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            await Task.WhenAny(copies.Exists(copy => copy.Role == InstanceRole.Follower) ? moved : Task.Delay(Timeout.Infinite, woken.Token), Task.Delay(delay - MinDelay, woken.Token));
+            await Task.WhenAny(
+                copies.Exists(copy => copy.Role == InstanceRole.Follower) ? moved : Task.Delay(Timeout.Infinite, woken.Token),
+                Task.Delay(delay - MinDelay, woken.Token)
+            );
             await woken.CancelAsync();
             cancel.ThrowIfCancellationRequested();
         }
@@ -65,20 +89,42 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
 
     private async Task ReadAsync(ClusterState state, Assignment copy, long applied, CancellationToken cancel)
     {
-        var isAwaited = !copy.Wanted || (copy.Role == InstanceRole.Follower && RoleInfo.From(state, copy) is not { Primary.IsServing: true });
+        var isAwaited =
+            !copy.Wanted || (copy.Role == InstanceRole.Follower && RoleInfo.From(state, copy) is not { Primary.IsServing: true });
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         timeout.CancelAfter(HookTimeout);
         long? value = null;
         try
         {
-            var outcome = await context.Hooks.RunAsync(copy, HookNames.Position, copy.Wanted ? Running : Stopped, readsOutput: true, timeout.Token);
-            value = outcome.Error is null && long.TryParse(outcome.Output.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var position) ? position : null;
+            var outcome = await context.Hooks.RunAsync(
+                copy,
+                HookNames.Position,
+                copy.Wanted ? Running : Stopped,
+                readsOutput: true,
+                timeout.Token
+            );
+            value =
+                outcome.Error is null
+                && long.TryParse(
+                    outcome.Output.AsSpan().Trim(),
+                    NumberStyles.None,
+                    CultureInfo.InvariantCulture,
+                    out var position
+                )
+                    ? position
+                    : null;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             // The hook timed out. A replica without a position cannot be promoted.
         }
 
-        await post(new AgentEvent.PositionRead(PartAssignments.ForHook(copy, HookNames.Position).Instance, new ReplicaPosition(copy.Generation, applied, value), isAwaited));
+        await post(
+            new AgentEvent.PositionRead(
+                PartAssignments.ForHook(copy, HookNames.Position).Instance,
+                new ReplicaPosition(copy.Generation, applied, value),
+                isAwaited
+            )
+        );
     }
 }

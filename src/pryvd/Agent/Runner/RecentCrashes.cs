@@ -16,7 +16,9 @@ internal sealed class RecentCrashes
     {
         lock (_lock)
         {
-            foreach (var expired in _crashes.Where(entry => now - entry.Value[^1].Time > Window).Select(entry => entry.Key).ToList())
+            foreach (
+                var expired in _crashes.Where(entry => now - entry.Value[^1].Time > Window).Select(entry => entry.Key).ToList()
+            )
             {
                 _crashes.Remove(expired);
             }
@@ -30,11 +32,14 @@ internal sealed class RecentCrashes
     {
         lock (_lock)
         {
-            return _crashes.GetValueOrDefault(assignment.Instance)?.Count(crash => crash.Run == RunOf(assignment) && now - crash.Time <= Window) >= Threshold;
+            return _crashes
+                    .GetValueOrDefault(assignment.Instance)
+                    ?.Count(crash => crash.Run == RunOf(assignment) && now - crash.Time <= Window) >= Threshold;
         }
     }
 
-    private static (long Generation, long Version, long Restart) RunOf(Assignment assignment) => (assignment.Generation, assignment.RunVersion, assignment.Restart);
+    private static (long Generation, long Version, long Restart) RunOf(Assignment assignment) =>
+        (assignment.Generation, assignment.RunVersion, assignment.Restart);
 
     private sealed record Crash((long Generation, long Version, long Restart) Run, DateTimeOffset Time);
 }

@@ -29,7 +29,11 @@ internal sealed class RemovalDetector
     public RemovalDetector(ClusterSession session)
     {
         _session = session;
-        if (File.Exists(MarkerPath) && long.TryParse(File.ReadAllText(MarkerPath), CultureInfo.InvariantCulture, out var epoch) && epoch >= session.Epoch.Value)
+        if (
+            File.Exists(MarkerPath)
+            && long.TryParse(File.ReadAllText(MarkerPath), CultureInfo.InvariantCulture, out var epoch)
+            && epoch >= session.Epoch.Value
+        )
         {
             _confirmed.SetResult();
         }
@@ -48,8 +52,15 @@ internal sealed class RemovalDetector
             await Task.Delay(Interval, stop);
             if (_session.Notices.Denial is { } denial && !HasLeaderContact && await FindAsync(stop) is { } epoch)
             {
-                DurableFile.Write(MarkerPath, Encoding.UTF8.GetBytes(epoch.ToString(CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
-                _session.Context.Logger.LogWarning("All instances of this node stop, because the cluster may run them elsewhere: {Reason}", denial);
+                DurableFile.Write(
+                    MarkerPath,
+                    Encoding.UTF8.GetBytes(epoch.ToString(CultureInfo.InvariantCulture)),
+                    UnixFileMode.UserRead | UnixFileMode.UserWrite
+                );
+                _session.Context.Logger.LogWarning(
+                    "All instances of this node stop, because the cluster may run them elsewhere: {Reason}",
+                    denial
+                );
                 _confirmed.SetResult();
             }
         }
@@ -65,7 +76,13 @@ internal sealed class RemovalDetector
         {
             if ((await QueryAllAsync(stop)).FirstOrDefault(IsProof)?.Elsewhere.ToHashSet(StringComparer.Ordinal) is { } elsewhere)
             {
-                Try(() => _session.Notices.OrphanedHomes = homes.Prune(elsewhere, _session.Store.Read().State.Settings.OrphanedDataHours, message => _session.Context.Logger.LogWarning("{Message}", message)));
+                Try(() =>
+                    _session.Notices.OrphanedHomes = homes.Prune(
+                        elsewhere,
+                        _session.Store.Read().State.Settings.OrphanedDataHours,
+                        message => _session.Context.Logger.LogWarning("{Message}", message)
+                    )
+                );
             }
 
             await Task.Delay(PruneInterval, stop);
@@ -81,7 +98,10 @@ internal sealed class RemovalDetector
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            _session.Context.Logger.LogWarning("The local data of instances that now run elsewhere could not be checked: {Reason}", failure.Message);
+            _session.Context.Logger.LogWarning(
+                "The local data of instances that now run elsewhere could not be checked: {Reason}",
+                failure.Message
+            );
         }
     }
 
@@ -94,7 +114,10 @@ internal sealed class RemovalDetector
 
     private Task<RemovalAnswer?[]> QueryAllAsync(CancellationToken stop)
     {
-        var others = _session.Configuration.All.Concat(_session.Context.Peers.Read()).Where(member => member.Node != _session.NodeId && member.Address.Length > 0).DistinctBy(member => member.Node);
+        var others = _session
+            .Configuration.All.Concat(_session.Context.Peers.Read())
+            .Where(member => member.Node != _session.NodeId && member.Address.Length > 0)
+            .DistinctBy(member => member.Node);
         return Task.WhenAll(others.Select(member => QueryAsync(member.Node, member.Address, stop)));
     }
 
@@ -102,7 +125,10 @@ internal sealed class RemovalDetector
     {
         try
         {
-            return await _session.Channels.Client(node, address).FindRemovalAsync(new RemovalQuestion(), deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: stop).ResponseAsync;
+            return await _session
+                .Channels.Client(node, address)
+                .FindRemovalAsync(new RemovalQuestion(), deadline: DateTime.UtcNow + QueryTimeout, cancellationToken: stop)
+                .ResponseAsync;
         }
         catch (RpcException)
         {

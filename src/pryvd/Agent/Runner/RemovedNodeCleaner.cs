@@ -46,14 +46,27 @@ internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
                 log(message);
             }
 
-            var remaining = catalog.Scan().Where(copy => CopyPolicy.IsSuperseded(copy, elsewhere)).Select(copy => copy.Folder).ToList();
+            var remaining = catalog
+                .Scan()
+                .Where(copy => CopyPolicy.IsSuperseded(copy, elsewhere))
+                .Select(copy => copy.Folder)
+                .ToList();
             return remaining.Count == 0
                 ? ""
                 : $"Cannot delete {string.Join(", ", remaining)} in {catalog.Paths.Homes}. The log of the daemon has the reason.";
         }
 
-        return here.Count == 0 ? "" : $"This machine has data of {string.Join(", ", here)} in {catalog.Paths.Homes}, though {(here.Count == 1 ? "it lives" : "they live")} elsewhere by now. "
-            + (retentionHours > 0 ? string.Create(CultureInfo.InvariantCulture, $"It is deleted when this machine has run for {retentionHours - hours} more hours.") : "Delete it if it is not needed.");
+        return here.Count == 0
+            ? ""
+            : $"This machine has data of {string.Join(", ", here)} in {catalog.Paths.Homes}, though {(here.Count == 1 ? "it lives" : "they live")} elsewhere by now. "
+                + (
+                    retentionHours > 0
+                        ? string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"It is deleted when this machine has run for {retentionHours - hours} more hours."
+                        )
+                        : "Delete it if it is not needed."
+                );
     }
 
     /// <summary>Adds one hour of uptime.</summary>
@@ -65,8 +78,16 @@ internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
     }
 
     private (long Hours, string[] Counted) Read() =>
-        File.Exists(countFile) && File.ReadAllText(countFile).Split(' ') is [var first, .. var counted] && long.TryParse(first, CultureInfo.InvariantCulture, out var hours) ? (hours, counted) : (0, []);
+        File.Exists(countFile)
+        && File.ReadAllText(countFile).Split(' ') is [var first, .. var counted]
+        && long.TryParse(first, CultureInfo.InvariantCulture, out var hours)
+            ? (hours, counted)
+            : (0, []);
 
     private void Write(long hours, IEnumerable<string> counted) =>
-        DurableFile.Write(countFile, Encoding.UTF8.GetBytes(string.Join(' ', counted.Prepend(hours.ToString(CultureInfo.InvariantCulture)))), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        DurableFile.Write(
+            countFile,
+            Encoding.UTF8.GetBytes(string.Join(' ', counted.Prepend(hours.ToString(CultureInfo.InvariantCulture)))),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
 }

@@ -15,7 +15,13 @@ namespace Pryvd.Agent.Runner;
 /// </summary>
 /// <param name="userLocks">Serializes the hooks for each user.</param>
 /// <param name="logger">Receives warnings about data that users lose.</param>
-internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, UserLocks userLocks, HookRunner hooks, ILogger logger)
+internal sealed class RemovedUserCleaner(
+    StateStore store,
+    AgentPaths paths,
+    UserLocks userLocks,
+    HookRunner hooks,
+    ILogger logger
+)
 {
     /// <summary>
     /// Nodes delete users' copies and previous homes shortly after the log says so. This is the margin for that delay.
@@ -26,7 +32,8 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
 
     private ClusterState State => store.Read().State;
 
-    public static RemovedUserCleaner Create(AgentContext context) => new(context.Session.Store, context.Self.Paths, context.UserLocks, context.Hooks, context.Session.Context.Logger);
+    public static RemovedUserCleaner Create(AgentContext context) =>
+        new(context.Session.Store, context.Self.Paths, context.UserLocks, context.Hooks, context.Session.Context.Logger);
 
     /// <summary>The log position up to which this node knows about removed users.</summary>
     public string CurrentPosition => UserTombstoneRow.Position(State.Cluster!.Epoch, store.Applied);
@@ -39,7 +46,11 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
     /// Whether the home has data of removed users that this assignment's program can delete, and must delete before it serves.
     /// </summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
-    public bool MustDeleteBeforeServing(Assignment assignment) => assignment.Spec.KeepsData && assignment.Role != InstanceRole.Follower && assignment.Spec.Hooks.ContainsKey(HookNames.Delete) && !TryMarkClean(assignment.Instance.Parent);
+    public bool MustDeleteBeforeServing(Assignment assignment) =>
+        assignment.Spec.KeepsData
+        && assignment.Role != InstanceRole.Follower
+        && assignment.Spec.Hooks.ContainsKey(HookNames.Delete)
+        && !TryMarkClean(assignment.Instance.Parent);
 
     /// <summary>
     /// If the home has no data of removed users, records that in the marker, so that later users are not mistaken for removed
@@ -60,7 +71,8 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
     }
 
     /// <summary>Whether a removed user's name now belongs to another user of the instance, who must not see that data.</summary>
-    private bool HasReusedNames(InstanceId instance) => UsersOf(instance) is { } homeUsers && homeUsers.UsersToDelete.Any(homeUsers.IsNameReused);
+    private bool HasReusedNames(InstanceId instance) =>
+        UsersOf(instance) is { } homeUsers && homeUsers.UsersToDelete.Any(homeUsers.IsNameReused);
 
     /// <summary>Deletes the data of removed users with the component's delete hook. The instance must be running.</summary>
     /// <returns>An error, or null if all of their data was deleted.</returns>
@@ -75,7 +87,10 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
             }
 
             var reached = CleanUpTo(homeUsers, position);
-            var (toDelete, unnamed) = (homeUsers.UsersToDelete.Where(user => !user.IsUnnamed).ToList(), homeUsers.UsersToDelete.FirstOrDefault(user => user.IsUnnamed));
+            var (toDelete, unnamed) = (
+                homeUsers.UsersToDelete.Where(user => !user.IsUnnamed).ToList(),
+                homeUsers.UsersToDelete.FirstOrDefault(user => user.IsUnnamed)
+            );
             if (unnamed is not null && await ListAsync(assignment, homeUsers, unnamed, toDelete, cancel) is { } unlisted)
             {
                 return unlisted;
@@ -105,7 +120,12 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
     /// <param name="suspend">Takes the instance out of service until the data is deleted.</param>
     /// <returns>An error; an empty string if nothing is left to do; or null while the cleanup is pending.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
-    public async Task<string?> ReconcileAsync(Assignment assignment, bool mayHaveNewUsers, Action<InstanceId> suspend, CancellationToken cancel)
+    public async Task<string?> ReconcileAsync(
+        Assignment assignment,
+        bool mayHaveNewUsers,
+        Action<InstanceId> suspend,
+        CancellationToken cancel
+    )
     {
         var position = CurrentPosition;
         if (FindInHome(assignment.Instance) is not { Count: > 0 } here)
@@ -113,7 +133,10 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
             return AdvanceMarker(assignment.Instance, position, mayHaveNewUsers) ? "" : null;
         }
 
-        var (canDelete, isPrimary) = (assignment.Spec.Hooks.ContainsKey(HookNames.Delete), assignment.Role != InstanceRole.Follower);
+        var (canDelete, isPrimary) = (
+            assignment.Spec.Hooks.ContainsKey(HookNames.Delete),
+            assignment.Role != InstanceRole.Follower
+        );
         if (isPrimary && canDelete && HasReusedNames(assignment.Instance))
         {
             // The name's current owner must neither read nor write that data.
@@ -142,9 +165,21 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
     /// Both are empty if there is nothing to report.</returns>
     public (string Problem, string Notice) Check(Assignment assignment, HomeMarker? marker)
     {
-        var homeUsers = UsersOf(assignment.Instance, (marker ?? HomeMarker.Create("", assignment, default)) with { IsReturned = true });
-        var (reusedNames, isForgotten) = (homeUsers.UsersToDelete.Where(homeUsers.IsNameReused).ToList(), homeUsers.UsersToDelete.Any(user => user.IsUnnamed));
-        var (canDelete, canList) = (assignment.Spec.Hooks.ContainsKey(HookNames.Delete), assignment.Spec.Hooks.ContainsKey(HookNames.Users));
+        var homeUsers = UsersOf(
+            assignment.Instance,
+            (marker ?? HomeMarker.Create("", assignment, default)) with
+            {
+                IsReturned = true,
+            }
+        );
+        var (reusedNames, isForgotten) = (
+            homeUsers.UsersToDelete.Where(homeUsers.IsNameReused).ToList(),
+            homeUsers.UsersToDelete.Any(user => user.IsUnnamed)
+        );
+        var (canDelete, canList) = (
+            assignment.Spec.Hooks.ContainsKey(HookNames.Delete),
+            assignment.Spec.Hooks.ContainsKey(HookNames.Users)
+        );
         if (!isForgotten && reusedNames.Count == 0)
         {
             return ("", "");
@@ -152,12 +187,18 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
 
         if (marker is null)
         {
-            return ($"its age is unknown, and {(reusedNames.Count > 0 ? $"its data of {FormatNames(reusedNames)} may belong to a previous owner of the name" : $"the cluster does not remember all users who have left {assignment.Instance}")}", "");
+            return (
+                $"its age is unknown, and {(reusedNames.Count > 0 ? $"its data of {FormatNames(reusedNames)} may belong to a previous owner of the name" : $"the cluster does not remember all users who have left {assignment.Instance}")}",
+                ""
+            );
         }
 
         if (isForgotten && (marker.Given.Length == 0 || !canDelete || !canList))
         {
-            return ($"it is so old that the cluster does not remember who has left {assignment.Instance} since{(canDelete && canList ? "" : $", and without the hooks users and delete in the file of {assignment.Instance.Component} their data cannot be deleted before it serves")}", "");
+            return (
+                $"it is so old that the cluster does not remember who has left {assignment.Instance} since{(canDelete && canList ? "" : $", and without the hooks users and delete in the file of {assignment.Instance.Component} their data cannot be deleted before it serves")}",
+                ""
+            );
         }
 
         if (reusedNames.Count == 0)
@@ -166,16 +207,27 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
         }
 
         return canDelete
-            ? ("", $"it has no data of {FormatNames(reusedNames)}: the data under that name belongs to a previous owner of the name and will be deleted")
-            : ($"its data of {FormatNames(reusedNames)} belongs to a previous owner of the name, and {assignment.Instance.Component} has no delete hook to delete that data before it serves. Move these users to another instance or remove them first", "");
+            ? (
+                "",
+                $"it has no data of {FormatNames(reusedNames)}: the data under that name belongs to a previous owner of the name and will be deleted"
+            )
+            : (
+                $"its data of {FormatNames(reusedNames)} belongs to a previous owner of the name, and {assignment.Instance.Component} has no delete hook to delete that data before it serves. Move these users to another instance or remove them first",
+                ""
+            );
     }
 
     /// <summary>Creates the marker for a copy whose age an operator has specified.</summary>
     /// <param name="time">The time of the copy, in cluster time.</param>
-    public HomeMarker MarkerAsOf(Assignment assignment, DateTimeOffset time) => HomeMarker.Create(State.Cluster!.Id, assignment, time) with
-    {
-        Left = store.Users.Removed(assignment.Instance.First, "").LastOrDefault(user => user.TimeMs <= time.ToUnixTimeMilliseconds())?.RemovedAt ?? "",
-    };
+    public HomeMarker MarkerAsOf(Assignment assignment, DateTimeOffset time) =>
+        HomeMarker.Create(State.Cluster!.Id, assignment, time) with
+        {
+            Left = store
+                .Users.Removed(assignment.Instance.First, "")
+                .LastOrDefault(user => user.TimeMs <= time.ToUnixTimeMilliseconds())
+                ?.RemovedAt
+                ?? "",
+        };
 
     /// <summary>Records in the marker that the home no longer has data of removed users.</summary>
     /// <param name="position">The value of <see cref="CurrentPosition"/> from before the component was queried.</param>
@@ -206,7 +258,12 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
         // it in place.
         var settledMs = State.TimeMs - SettledAfterMs;
         var settled = homeUsers.Removed.TakeWhile(user => user.TimeMs < settledMs && !IsRetainedByJob(user)).ToList();
-        Write(instance, homeUsers, homeUsers.MarkerAfterCleanup(settled.LastOrDefault()?.RemovedAt ?? "", position), mayHaveNewUsers);
+        Write(
+            instance,
+            homeUsers,
+            homeUsers.MarkerAfterCleanup(settled.LastOrDefault()?.RemovedAt ?? "", position),
+            mayHaveNewUsers
+        );
         return settled.Count == homeUsers.Removed.Count;
     }
 
@@ -223,10 +280,20 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
         }
     }
 
-    private async Task<string?> DeleteAsync(Assignment assignment, HomeUsers homeUsers, UserTombstone user, CancellationToken cancel)
+    private async Task<string?> DeleteAsync(
+        Assignment assignment,
+        HomeUsers homeUsers,
+        UserTombstone user,
+        CancellationToken cancel
+    )
     {
         using var userLock = await userLocks.EnterAsync(assignment.Instance.First.Parent, user.Name, cancel);
-        var variables = new Dictionary<string, string>(StringComparer.Ordinal) { [InstanceVariables.User] = user.Name, [InstanceVariables.Since] = "", [InstanceVariables.Part] = "" };
+        var variables = new Dictionary<string, string>(StringComparer.Ordinal)
+        {
+            [InstanceVariables.User] = user.Name,
+            [InstanceVariables.Since] = "",
+            [InstanceVariables.Part] = "",
+        };
         if (!homeUsers.ShouldDelete(user))
         {
             return null;
@@ -234,7 +301,12 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
 
         if (homeUsers.IsNameReused(user))
         {
-            logger.LogWarning("The data that {Instance} has under the name {User} belongs to a previous owner of the name and is being deleted; anything that {User} has written there since is lost, unless a newer copy has it", assignment.Instance, user.Name, user.Name);
+            logger.LogWarning(
+                "The data that {Instance} has under the name {User} belongs to a previous owner of the name and is being deleted; anything that {User} has written there since is lost, unless a newer copy has it",
+                assignment.Instance,
+                user.Name,
+                user.Name
+            );
         }
 
         return (await hooks.RunAsync(assignment, HookNames.Delete, variables, readsOutput: false, cancel)).Error;
@@ -243,7 +315,13 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
     /// <summary>
     /// If the cluster has forgotten who was removed, every listed user whom it does not know in this instance counts as removed.
     /// </summary>
-    private async Task<string?> ListAsync(Assignment assignment, HomeUsers homeUsers, UserTombstone unnamed, List<UserTombstone> into, CancellationToken cancel)
+    private async Task<string?> ListAsync(
+        Assignment assignment,
+        HomeUsers homeUsers,
+        UserTombstone unnamed,
+        List<UserTombstone> into,
+        CancellationToken cancel
+    )
     {
         if (!assignment.Spec.Hooks.ContainsKey(HookNames.Users))
         {
@@ -254,21 +332,31 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
             assignment,
             names =>
             {
-                into.AddRange(names.Select(name => homeUsers.Named(unnamed, UserName.KeyOf(name), name)).Where(homeUsers.ShouldDelete));
+                into.AddRange(
+                    names.Select(name => homeUsers.Named(unnamed, UserName.KeyOf(name), name)).Where(homeUsers.ShouldDelete)
+                );
                 return Task.CompletedTask;
             },
-            cancel);
+            cancel
+        );
     }
 
-    private HomeUsers? UsersOf(InstanceId instance) => HomeMarker.Read(paths.Home(instance)) is { } marker ? UsersOf(instance, marker.AdjustForOldDisk(DiskOf(instance))) : null;
+    private HomeUsers? UsersOf(InstanceId instance) =>
+        HomeMarker.Read(paths.Home(instance)) is { } marker ? UsersOf(instance, marker.AdjustForOldDisk(DiskOf(instance))) : null;
 
     /// <summary>Returns the old disk with which the instance's node restarted, or null.</summary>
-    private OldDisk? DiskOf(InstanceId instance) => State.Running.Assignments.Find(instance) is { } assignment ? State.Nodes.Find(assignment.Node)?.OldDisk : null;
+    private OldDisk? DiskOf(InstanceId instance) =>
+        State.Running.Assignments.Find(instance) is { } assignment ? State.Nodes.Find(assignment.Node)?.OldDisk : null;
 
     private HomeUsers UsersOf(InstanceId instance, HomeMarker marker)
     {
         var (users, first) = (store.Users, instance.First);
-        return new HomeUsers(marker, users.Removed(first, marker.Left), key => users.Get(first.Component, key), key => State.UserReplicas.Find(first.Component, key, first.Ordinal) is not null);
+        return new HomeUsers(
+            marker,
+            users.Removed(first, marker.Left),
+            key => users.Get(first.Component, key),
+            key => State.UserReplicas.Find(first.Component, key, first.Ordinal) is not null
+        );
     }
 
     /// <summary>
@@ -277,7 +365,12 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
     /// </summary>
     private void Write(InstanceId instance, HomeUsers homeUsers, HomeMarker next, bool mayHaveNewUsers = false)
     {
-        if (mayHaveNewUsers || next.IsReturned != homeUsers.Marker.IsReturned || next.Left != homeUsers.Marker.Left || homeUsers.Removed.Any(homeUsers.IsNameReused))
+        if (
+            mayHaveNewUsers
+            || next.IsReturned != homeUsers.Marker.IsReturned
+            || next.Left != homeUsers.Marker.Left
+            || homeUsers.Removed.Any(homeUsers.IsNameReused)
+        )
         {
             next.Write(paths.Home(instance));
         }
@@ -288,7 +381,9 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
     /// keeps a copy.
     /// </summary>
     private string CleanUpTo(HomeUsers homeUsers, string position) =>
-        homeUsers.Removed.FirstOrDefault(IsRetainedByJob) is { } retained ? homeUsers.Removed.TakeWhile(user => user != retained).LastOrDefault()?.RemovedAt ?? "" : position;
+        homeUsers.Removed.FirstOrDefault(IsRetainedByJob) is { } retained
+            ? homeUsers.Removed.TakeWhile(user => user != retained).LastOrDefault()?.RemovedAt ?? ""
+            : position;
 
     private bool IsRetainedByJob(UserTombstone user)
     {
@@ -296,5 +391,6 @@ internal sealed class RemovedUserCleaner(StateStore store, AgentPaths paths, Use
         return State.Jobs.Values.Any(job => job.IsOpen && (job.Subjects.Contains(own) || job.Subjects.Contains(copy)));
     }
 
-    private static string FormatNames(IReadOnlyList<UserTombstone> users) => $"{string.Join(", ", users.Take(MaxNamesShown).Select(user => user.Name))}{(users.Count > MaxNamesShown ? $" and {users.Count - MaxNamesShown} more" : "")}";
+    private static string FormatNames(IReadOnlyList<UserTombstone> users) =>
+        $"{string.Join(", ", users.Take(MaxNamesShown).Select(user => user.Name))}{(users.Count > MaxNamesShown ? $" and {users.Count - MaxNamesShown} more" : "")}";
 }

@@ -26,7 +26,14 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
     /// <summary>The exits of one instance.</summary>
     /// <param name="Hours">Exit counts per hour since 1970.</param>
     /// <param name="Runs">The latest runs that were counted, because a restarted daemon is notified of their exits again.</param>
-    internal sealed record Entry(string Component, int Ordinal, IReadOnlyList<Hour> Hours, long LastMs, string Last, IReadOnlyList<long> Runs)
+    internal sealed record Entry(
+        string Component,
+        int Ordinal,
+        IReadOnlyList<Hour> Hours,
+        long LastMs,
+        string Last,
+        IReadOnlyList<long> Runs
+    )
     {
         [JsonIgnore]
         public InstanceId Instance => InstanceId.FromNumber(Component, Ordinal);
@@ -65,10 +72,17 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
         lock (_gate)
         {
             Prune();
-            return [.. _all.Values.Select(entry => new RestartReport
-            {
-                Component = entry.Component, Ordinal = entry.Ordinal, Count = entry.Hours.Sum(hour => hour.Count), LastMs = entry.LastMs, Last = entry.Last,
-            })];
+            return
+            [
+                .. _all.Values.Select(entry => new RestartReport
+                {
+                    Component = entry.Component,
+                    Ordinal = entry.Ordinal,
+                    Count = entry.Hours.Sum(hour => hour.Count),
+                    LastMs = entry.LastMs,
+                    Last = entry.Last,
+                }),
+            ];
         }
     }
 
@@ -84,7 +98,10 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
         var before = existing.Hours.FirstOrDefault(item => item.At == hour)?.Count ?? 0;
         _all[instance] = existing with
         {
-            Hours = [.. existing.Hours.Where(item => item.At != hour), new Hour(hour, before + 1)], LastMs = NowMs, Last = description, Runs = [.. existing.Runs.Append(run).TakeLast(MaxRememberedRuns)],
+            Hours = [.. existing.Hours.Where(item => item.At != hour), new Hour(hour, before + 1)],
+            LastMs = NowMs,
+            Last = description,
+            Runs = [.. existing.Runs.Append(run).TakeLast(MaxRememberedRuns)],
         };
         _isChanged = true;
         Prune();
@@ -99,7 +116,10 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
             _all[entry.Instance] = entry with { Hours = [.. entry.Hours.Where(hour => hour.At > oldest)] };
         }
 
-        var expired = _all.Values.Where(entry => entry.Hours.Count == 0).Concat(_all.Values.OrderByDescending(entry => entry.LastMs).Skip(MaxInstances)).ToList();
+        var expired = _all
+            .Values.Where(entry => entry.Hours.Count == 0)
+            .Concat(_all.Values.OrderByDescending(entry => entry.LastMs).Skip(MaxInstances))
+            .ToList();
         expired.ForEach(entry => _all.Remove(entry.Instance));
     }
 
@@ -125,7 +145,10 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
         }
         catch (JsonException damage)
         {
-            throw new StoreException($"The restart counts of instances cannot be read from local.db: {damage.Message} Stop pryvd and its components, and move local.db away.", damage);
+            throw new StoreException(
+                $"The restart counts of instances cannot be read from local.db: {damage.Message} Stop pryvd and its components, and move local.db away.",
+                damage
+            );
         }
     }
 

@@ -12,7 +12,10 @@ internal static class RoleHooks
     private const long MaxLeaseMs = 3_600_000;
 
     private static readonly Dictionary<string, string> Stopped = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "" };
-    private static readonly Dictionary<string, string> Running = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "1" };
+    private static readonly Dictionary<string, string> Running = new(StringComparer.Ordinal)
+    {
+        [InstanceVariables.Running] = "1",
+    };
 
     /// <summary>Copies the replica's data from its primary before a start.</summary>
     /// <returns>An error, or null.</returns>
@@ -23,7 +26,12 @@ internal static class RoleHooks
     /// Switches a run to a new primary, or promotes it. The lease is enforced before the run accepts writes (invariant 7).
     /// </summary>
     /// <returns>An error, or null.</returns>
-    public static async Task<string?> ChangeAsync(HookRunner hooks, IDriver driver, AgentEffect.ChangeRole change, CancellationToken cancel)
+    public static async Task<string?> ChangeAsync(
+        HookRunner hooks,
+        IDriver driver,
+        AgentEffect.ChangeRole change,
+        CancellationToken cancel
+    )
     {
         var (run, assignment) = (change.Run, change.Assignment);
         if (assignment.IsLeased && !await TryEnforceLeaseAsync(driver, run, change.LeaseEndBootMs, cancel))
@@ -35,13 +43,23 @@ internal static class RoleHooks
         return (await hooks.RunAsync(assignment, hook, Running, readsOutput: false, cancel)).Error;
     }
 
-    private static async Task<bool> TryEnforceLeaseAsync(IDriver driver, DriverInstance run, long leaseEndBootMs, CancellationToken cancel)
+    private static async Task<bool> TryEnforceLeaseAsync(
+        IDriver driver,
+        DriverInstance run,
+        long leaseEndBootMs,
+        CancellationToken cancel
+    )
     {
         try
         {
             await driver.ShortenLeaseAsync(run.Instance, run.Run, leaseEndBootMs, cancel);
             var runs = await driver.ListAsync(cancel);
-            return runs.Any(item => item.Instance == run.Instance && item.Run == run.Run && item is { End: null, LeaseEndBootMs: { } end } && end < BootClock.NowMs() + MaxLeaseMs);
+            return runs.Any(item =>
+                item.Instance == run.Instance
+                && item.Run == run.Run
+                && item is { End: null, LeaseEndBootMs: { } end }
+                && end < BootClock.NowMs() + MaxLeaseMs
+            );
         }
         catch (DriverException)
         {

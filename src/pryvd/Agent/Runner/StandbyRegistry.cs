@@ -26,12 +26,14 @@ internal sealed class StandbyRegistry
     /// Requests back-to-back rounds, whether or not anything has changed. After two rounds, no data in the standby is older than
     /// the request.
     /// </summary>
-    public void RequestRounds(InstanceId instance, int rounds) => _requestedRounds.AddOrUpdate(instance, rounds, (_, pending) => Math.Max(pending, rounds));
+    public void RequestRounds(InstanceId instance, int rounds) =>
+        _requestedRounds.AddOrUpdate(instance, rounds, (_, pending) => Math.Max(pending, rounds));
 
     public bool IsRoundRequested(InstanceId instance) => _requestedRounds.GetValueOrDefault(instance) > 0;
 
     /// <summary>Call when a round finishes that had been requested by the time it started.</summary>
-    public void CompleteRound(InstanceId instance) => _requestedRounds.AddOrUpdate(instance, 0, (_, rounds) => Math.Max(0, rounds - 1));
+    public void CompleteRound(InstanceId instance) =>
+        _requestedRounds.AddOrUpdate(instance, 0, (_, rounds) => Math.Max(0, rounds - 1));
 
     /// <summary>Requests a round that starts after this call, because the machine of the instance is shutting down.</summary>
     /// <returns>The error of that round; empty if it succeeded.</returns>
@@ -42,10 +44,17 @@ internal sealed class StandbyRegistry
     public TaskCompletionSource<string>? TakeLastRoundRequest(InstanceId instance) =>
         _lastRounds.TryRemove(instance, out var request) ? request : null;
 
-    public IEnumerable<StandbyReport> Reports() => _all.Select(item => new StandbyReport
-    {
-        Component = item.Key.Component, Ordinal = item.Key.Number, MomentMs = item.Value.SnapshotTimeMs, HeldMs = item.Value.PausedMs, Problem = item.Value.Error, KeptVersion = item.Value.PreUpdate?.Version ?? 0, KeptMomentMs = item.Value.PreUpdate?.SnapshotTimeMs ?? 0,
-        Lineage = item.Value.Lineage,
-        Term = item.Value.Term,
-    });
+    public IEnumerable<StandbyReport> Reports() =>
+        _all.Select(item => new StandbyReport
+        {
+            Component = item.Key.Component,
+            Ordinal = item.Key.Number,
+            MomentMs = item.Value.SnapshotTimeMs,
+            HeldMs = item.Value.PausedMs,
+            Problem = item.Value.Error,
+            KeptVersion = item.Value.PreUpdate?.Version ?? 0,
+            KeptMomentMs = item.Value.PreUpdate?.SnapshotTimeMs ?? 0,
+            Lineage = item.Value.Lineage,
+            Term = item.Value.Term,
+        });
 }

@@ -11,7 +11,11 @@ internal sealed class UserLister(HookRunner hooks)
     /// </summary>
     /// <param name="onPage">Receives the names of each page.</param>
     /// <returns>An error, or null if all users were listed.</returns>
-    public async Task<string?> ReadAsync(Assignment assignment, Func<IReadOnlyList<string>, Task> onPage, CancellationToken cancel)
+    public async Task<string?> ReadAsync(
+        Assignment assignment,
+        Func<IReadOnlyList<string>, Task> onPage,
+        CancellationToken cancel
+    )
     {
         var (lastNames, last) = (new HashSet<string>(StringComparer.Ordinal), "");
         while (true)
@@ -20,7 +24,9 @@ internal sealed class UserLister(HookRunner hooks)
             var outcome = await hooks.RunAsync(assignment, HookNames.Users, since, readsOutput: true, cancel);
 
             // Output that is too long is truncated within a line, so the incomplete line is dropped.
-            var names = outcome.Output[..(outcome.Output.LastIndexOf('\n') + 1)].Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+            var names = outcome
+                .Output[..(outcome.Output.LastIndexOf('\n') + 1)]
+                .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
             await onPage(names);
             if (names.Length == 0 || !lastNames.Add(names[^1]))
             {

@@ -16,7 +16,9 @@ internal sealed class UserLocks
         Entry entry;
         lock (_entries)
         {
-            entry = _entries.TryGetValue((side, user), out var existing) ? existing : _entries[(side, user)] = new Entry(this, side, user);
+            entry = _entries.TryGetValue((side, user), out var existing)
+                ? existing
+                : _entries[(side, user)] = new Entry(this, side, user);
             entry.RefCount++;
         }
 

@@ -35,7 +35,11 @@ internal sealed partial class WorkJournal(LocalStore store)
 
     /// <summary>Returns the status of the work that the leader is waiting for.</summary>
     public IEnumerable<WorkResult> ResultsFor(ClusterState state, NodeId self) =>
-        JobWork.For(state, self).Select(item => Find(item.Work.Id)).OfType<StartedWork>().Select(entry => new WorkResult(entry.Id, entry.State, entry.Detail));
+        JobWork
+            .For(state, self)
+            .Select(item => Find(item.Work.Id))
+            .OfType<StartedWork>()
+            .Select(entry => new WorkResult(entry.Id, entry.State, entry.Detail));
 
     /// <summary>Stores an entry durably. The oldest entries are dropped long after their jobs have finished.</summary>
     public void Put(StartedWork work)
@@ -60,7 +64,10 @@ internal sealed partial class WorkJournal(LocalStore store)
         }
         catch (JsonException damage)
         {
-            throw new StoreException($"This node's record of its work for jobs cannot be read from local.db: {damage.Message} Stop pryvd and its components, and move local.db away.", damage);
+            throw new StoreException(
+                $"This node's record of its work for jobs cannot be read from local.db: {damage.Message} Stop pryvd and its components, and move local.db away.",
+                damage
+            );
         }
     }
 

@@ -21,7 +21,9 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
         var reader = new Utf8JsonReader(json);
         try
         {
-            return reader.Read() && reader.TokenType == JsonTokenType.StartObject && Fields(ref reader) is { Status: > 0 } line ? line : null;
+            return reader.Read() && reader.TokenType == JsonTokenType.StartObject && Fields(ref reader) is { Status: > 0 } line
+                ? line
+                : null;
         }
         catch (Exception failure) when (failure is JsonException or InvalidOperationException)
         {
@@ -88,7 +90,12 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
         var isNumber = reader.TokenType switch
         {
             JsonTokenType.Number => reader.TryGetDouble(out number),
-            JsonTokenType.String => double.TryParse(reader.GetString(), NumberStyles.Float, CultureInfo.InvariantCulture, out number),
+            JsonTokenType.String => double.TryParse(
+                reader.GetString(),
+                NumberStyles.Float,
+                CultureInfo.InvariantCulture,
+                out number
+            ),
             _ => false,
         };
         reader.Skip();

@@ -51,7 +51,13 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
             Dispose();
             Position = default;
         }
-        else if (isDone && Position.Offset >= TruncateAtBytes && Position.Offset == RandomAccess.GetLength(_file!) && current is { IsFile: true, Links: 1 } && IsInFolder())
+        else if (
+            isDone
+            && Position.Offset >= TruncateAtBytes
+            && Position.Offset == RandomAccess.GetLength(_file!)
+            && current is { IsFile: true, Links: 1 }
+            && IsInFolder()
+        )
         {
             Truncate();
         }
@@ -82,7 +88,7 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
     {
         // Starts from the beginning if the file was truncated.
         Position = RandomAccess.GetLength(file) < Position.Offset ? Position with { Offset = 0 } : Position;
-        for (var read = 0; read < MaxBytesPerRead;)
+        for (var read = 0; read < MaxBytesPerRead; )
         {
             var length = RandomAccess.Read(file, _buffer, Position.Offset);
             var completeBytes = _buffer.AsSpan(0, length).LastIndexOf((byte)'\n') + 1;
@@ -119,14 +125,20 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
         return !folder.IsInvalid && RealPathOf(_file!).StartsWith($"{RealPathOf(folder)}/", StringComparison.Ordinal);
     }
 
-    private static string RealPathOf(SafeFileHandle file) => new FileInfo($"/proc/self/fd/{file.DangerousGetHandle()}").LinkTarget ?? "";
+    private static string RealPathOf(SafeFileHandle file) =>
+        new FileInfo($"/proc/self/fd/{file.DangerousGetHandle()}").LinkTarget ?? "";
 
     /// <summary>
     /// Only called for a regular file with a single name, so that a link cannot cause another file to be truncated.
     /// </summary>
     private void Truncate()
     {
-        using var file = File.OpenHandle($"/proc/self/fd/{_file!.DangerousGetHandle()}", FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        using var file = File.OpenHandle(
+            $"/proc/self/fd/{_file!.DangerousGetHandle()}",
+            FileMode.Open,
+            FileAccess.Write,
+            FileShare.ReadWrite | FileShare.Delete
+        );
         RandomAccess.SetLength(file, 0);
         Position = Position with { Offset = 0 };
     }

@@ -35,18 +35,41 @@ internal sealed class ServedCertificates
     /// <summary>Certificates that expire soon or have expired.</summary>
     public IReadOnlyList<NodeWarning> Expiring => _expiring;
 
-    public PeriodicTask Periodic(AgentContext context, Task ended) => new("the check of HTTPS certificates", Interval, _ => CheckProxiesAsync(context, ended));
+    public PeriodicTask Periodic(AgentContext context, Task ended) =>
+        new("the check of HTTPS certificates", Interval, _ => CheckProxiesAsync(context, ended));
 
     private async Task CheckProxiesAsync(AgentContext context, Task ended)
     {
         var state = context.Session.Store.Read().State;
         var found = new List<NodeWarning>();
-        foreach (var proxy in state.Running.Assignments.On(new NodeId(context.Session.NodeId)).Where(assignment => assignment.Spec.Traffic.Length > 0 && state.Running.IsServing(assignment)))
+        foreach (
+            var proxy in state
+                .Running.Assignments.On(new NodeId(context.Session.NodeId))
+                .Where(assignment => assignment.Spec.Traffic.Length > 0 && state.Running.IsServing(assignment))
+        )
         {
             if (proxy.Ports.FirstOrDefault(port => port.Key == Port || port.Value == DefaultHttpsPort) is { Key: { } name } port)
             {
-                var target = new ProbeTarget(() => context.Self.Bind, proxy.Ports, new Dictionary<string, string>(), "/", "", null) { Published = [.. proxy.Spec.Ports.Where(item => item.Inside is not null)] };
-                found.AddRange(await CheckAsync(target.AddressOf(name), port.Value, RouteTable.Build(state).Select(route => route.Host).Take(MaxHosts), context.Session.Time.Now, ended));
+                var target = new ProbeTarget(
+                    () => context.Self.Bind,
+                    proxy.Ports,
+                    new Dictionary<string, string>(),
+                    "/",
+                    "",
+                    null
+                )
+                {
+                    Published = [.. proxy.Spec.Ports.Where(item => item.Inside is not null)],
+                };
+                found.AddRange(
+                    await CheckAsync(
+                        target.AddressOf(name),
+                        port.Value,
+                        RouteTable.Build(state).Select(route => route.Host).Take(MaxHosts),
+                        context.Session.Time.Now,
+                        ended
+                    )
+                );
             }
         }
 
@@ -57,20 +80,39 @@ internal sealed class ServedCertificates
     /// Probes a proxy once per distinct certificate. A certificate that does not match the host name is ignored, because the name
     /// may not point here yet.
     /// </summary>
-    internal static async Task<IReadOnlyList<NodeWarning>> CheckAsync(string address, int port, IEnumerable<string> hosts, DateTimeOffset now, Task ended)
+    internal static async Task<IReadOnlyList<NodeWarning>> CheckAsync(
+        string address,
+        int port,
+        IEnumerable<string> hosts,
+        DateTimeOffset now,
+        Task ended
+    )
     {
-        var (found, certificates, evaluated) = (new List<NodeWarning>(), new List<X509Certificate2>(), new HashSet<X509Certificate2>());
+        var (found, certificates, evaluated) = (
+            new List<NodeWarning>(),
+            new List<X509Certificate2>(),
+            new HashSet<X509Certificate2>()
+        );
         foreach (var host in hosts.TakeWhile(_ => !ended.IsCompleted))
         {
             var name = HostPattern.Example(host);
-            if (!certificates.Exists(known => IsFor(known, name)) && await FetchCertificateAsync(address, port, name) is { } served)
+            if (
+                !certificates.Exists(known => IsFor(known, name))
+                && await FetchCertificateAsync(address, port, name) is { } served
+            )
             {
                 certificates.Add(served);
             }
 
             if (certificates.Find(known => IsFor(known, name)) is { } own && evaluated.Add(own) && IsExpiring(own, now))
             {
-                found.Add(new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, HostPattern.ToWildcard(host), new DateTimeOffset(own.NotAfter).ToUnixTimeMilliseconds()));
+                found.Add(
+                    new NodeWarning(
+                        NodeWarningKind.HttpsCertificateExpiring,
+                        HostPattern.ToWildcard(host),
+                        new DateTimeOffset(own.NotAfter).ToUnixTimeMilliseconds()
+                    )
+                );
             }
         }
 
@@ -92,7 +134,9 @@ internal sealed class ServedCertificates
     }
 
     private static bool IsExpiring(X509Certificate2 certificate, DateTimeOffset now) =>
-        certificate.NotAfter - now is var remaining && remaining < WarningPeriod && remaining < (certificate.NotAfter - certificate.NotBefore) / LifetimeDivisor;
+        certificate.NotAfter - now is var remaining
+        && remaining < WarningPeriod
+        && remaining < (certificate.NotAfter - certificate.NotBefore) / LifetimeDivisor;
 
     /// <summary>Returns null if the TLS handshake fails or yields no certificate.</summary>
     private static async Task<X509Certificate2?> FetchCertificateAsync(string address, int port, string name)
@@ -105,10 +149,26 @@ internal sealed class ServedCertificates
             await using var secure = new SslStream(client.GetStream());
 
             // The certificate is not validated, because only its expiry matters here.
-            await secure.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = name, RemoteCertificateValidationCallback = (_, _, _, _) => true }, timeout.Token);
+            await secure.AuthenticateAsClientAsync(
+                new SslClientAuthenticationOptions
+                {
+                    TargetHost = name,
+                    RemoteCertificateValidationCallback = (_, _, _, _) => true,
+                },
+                timeout.Token
+            );
             return secure.RemoteCertificate is { } served ? X509CertificateLoader.LoadCertificate(served.GetRawCertData()) : null;
         }
-        catch (Exception failure) when (failure is SocketException or IOException or AuthenticationException or CryptographicException or ArgumentException or InvalidOperationException or OperationCanceledException)
+        catch (Exception failure)
+            when (failure
+                    is SocketException
+                        or IOException
+                        or AuthenticationException
+                        or CryptographicException
+                        or ArgumentException
+                        or InvalidOperationException
+                        or OperationCanceledException
+            )
         {
             return null;
         }

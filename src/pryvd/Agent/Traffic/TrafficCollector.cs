@@ -49,7 +49,8 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
     }
 
     /// <summary>A node without a proxy waits until the assignments change.</summary>
-    private Task WaitAsync(Task ended, Task moved, TimeSpan interval) => Task.WhenAny(ended, _proxies.Count > 0 ? Task.Delay(interval) : moved);
+    private Task WaitAsync(Task ended, Task moved, TimeSpan interval) =>
+        Task.WhenAny(ended, _proxies.Count > 0 ? Task.Delay(interval) : moved);
 
     /// <summary>
     /// Resolves the host names of nodes in the background, so that a hanging DNS server does not block the log reading.
@@ -59,11 +60,22 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
         while (!ended.IsCompleted)
         {
             var moved = context.Session.Store.WorkloadChanged;
-            var hosts = _proxies.Count == 0 ? [] : context.Session.Store.Read().State.Nodes.Active.Select(node => node.Host).Where(host => !IPAddress.TryParse(host, out _)).Distinct(StringComparer.Ordinal).ToList();
+            var hosts =
+                _proxies.Count == 0
+                    ? []
+                    : context
+                        .Session.Store.Read()
+                        .State.Nodes.Active.Select(node => node.Host)
+                        .Where(host => !IPAddress.TryParse(host, out _))
+                        .Distinct(StringComparer.Ordinal)
+                        .ToList();
             if (hosts.Count > 0)
             {
                 var found = await _resolver.ResolveAsync(hosts);
-                _addresses = hosts.Zip(found).Where(item => item.Second is not null).ToDictionary(item => item.First, item => item.Second!, StringComparer.Ordinal);
+                _addresses = hosts
+                    .Zip(found)
+                    .Where(item => item.Second is not null)
+                    .ToDictionary(item => item.First, item => item.Second!, StringComparer.Ordinal);
                 _names = null;
             }
 
@@ -77,7 +89,12 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
         _names = ReferenceEquals(state.Nodes, _lastState?.Nodes) ? _names : null;
         if (!ReferenceEquals(state.Running.Assignments, _lastState?.Running.Assignments))
         {
-            _proxies = [.. state.Running.Assignments.On(new NodeId(context.Session.NodeId)).Where(assignment => assignment.Spec.Traffic.Length > 0)];
+            _proxies =
+            [
+                .. state
+                    .Running.Assignments.On(new NodeId(context.Session.NodeId))
+                    .Where(assignment => assignment.Spec.Traffic.Length > 0),
+            ];
             Forget(_proxies.Select(PathOf).ToHashSet(StringComparer.Ordinal));
             stats.RetainProxies(_proxies.Select(assignment => assignment.Instance.ToString()).ToHashSet(StringComparer.Ordinal));
             _names = null;
@@ -89,7 +106,10 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
             var path = PathOf(proxy);
             if (!_logs.TryGetValue(path, out var log))
             {
-                _logs[path] = log = new AccessLog(path, checkpoints.GetValueOrDefault(path)) { Folder = context.Self.Paths.DataOf(proxy) };
+                _logs[path] = log = new AccessLog(path, checkpoints.GetValueOrDefault(path))
+                {
+                    Folder = context.Self.Paths.DataOf(proxy),
+                };
             }
 
             Read(log, proxy.Instance.ToString(), state);
@@ -113,7 +133,11 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            context.Session.Context.Logger.LogDebug("The traffic of {Proxy} cannot be read now: {Reason}", proxy, failure.Message);
+            context.Session.Context.Logger.LogDebug(
+                "The traffic of {Proxy} cannot be read now: {Reason}",
+                proxy,
+                failure.Message
+            );
             log.Dispose();
         }
     }
@@ -142,7 +166,10 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
 
     private void SaveCheckpoints()
     {
-        var now = JsonSerializer.Serialize(_logs.ToDictionary(log => log.Key, log => log.Value.Position), TrafficFormat.Default.Positions);
+        var now = JsonSerializer.Serialize(
+            _logs.ToDictionary(log => log.Key, log => log.Value.Position),
+            TrafficFormat.Default.Positions
+        );
         if (now != _lastSaved && (_logs.Count > 0 || _lastSaved.Length > 0))
         {
             local.Put(Key, System.Text.Encoding.UTF8.GetBytes(now));

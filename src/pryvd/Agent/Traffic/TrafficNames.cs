@@ -19,22 +19,38 @@ internal sealed class TrafficNames
     /// form.</param>
     public TrafficNames(ClusterState state, IReadOnlyDictionary<string, IPAddress> addresses)
     {
-        _hosts = RouteTable.Build(state).DistinctBy(route => HostPattern.ToWildcard(route.Host)).ToDictionary(route => HostPattern.ToWildcard(route.Host), route => route.Host, StringComparer.OrdinalIgnoreCase);
+        _hosts = RouteTable
+            .Build(state)
+            .DistinctBy(route => HostPattern.ToWildcard(route.Host))
+            .ToDictionary(route => HostPattern.ToWildcard(route.Host), route => route.Host, StringComparer.OrdinalIgnoreCase);
         foreach (var assignment in state.Running.Assignments.All.Where(assignment => assignment.Spec.Routes.Count > 0))
         {
             if (state.Nodes.Find(assignment.Node) is { } node)
             {
-                string[] names = [node.Name, node.Host, .. addresses.TryGetValue(node.Host, out var address) ? [address.ToString()] : Array.Empty<string>()];
+                string[] names =
+                [
+                    node.Name,
+                    node.Host,
+                    .. addresses.TryGetValue(node.Host, out var address) ? [address.ToString()] : Array.Empty<string>(),
+                ];
                 foreach (var port in assignment.Ports.Values)
                 {
-                    Array.ForEach(names, name => _instances[new HostAndPort(name, port).ToString()] = assignment.Instance.ToString());
+                    Array.ForEach(names, name =>
+                        _instances[new HostAndPort(name, port).ToString()] = assignment.Instance.ToString()
+                    );
                 }
             }
         }
     }
 
     /// <summary>Returns the route for a requested host, or an empty string.</summary>
-    public string Host(string requested) => HostPattern.MatchingWildcards(requested).Prepend(requested).Select(name => _hosts.GetValueOrDefault(name)).FirstOrDefault(host => host is not null) ?? "";
+    public string Host(string requested) =>
+        HostPattern
+            .MatchingWildcards(requested)
+            .Prepend(requested)
+            .Select(name => _hosts.GetValueOrDefault(name))
+            .FirstOrDefault(host => host is not null)
+        ?? "";
 
     /// <summary>Returns the instance at an upstream address, or an empty string.</summary>
     public string Instance(string upstream) => _instances.GetValueOrDefault(upstream, "");

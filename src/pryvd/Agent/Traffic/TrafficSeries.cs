@@ -34,7 +34,8 @@ internal sealed class TrafficSeries(TimeSpan firstSeen)
     }
 
     /// <summary>Returns the latency histograms of the last minute (see <see cref="LatencyHistogram"/>).</summary>
-    public IEnumerable<int[]> Times(TimeSpan now) => _buckets.Where(bucket => bucket.Number > (long)(now / Slice) - Slices).Select(bucket => bucket.Times);
+    public IEnumerable<int[]> Times(TimeSpan now) =>
+        _buckets.Where(bucket => bucket.Number > (long)(now / Slice) - Slices).Select(bucket => bucket.Times);
 
     public HostTraffic Read(TrafficStats.Key key, TimeSpan now)
     {

@@ -18,10 +18,15 @@ internal sealed class TrafficStats(TimeProvider clock)
     public void Add(Key key, AccessLine line)
     {
         // A request that is read late is added to the totals, but not to the current rates.
-        var isRecent = line.Time == 0 || clock.GetUtcNow().ToUnixTimeMilliseconds() - (line.Time * 1_000) < TrafficSeries.Window.TotalMilliseconds;
+        var isRecent =
+            line.Time == 0
+            || clock.GetUtcNow().ToUnixTimeMilliseconds() - (line.Time * 1_000) < TrafficSeries.Window.TotalMilliseconds;
         lock (_gate)
         {
-            if (!_series.TryGetValue(key, out var series) && (_series.Count < MaxSeries || !_series.TryGetValue(key = key with { Host = "", Instance = "" }, out series)))
+            if (
+                !_series.TryGetValue(key, out var series)
+                && (_series.Count < MaxSeries || !_series.TryGetValue(key = key with { Host = "", Instance = "" }, out series))
+            )
             {
                 _series[key] = series = new TrafficSeries(Now);
             }
@@ -57,12 +62,20 @@ internal sealed class TrafficStats(TimeProvider clock)
     {
         lock (_gate)
         {
-            return [.. from item in _series
-                       where item.Key.Host.Length > 0
-                       group item.Value by item.Key.Host into host
-                       let times = host.SelectMany(series => series.Times(Now)).ToList()
-                       where times.Count > 0
-                       select (host.Key, LatencyHistogram.Quantile(times, 0.5), LatencyHistogram.Quantile(times, 0.95), LatencyHistogram.Quantile(times, 0.99))];
+            return
+            [
+                .. from item in _series
+                where item.Key.Host.Length > 0
+                group item.Value by item.Key.Host into host
+                let times = host.SelectMany(series => series.Times(Now)).ToList()
+                where times.Count > 0
+                select (
+                    host.Key,
+                    LatencyHistogram.Quantile(times, 0.5),
+                    LatencyHistogram.Quantile(times, 0.95),
+                    LatencyHistogram.Quantile(times, 0.99)
+                ),
+            ];
         }
     }
 
@@ -72,6 +85,7 @@ internal sealed class TrafficStats(TimeProvider clock)
     /// <param name="Instance">The instance that responded, or empty.</param>
     internal readonly record struct Key(string Proxy, string Host, string Instance) : IComparable<Key>
     {
-        public int CompareTo(Key other) => string.CompareOrdinal($"{Host}\n{Instance}\n{Proxy}", $"{other.Host}\n{other.Instance}\n{other.Proxy}");
+        public int CompareTo(Key other) =>
+            string.CompareOrdinal($"{Host}\n{Instance}\n{Proxy}", $"{other.Host}\n{other.Instance}\n{other.Proxy}");
     }
 }

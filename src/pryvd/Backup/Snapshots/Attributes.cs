@@ -29,7 +29,11 @@ internal static class Attributes
 
         var (names, value) = (new byte[MaxAttributeBytes], new byte[MaxAttributeBytes]);
         var length = DiskCalls.ListAttributes(from, names, names.Length);
-        foreach (var name in Encoding.Latin1.GetString(names, 0, (int)Math.Max(0, length)).Split('\0', StringSplitOptions.RemoveEmptyEntries))
+        foreach (
+            var name in Encoding
+                .Latin1.GetString(names, 0, (int)Math.Max(0, length))
+                .Split('\0', StringSplitOptions.RemoveEmptyEntries)
+        )
         {
             byte[] key = [.. Encoding.Latin1.GetBytes(name), 0];
             if (DiskCalls.ReadAttribute(from, key, value, value.Length) is var size and >= 0)

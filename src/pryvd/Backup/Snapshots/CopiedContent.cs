@@ -51,7 +51,9 @@ internal sealed class CopiedContent
         {
             try
             {
-                Parallel.For(0, chunks, new ParallelOptions { CancellationToken = cancel }, chunk => UpdateChunk(from, to, stat.Length, chunk, hasHoles, cancel));
+                Parallel.For(0, chunks, new ParallelOptions { CancellationToken = cancel }, chunk =>
+                    UpdateChunk(from, to, stat.Length, chunk, hasHoles, cancel)
+                );
             }
             catch (AggregateException failures)
             {
@@ -83,7 +85,14 @@ internal sealed class CopiedContent
         }
     }
 
-    private void UpdateChunk(SafeFileHandle from, SafeFileHandle to, long length, int chunk, bool hasHoles, CancellationToken cancel)
+    private void UpdateChunk(
+        SafeFileHandle from,
+        SafeFileHandle to,
+        long length,
+        int chunk,
+        bool hasHoles,
+        CancellationToken cancel
+    )
     {
         var buffer = new byte[BlockBytes];
         for (var number = chunk * BlocksPerChunk; number < Math.Min(_blockHashes.Length, (chunk + 1) * BlocksPerChunk); number++)
@@ -108,7 +117,7 @@ internal sealed class CopiedContent
     private static int Read(SafeFileHandle from, Span<byte> buffer, long at)
     {
         var length = 0;
-        for (int read; length < buffer.Length && (read = RandomAccess.Read(from, buffer[length..], at + length)) > 0;)
+        for (int read; length < buffer.Length && (read = RandomAccess.Read(from, buffer[length..], at + length)) > 0; )
         {
             length += read;
         }

@@ -35,7 +35,9 @@ internal sealed class DiskFolder : IDisposable
 
     /// <exception cref="IOException">The directory cannot be opened.</exception>
     public static DiskFolder Open(string path) =>
-        Libc.Open(path, Libc.CloseOnExec) is { IsInvalid: false } handle ? new DiskFolder(handle) : throw new IOException($"{path} could not be opened: {Libc.LastError()}.");
+        Libc.Open(path, Libc.CloseOnExec) is { IsInvalid: false } handle
+            ? new DiskFolder(handle)
+            : throw new IOException($"{path} could not be opened: {Libc.LastError()}.");
 
     /// <summary>Opens a subdirectory. Returns null if it no longer exists.</summary>
     public DiskFolder? OpenFolder(string name)
@@ -48,7 +50,9 @@ internal sealed class DiskFolder : IDisposable
     public DiskEntry? Stat(string name)
     {
         var record = new byte[DiskEntry.RecordBytes];
-        return DiskCalls.Stat(_handle, NameOf(name), Libc.SymlinkNoFollow, DiskEntry.BasicStatsMask, record) == 0 ? DiskEntry.Read(record) : Missing(name, (DiskEntry?)null);
+        return DiskCalls.Stat(_handle, NameOf(name), Libc.SymlinkNoFollow, DiskEntry.BasicStatsMask, record) == 0
+            ? DiskEntry.Read(record)
+            : Missing(name, (DiskEntry?)null);
     }
 
     /// <summary>Returns the metadata of an open file or directory.</summary>
@@ -56,7 +60,9 @@ internal sealed class DiskFolder : IDisposable
     {
         const int emptyPath = 0x1000;
         var record = new byte[DiskEntry.RecordBytes];
-        return DiskCalls.Stat(open, [0], emptyPath, DiskEntry.BasicStatsMask, record) == 0 ? DiskEntry.Read(record) : throw new IOException($"Could not read the metadata of an open file: {Libc.LastError()}.");
+        return DiskCalls.Stat(open, [0], emptyPath, DiskEntry.BasicStatsMask, record) == 0
+            ? DiskEntry.Read(record)
+            : throw new IOException($"Could not read the metadata of an open file: {Libc.LastError()}.");
     }
 
     public IReadOnlyList<string> Names()
@@ -91,11 +97,15 @@ internal sealed class DiskFolder : IDisposable
 
     /// <param name="isNew">Whether to create the file.</param>
     public SafeFileHandle Write(string name, bool isNew) =>
-        DiskCalls.Open(_handle, NameOf(name), Libc.CloseOnExec | Libc.NoFollow | (isNew ? WriteNew : Libc.ReadWrite), OwnerOnly) is { IsInvalid: false } file ? file : throw Failure(name);
+        DiskCalls.Open(_handle, NameOf(name), Libc.CloseOnExec | Libc.NoFollow | (isNew ? WriteNew : Libc.ReadWrite), OwnerOnly)
+            is { IsInvalid: false } file
+            ? file
+            : throw Failure(name);
 
     /// <summary>Creates a hard link to the file in another directory.</summary>
     /// <returns>False if that is impossible, for example across file systems or without hard link support.</returns>
-    public bool TryLink(string name, DiskFolder to, string newName) => DiskCalls.Link(_handle, NameOf(name), to._handle, NameOf(newName), 0) == 0;
+    public bool TryLink(string name, DiskFolder to, string newName) =>
+        DiskCalls.Link(_handle, NameOf(name), to._handle, NameOf(newName), 0) == 0;
 
     public void MakeFolder(string name) => Require(DiskCalls.MakeFolder(_handle, NameOf(name), OwnerOnlyFolder), name);
 
@@ -115,7 +125,8 @@ internal sealed class DiskFolder : IDisposable
         Require(DiskCalls.ChangeOwner(_handle, NameOf(name), stat.User, stat.Group, Libc.SymlinkNoFollow), name);
     }
 
-    public void Remove(string name, bool isFolder) => Require(DiskCalls.Remove(_handle, NameOf(name), isFolder ? RemoveFolder : 0), name);
+    public void Remove(string name, bool isFolder) =>
+        Require(DiskCalls.Remove(_handle, NameOf(name), isFolder ? RemoveFolder : 0), name);
 
     public void Dispose() => _handle.Dispose();
 
@@ -132,5 +143,6 @@ internal sealed class DiskFolder : IDisposable
     private static T? Missing<T>(string name, T? none) =>
         Marshal.GetLastPInvokeError() is Libc.NoSuchFile or Libc.NotFolder or TooManyLinks ? none : throw Failure(name);
 
-    private static IOException Failure(string name) => new($"{Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name))} could not be copied: {Libc.LastError()}.");
+    private static IOException Failure(string name) =>
+        new($"{Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name))} could not be copied: {Libc.LastError()}.");
 }

@@ -17,8 +17,11 @@ internal sealed record LastBackupRecord(string Copy, DateTimeOffset Ended, IRead
     {
         var content = RegularFile.Read(file, MaxBytes).AsSpan();
         var headerLength = content.IndexOf((byte)'\n');
-        if (headerLength < 0 || Encoding.ASCII.GetString(content[..headerLength]).Split(' ') is not [var copy, var ended]
-            || !long.TryParse(ended, NumberStyles.None, CultureInfo.InvariantCulture, out var endedMs))
+        if (
+            headerLength < 0
+            || Encoding.ASCII.GetString(content[..headerLength]).Split(' ') is not [var copy, var ended]
+            || !long.TryParse(ended, NumberStyles.None, CultureInfo.InvariantCulture, out var endedMs)
+        )
         {
             return null;
         }
@@ -30,7 +33,9 @@ internal sealed record LastBackupRecord(string Copy, DateTimeOffset Ended, IRead
     public void Write(string file)
     {
         DurableFile.CreateFolder(Path.GetDirectoryName(file)!);
-        var header = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Copy} {Ended.ToUnixTimeMilliseconds()}\n"));
+        var header = Encoding.ASCII.GetBytes(
+            string.Create(CultureInfo.InvariantCulture, $"{Copy} {Ended.ToUnixTimeMilliseconds()}\n")
+        );
         byte[] content = [.. header, .. MemoryMarshal.AsBytes(Files.ToArray().AsSpan())];
         DurableFile.Write(file, content, UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }

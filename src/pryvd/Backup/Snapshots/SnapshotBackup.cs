@@ -10,7 +10,12 @@ namespace Pryvd.Backup.Snapshots;
 /// <param name="writer">Writes to the repository.</param>
 /// <param name="home">The instance's data folder.</param>
 /// <param name="freeze">Runs an action while writes are blocked. Returns why the freeze ended early, or null.</param>
-internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, string home, Func<Func<CancellationToken, Task>, CancellationToken, Task<string?>> freeze)
+internal sealed class SnapshotBackup(
+    BackupWriter writer,
+    BackupTaskSpec task,
+    string home,
+    Func<Func<CancellationToken, Task>, CancellationToken, Task<string?>> freeze
+)
 {
     private const int MaxAttempts = 3;
     private const int MaxLivePasses = 5;
@@ -55,7 +60,10 @@ internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, s
             Directory.CreateDirectory(task.Beside, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             Directory.CreateDirectory(copy);
             var before = LastBackupRecord.Read(task.Before);
-            var tree = new TreeCopy(home, copy, DateTimeOffset.UtcNow, before?.Ended) { SavedIdentities = before?.Files ?? new HashSet<ulong>() };
+            var tree = new TreeCopy(home, copy, DateTimeOffset.UtcNow, before?.Ended)
+            {
+                SavedIdentities = before?.Files ?? new HashSet<ulong>(),
+            };
             if (await TakeAsync(tree, cancel) is { } why)
             {
                 return (null, why);
@@ -94,7 +102,11 @@ internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, s
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)
         {
             var started = 0L;
-            for (var round = 1; round == 1 || (round <= MaxLivePasses && Stopwatch.GetElapsedTime(started) > TargetPassDuration); round++)
+            for (
+                var round = 1;
+                round == 1 || (round <= MaxLivePasses && Stopwatch.GetElapsedTime(started) > TargetPassDuration);
+                round++
+            )
             {
                 started = Stopwatch.GetTimestamp();
                 tree.Update(isFrozen: false, cancel);

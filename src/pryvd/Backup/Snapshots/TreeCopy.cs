@@ -143,7 +143,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// A new ctime with a different link count is not a modification: the source was only deleted, and the copy keeps the
     /// content.
     /// </summary>
-    private static bool IsModified(DiskEntry? now, DiskEntry stat) => now is null || now.Written != stat.Written || (now.Changed != stat.Changed && now.Links == stat.Links);
+    private static bool IsModified(DiskEntry? now, DiskEntry stat) =>
+        now is null || now.Written != stat.Written || (now.Changed != stat.Changed && now.Links == stat.Links);
 
     /// <summary>One file or folder in the copy.</summary>
     private sealed class CopyEntry
@@ -178,10 +179,15 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 cancel.ThrowIfCancellationRequested();
                 if (++tree._entries > tree._maxEntries)
                 {
-                    throw new IOException($"it has more than {tree._maxEntries} files, and this machine has too little memory for a copy of so many");
+                    throw new IOException(
+                        $"it has more than {tree._maxEntries} files, and this machine has too little memory for a copy of so many"
+                    );
                 }
 
-                if (from.Stat(name) is not { } stat || !(stat.IsFolder ? SyncSubfolder(from, to, known, name, path) : SyncFile(from, to, known, name, stat, path)))
+                if (
+                    from.Stat(name) is not { } stat
+                    || !(stat.IsFolder ? SyncSubfolder(from, to, known, name, path) : SyncFile(from, to, known, name, stat, path))
+                )
                 {
                     Remove(to, known, name);
                 }
@@ -216,12 +222,19 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         {
             var previous = known.Children.GetValueOrDefault(name);
             var inode = (stat.Device, stat.Inode);
-            if (stat.Links > 1 && tree._byInode.TryGetValue(inode, out var first) && (previous == first.Known || TryLinkToCopy(first, to, known, name)))
+            if (
+                stat.Links > 1
+                && tree._byInode.TryGetValue(inode, out var first)
+                && (previous == first.Known || TryLinkToCopy(first, to, known, name))
+            )
             {
                 return true;
             }
 
-            if (!IsSame(previous, stat) && !(IsCopied(previous, stat) ? Update(from, to, name, previous!) : Create(from, to, known, name, stat, path)))
+            if (
+                !IsSame(previous, stat)
+                && !(IsCopied(previous, stat) ? Update(from, to, name, previous!) : Create(from, to, known, name, stat, path))
+            )
             {
                 return false;
             }
@@ -231,9 +244,13 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         }
 
         private bool IsSame(CopyEntry? previous, DiskEntry stat) =>
-            previous is { IsFolder: false } && previous.Stat.IsSameInode(stat) && previous.Stat.Changed == stat.Changed && (previous.Content is null || stat.Changed < tree._flushed);
+            previous is { IsFolder: false }
+            && previous.Stat.IsSameInode(stat)
+            && previous.Stat.Changed == stat.Changed
+            && (previous.Content is null || stat.Changed < tree._flushed);
 
-        private static bool IsCopied(CopyEntry? previous, DiskEntry stat) => previous is { Content: not null } && previous.Stat.IsSameInode(stat);
+        private static bool IsCopied(CopyEntry? previous, DiskEntry stat) =>
+            previous is { Content: not null } && previous.Stat.IsSameInode(stat);
 
         /// <summary>Creates a hard link to a file that is already in the copy.</summary>
         private bool TryLinkToCopy((string Path, CopyEntry Known) first, DiskFolder to, CopyEntry known, string name)
@@ -272,7 +289,12 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
             if (stat.IsFile)
             {
-                known.Children[name] = new CopyEntry { Stat = stat, Content = new CopiedContent(), CopyInode = Create(to, name, path) };
+                known.Children[name] = new CopyEntry
+                {
+                    Stat = stat,
+                    Content = new CopiedContent(),
+                    CopyInode = Create(to, name, path),
+                };
                 return Update(from, to, name, known.Children[name]);
             }
 
@@ -320,7 +342,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             tree._freeBytes -= bytes;
             if (tree._freeBytes < 0)
             {
-                throw new IOException($"there is not enough space on its disk to copy the recently written files; {Quantities.FormatApproximateSize(-tree._freeBytes)} more are needed");
+                throw new IOException(
+                    $"there is not enough space on its disk to copy the recently written files; {Quantities.FormatApproximateSize(-tree._freeBytes)} more are needed"
+                );
             }
         }
 

@@ -33,41 +33,62 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         var reply = await Apply(plan, ifVersion);
         if (yes)
         {
-            Show(ComponentFormatter.Lines(reply.Components).Concat(files.Secrets.Lines).Concat(ComponentFormatter.Steps(plan)).Concat(ComponentFormatter.Notes(plan)));
+            Show(
+                ComponentFormatter
+                    .Lines(reply.Components)
+                    .Concat(files.Secrets.Lines)
+                    .Concat(ComponentFormatter.Steps(plan))
+                    .Concat(ComponentFormatter.Notes(plan))
+            );
         }
 
         var wait = new HealthyWait(call)
         {
             MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
-            New = reply.Components.Where(diff => diff.Change == "new").Select(diff => diff.Name).ToHashSet(StringComparer.Ordinal),
+            New = reply
+                .Components.Where(diff => diff.Change == "new")
+                .Select(diff => diff.Name)
+                .ToHashSet(StringComparer.Ordinal),
         };
-        var found = isDetached ? [] : await wait.Run(reply.Components.Zip(reply.Versions).ToDictionary(item => item.First.Name, item => item.Second));
+        var found = isDetached
+            ? []
+            : await wait.Run(reply.Components.Zip(reply.Versions).ToDictionary(item => item.First.Name, item => item.Second));
         var isRunning = found.Any(component => !component.Stopped);
         var isHealthy = wait.AwaitingOperator.Count == 0 && isRunning;
         Show(isHealthy ? await files.Secrets.DeleteUnusedAsync(call) : []);
         call.Output.Print(ToJson(reply, isHealthy), Summary(reply, isDetached, isRunning, wait.AwaitingOperator));
-        foreach (var component in call.Output.IsJson ? [] : found.Where(component => component.Instances.Any(instance => instance.NextRunMs > 0)))
+        foreach (
+            var component in call.Output.IsJson
+                ? []
+                : found.Where(component => component.Instances.Any(instance => instance.NextRunMs > 0))
+        )
         {
-            Report.Note(call.Terminal, $"{component.Name} runs next at {call.Output.Time(component.Instances.Where(instance => instance.NextRunMs > 0).Min(instance => instance.NextRunMs))}; 'pryvd component trigger {component.Name}' runs it now.");
+            Report.Note(
+                call.Terminal,
+                $"{component.Name} runs next at {call.Output.Time(component.Instances.Where(instance => instance.NextRunMs > 0).Min(instance => instance.NextRunMs))}; 'pryvd component trigger {component.Name}' runs it now."
+            );
         }
     }
 
-    public static JsonObject ToJson(ApplyComponentsReply reply, bool isHealthy) => new()
-    {
-        ["index"] = reply.Index,
-        ["components"] = JsonText.Array(reply.Components.Zip(reply.Versions), item =>
+    public static JsonObject ToJson(ApplyComponentsReply reply, bool isHealthy) =>
+        new()
         {
-            var json = ComponentJson.Diff(item.First);
-            json["version"] = item.Second;
-            return json;
-        }),
-        ["healthy"] = isHealthy,
-    };
+            ["index"] = reply.Index,
+            ["components"] = JsonText.Array(reply.Components.Zip(reply.Versions), item =>
+            {
+                var json = ComponentJson.Diff(item.First);
+                json["version"] = item.Second;
+                return json;
+            }),
+            ["healthy"] = isHealthy,
+        };
 
     private async Task<PlanComponentsReply> Plan()
     {
         var request = new PlanComponentsRequest { Files = { files.Files }, Former = previous };
-        return files.Secrets.RemoveResolvedWaits(await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options)));
+        return files.Secrets.RemoveResolvedWaits(
+            await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options))
+        );
     }
 
     private async Task Confirm(PlanComponentsReply plan)
@@ -83,23 +104,40 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// Sends the versions on which the plan was based, so that the request fails after a concurrent change instead of doing
     /// something that was not shown.
     /// </summary>
-    private Task<ApplyComponentsReply> Apply(PlanComponentsReply plan, long? ifVersion) => call.Write((id, options) =>
-    {
-        var request = new ApplyComponentsRequest { RequestId = id, Files = { files.Files }, Former = previous, SeenVersions = { plan.Versions } };
-        if (ifVersion is { } version)
-        {
-            request.IfVersion = version;
-        }
+    private Task<ApplyComponentsReply> Apply(PlanComponentsReply plan, long? ifVersion) =>
+        call.Write(
+            (id, options) =>
+            {
+                var request = new ApplyComponentsRequest
+                {
+                    RequestId = id,
+                    Files = { files.Files },
+                    Former = previous,
+                    SeenVersions = { plan.Versions },
+                };
+                if (ifVersion is { } version)
+                {
+                    request.IfVersion = version;
+                }
 
-        return call.Daemon.Components.ApplyComponentsAsync(request, options);
-    });
+                return call.Daemon.Components.ApplyComponentsAsync(request, options);
+            }
+        );
 
     /// <summary>
     /// Returns whether checks, files or a part's process count changed. After such a change, instances still appear healthy until
     /// their nodes report pending checks or a failure.
     /// </summary>
-    private static bool IsReportedLater(ComponentDiff diff) => diff.Change == "changed" && diff.Fields.Any(field => $".{field.Path}" is var path
-        && (path.Contains(".checks", StringComparison.Ordinal) || path.Contains(".files", StringComparison.Ordinal) || (path.StartsWith(".parts", StringComparison.Ordinal) && path.EndsWith(".count", StringComparison.Ordinal))));
+    private static bool IsReportedLater(ComponentDiff diff) =>
+        diff.Change == "changed"
+        && diff.Fields.Any(field =>
+            $".{field.Path}" is var path
+            && (
+                path.Contains(".checks", StringComparison.Ordinal)
+                || path.Contains(".files", StringComparison.Ordinal)
+                || (path.StartsWith(".parts", StringComparison.Ordinal) && path.EndsWith(".count", StringComparison.Ordinal))
+            )
+        );
 
     private void Show(IEnumerable<string> lines)
     {
@@ -109,10 +147,16 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         }
     }
 
-    private static string Summary(ApplyComponentsReply reply, bool isDetached, bool isRunning, SortedDictionary<string, string> paused)
+    private static string Summary(
+        ApplyComponentsReply reply,
+        bool isDetached,
+        bool isRunning,
+        SortedDictionary<string, string> paused
+    )
     {
         var changed = reply.Components.Count(diff => diff.Change != "unchanged");
-        var what = $"{reply.Components.Count} {(reply.Components.Count == 1 ? "component" : "components")} applied, {changed} changed";
+        var what =
+            $"{reply.Components.Count} {(reply.Components.Count == 1 ? "component" : "components")} applied, {changed} changed";
         if (isDetached)
         {
             return $"{what}. See 'pryvd component list'.";

@@ -17,7 +17,9 @@ internal sealed class ArtifactUpload(Call call)
     {
         foreach (var (sha256, path) in uploads)
         {
-            var found = await call.Read(options => call.Daemon.Artifacts.FindArtifactAsync(new FindArtifactRequest { Sha256 = sha256 }, options));
+            var found = await call.Read(options =>
+                call.Daemon.Artifacts.FindArtifactAsync(new FindArtifactRequest { Sha256 = sha256 }, options)
+            );
             if (!found.Found)
             {
                 await Upload(sha256, path);
@@ -36,7 +38,11 @@ internal sealed class ArtifactUpload(Call call)
             await Send(stream.RequestStream, content, sha256, idle);
             await stream;
         }
-        catch (Exception e) when (idle.IsCancellationRequested && !call.Stop.IsCancellationRequested && e is RpcException or OperationCanceledException)
+        catch (Exception e)
+            when (idle.IsCancellationRequested
+                && !call.Stop.IsCancellationRequested
+                && e is RpcException or OperationCanceledException
+            )
         {
             throw CliException.Failed($"The upload of {path} stalled; nothing was changed.", "allow more time with --timeout");
         }
@@ -44,11 +50,16 @@ internal sealed class ArtifactUpload(Call call)
         Print($"{Path.GetFileName(path)}: {content.Length} bytes uploaded to this node.");
     }
 
-    private async Task Send(IClientStreamWriter<PutArtifactRequest> chunks, FileStream content, string sha256, CancellationTokenSource idle)
+    private async Task Send(
+        IClientStreamWriter<PutArtifactRequest> chunks,
+        FileStream content,
+        string sha256,
+        CancellationTokenSource idle
+    )
     {
         var buffer = new byte[ChunkBytes];
         await chunks.WriteAsync(new PutArtifactRequest { Sha256 = sha256, Size = content.Length }, idle.Token);
-        for (var sent = 0L; await content.ReadAsync(buffer, idle.Token) is > 0 and var count;)
+        for (var sent = 0L; await content.ReadAsync(buffer, idle.Token) is > 0 and var count; )
         {
             await chunks.WriteAsync(new PutArtifactRequest { Data = ByteString.CopyFrom(buffer, 0, count) }, idle.Token);
             idle.CancelAfter(call.Timeout ?? _idleTimeout);
@@ -63,7 +74,9 @@ internal sealed class ArtifactUpload(Call call)
     {
         if (call.Terminal.Colours && !call.Output.IsJson)
         {
-            call.Terminal.Error.Write($"\r\u001b[K{Visible.Sanitize(Path.GetFileName(path))} {sent * 100 / Math.Max(1, total)} %{(sent == total ? "\r\u001b[K" : "")}");
+            call.Terminal.Error.Write(
+                $"\r\u001b[K{Visible.Sanitize(Path.GetFileName(path))} {sent * 100 / Math.Max(1, total)} %{(sent == total ? "\r\u001b[K" : "")}"
+            );
         }
     }
 

@@ -11,21 +11,41 @@ internal sealed class BackupChoice
     /// <summary>A backup dated further in the future was created with a wrong clock, and ranks after all others.</summary>
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
 
-    public Option<string> From { get; } = new("--from") { Description = "The backup with this id [default: the newest]", HelpName = "BACKUP" };
+    public Option<string> From { get; } =
+        new("--from") { Description = "The backup with this id [default: the newest]", HelpName = "BACKUP" };
 
-    public Option<string> At { get; } = new("--at") { Description = "The newest backup up to this time, such as '2026-05-01 12:00'", HelpName = "TIME" };
+    public Option<string> At { get; } =
+        new("--at") { Description = "The newest backup up to this time, such as '2026-05-01 12:00'", HelpName = "TIME" };
 
     /// <summary>Returns the candidates for <see cref="Choose"/>. A backup given by id may belong to another cluster.</summary>
-    public async Task<IReadOnlyList<StoredBackup>> CandidatesAsync(Call call, BackupLocationOptions location, IReadOnlyList<StoredBackup> copies) => call.Value(From) is null ? await location.OwnAsync(call, copies) : copies;
+    public async Task<IReadOnlyList<StoredBackup>> CandidatesAsync(
+        Call call,
+        BackupLocationOptions location,
+        IReadOnlyList<StoredBackup> copies
+    ) => call.Value(From) is null ? await location.OwnAsync(call, copies) : copies;
 
     /// <exception cref="CliException">No backup matches, or backups of several clusters match.</exception>
     public StoredBackup Choose(Call call, IReadOnlyList<StoredBackup> copies, string subject)
     {
         var (id, until) = (call.Value(From), Until(call));
-        var matches = copies.Where(copy => copy.Subject == subject && (id is null ? !copy.IsIncomplete : copy.Id.StartsWith(id, StringComparison.Ordinal)) && (until is null || copy.Time <= until)).ToList();
+        var matches = copies
+            .Where(copy =>
+                copy.Subject == subject
+                && (id is null ? !copy.IsIncomplete : copy.Id.StartsWith(id, StringComparison.Ordinal))
+                && (until is null || copy.Time <= until)
+            )
+            .ToList();
         return matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal).Count() > 1
-            ? throw CliException.Usage($"Several clusters have backups of {subject} there: {string.Join(", ", matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal))}.", $"'pryvd backup list {subject}' shows them; take one by its id with --from")
-            : matches.OrderBy(copy => copy.Time > call.Terminal.Clock.GetUtcNow() + MaxClockSkew).FirstOrDefault() ?? throw new CliException(ExitCode.NotFound, $"There is no such backup of {subject}.", $"'pryvd backup list {subject}' shows the existing backups; use --from to select an incomplete one");
+            ? throw CliException.Usage(
+                $"Several clusters have backups of {subject} there: {string.Join(", ", matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal))}.",
+                $"'pryvd backup list {subject}' shows them; take one by its id with --from"
+            )
+            : matches.OrderBy(copy => copy.Time > call.Terminal.Clock.GetUtcNow() + MaxClockSkew).FirstOrDefault()
+                ?? throw new CliException(
+                    ExitCode.NotFound,
+                    $"There is no such backup of {subject}.",
+                    $"'pryvd backup list {subject}' shows the existing backups; use --from to select an incomplete one"
+                );
     }
 
     private DateTimeOffset? Until(Call call) => call.Value(At) is { } text ? ParseTime(call, text) : null;
@@ -45,6 +65,8 @@ internal sealed class BackupChoice
         }
 
         // A time without a zone is in the terminal's time zone.
-        return time.Kind == DateTimeKind.Utc ? new DateTimeOffset(time) : new DateTimeOffset(time, call.Terminal.Zone.GetUtcOffset(time));
+        return time.Kind == DateTimeKind.Utc
+            ? new DateTimeOffset(time)
+            : new DateTimeOffset(time, call.Terminal.Zone.GetUtcOffset(time));
     }
 }

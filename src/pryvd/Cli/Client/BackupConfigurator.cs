@@ -53,7 +53,8 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
         {
             throw CliException.Failed(
                 $"Backups cannot go to {folder}, because no folder can be created in {existing}: {failure.Message.TrimEnd('.')}. Nothing was changed.",
-                "check the name, and that its disk is mounted and writable for you");
+                "check the name, and that its disk is mounted and writable for you"
+            );
         }
     }
 
@@ -66,13 +67,24 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
         catch (ResticException failure)
         {
             await RollBackAsync(settings);
-            throw CliException.Failed(failure.Message, $"if a repository was created there despite the error, its key is {repository.Environment[Repository.KeyVariable]}");
+            throw CliException.Failed(
+                failure.Message,
+                $"if a repository was created there despite the error, its key is {repository.Environment[Repository.KeyVariable]}"
+            );
         }
     }
 
     private async Task RollBackAsync(IReadOnlyList<VarAssignment> settings)
     {
-        var previous = settings.Where(item => currentSettings.ContainsKey(item.Key)).Select(item => new VarAssignment { Key = item.Key, Json = JsonValue.Create(currentSettings[item.Key]).ToJsonString(), Secret = item.Secret }).ToList();
+        var previous = settings
+            .Where(item => currentSettings.ContainsKey(item.Key))
+            .Select(item => new VarAssignment
+            {
+                Key = item.Key,
+                Json = JsonValue.Create(currentSettings[item.Key]).ToJsonString(),
+                Secret = item.Secret,
+            })
+            .ToList();
         if (previous.Count > 0)
         {
             await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { previous } });
@@ -80,7 +92,18 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
 
         foreach (var item in settings.Where(item => !currentSettings.ContainsKey(item.Key)))
         {
-            await call.Write((id, options) => call.Daemon.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = ScopeText.Default, Key = item.Key, RequestId = id }, options));
+            await call.Write(
+                (id, options) =>
+                    call.Daemon.Vars.DeleteVarAsync(
+                        new DeleteVarRequest
+                        {
+                            Scope = ScopeText.Default,
+                            Key = item.Key,
+                            RequestId = id,
+                        },
+                        options
+                    )
+            );
         }
     }
 }

@@ -15,23 +15,40 @@ internal sealed class BackupLocationOptions
 {
     private const string LocationVariable = "PRYVD_BACKUP_PLACE";
 
-    private static readonly string[] KeyVariables = [Repository.KeyVariable, Repository.KeyVariable + "_FILE", Repository.KeyVariable + "_COMMAND"];
+    private static readonly string[] KeyVariables =
+    [
+        Repository.KeyVariable,
+        Repository.KeyVariable + "_FILE",
+        Repository.KeyVariable + "_COMMAND",
+    ];
 
-    public Option<string> Location { get; } = new("--place")
-    {
-        Description = $"Where the backups are, when there is no cluster to ask ({LocationVariable})", HelpName = "PLACE",
-    };
+    public Option<string> Location { get; } =
+        new("--place")
+        {
+            Description = $"Where the backups are, when there is no cluster to ask ({LocationVariable})",
+            HelpName = "PLACE",
+        };
 
-    public Option<string> KeyFile { get; } = new("--key-file") { Description = "With --place: a file with the key that 'backup setup' printed (RESTIC_PASSWORD); - for standard input", HelpName = "FILE" };
+    public Option<string> KeyFile { get; } =
+        new("--key-file")
+        {
+            Description = "With --place: a file with the key that 'backup setup' printed (RESTIC_PASSWORD); - for standard input",
+            HelpName = "FILE",
+        };
 
     /// <summary>
     /// Returns the location from the command line or the environment, or null if the cluster's setting applies.
     /// </summary>
-    public string? ExplicitLocation(Call call) => call.Value(Location) ?? (call.Terminal.Environment(LocationVariable) is { Length: > 0 } named ? named : null);
+    public string? ExplicitLocation(Call call) =>
+        call.Value(Location) ?? (call.Terminal.Environment(LocationVariable) is { Length: > 0 } named ? named : null);
 
     /// <summary>Returns the name under which the cluster's backups are stored, or null if no cluster is contacted.</summary>
     public async Task<string?> ClusterAsync(Call call) =>
-        ExplicitLocation(call) is null && await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options)) is { ClusterId.Length: > 0 } status ? BackupLocations.NameOf(status.Cluster, status.ClusterId) : null;
+        ExplicitLocation(call) is null
+        && await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options))
+            is { ClusterId.Length: > 0 } status
+            ? BackupLocations.NameOf(status.Cluster, status.ClusterId)
+            : null;
 
     /// <summary>
     /// Hides other clusters' backups of subjects that this cluster has also backed up, because clusters that share a repository
@@ -45,7 +62,8 @@ internal sealed class BackupLocationOptions
     }
 
     /// <summary>Opens the repository's catalog with the command's timeout.</summary>
-    public static BackupCatalog CatalogOf(Call call, Repository repository) => call.Timeout is { } timeout ? new BackupCatalog(repository) { OpenTimeout = timeout } : new BackupCatalog(repository);
+    public static BackupCatalog CatalogOf(Call call, Repository repository) =>
+        call.Timeout is { } timeout ? new BackupCatalog(repository) { OpenTimeout = timeout } : new BackupCatalog(repository);
 
     public async Task<Repository> OpenAsync(Call call)
     {
@@ -58,38 +76,93 @@ internal sealed class BackupLocationOptions
             }
 
             return environment.Count > 0 || Array.Exists(KeyVariables, name => call.Terminal.Environment(name) is { Length: > 0 })
-                ? BackupLocations.Open(named, environment, rate: 0) with { InheritsEnvironment = true }
-                : throw CliException.Usage("The key is required to open the backups.", "pass a file that contains it with --key-file");
+                ? BackupLocations.Open(named, environment, rate: 0) with
+                {
+                    InheritsEnvironment = true,
+                }
+                : throw CliException.Usage(
+                    "The key is required to open the backups.",
+                    "pass a file that contains it with --key-file"
+                );
         }
 
         var settings = await ReadSettings(call, reveal: true);
         return settings.GetValueOrDefault(BackupSettings.ToKey) is { } location
-            ? await OpenAsync(call, location, Environment(settings), ". If this machine has that folder at another path, pass the path with --place, and a file with the key with --key-file")
-            : throw CliException.Failed("The cluster has no backup location yet.", "set one with 'pryvd backup setup'; for the backups of another cluster add --place");
+            ? await OpenAsync(
+                call,
+                location,
+                Environment(settings),
+                ". If this machine has that folder at another path, pass the path with --place, and a file with the key with --key-file"
+            )
+            : throw CliException.Failed(
+                "The cluster has no backup location yet.",
+                "set one with 'pryvd backup setup'; for the backups of another cluster add --place"
+            );
     }
 
     /// <summary>Opens a backup location of the cluster, which may be a folder on another node.</summary>
     /// <param name="hint">Additional advice for the case that this machine does not have the folder.</param>
     /// <exception cref="CliException">The location is a folder that this machine cannot reach.</exception>
-    public static async Task<Repository> OpenAsync(Call call, string location, IReadOnlyDictionary<string, string> environment, string hint = "")
+    public static async Task<Repository> OpenAsync(
+        Call call,
+        string location,
+        IReadOnlyDictionary<string, string> environment,
+        string hint = ""
+    )
     {
-        var self = BackupLocations.NodeOf(location) is null ? null : (await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options))).Node;
-        if (call.Daemon.Host is { } host && ((location.StartsWith('/') && SharedFolder.FingerprintOf(location) is null) || BackupLocations.FolderOn(location, self) is not null))
+        var self = BackupLocations.NodeOf(location) is null
+            ? null
+            : (await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options))).Node;
+        if (
+            call.Daemon.Host is { } host
+            && (
+                (location.StartsWith('/') && SharedFolder.FingerprintOf(location) is null)
+                || BackupLocations.FolderOn(location, self) is not null
+            )
+        )
         {
-            throw CliException.Usage($"The backups are in a folder of the nodes, {location}, and this command runs on another machine.", $"run the command on a node, such as {host}{hint}");
+            throw CliException.Usage(
+                $"The backups are in a folder of the nodes, {location}, and this command runs on another machine.",
+                $"run the command on a node, such as {host}{hint}"
+            );
         }
 
-        return BackupLocations.Open(location, environment, rate: 0, self, $"{string.Join(' ', GuardLauncher.OwnCommand)} stream --socket {call.Daemon.Socket}");
+        return BackupLocations.Open(
+            location,
+            environment,
+            rate: 0,
+            self,
+            $"{string.Join(' ', GuardLauncher.OwnCommand)} stream --socket {call.Daemon.Socket}"
+        );
     }
 
     /// <summary>Returns the cluster's backup settings by key, without JSON quotes.</summary>
     public static async Task<IReadOnlyDictionary<string, string>> ReadSettings(Call call, bool reveal)
     {
-        var reply = await Pages.All(call, new ListVarsRequest { Scope = ScopeText.Default, Prefix = BackupSettings.Prefix, Reveal = reveal });
+        var reply = await Pages.All(
+            call,
+            new ListVarsRequest
+            {
+                Scope = ScopeText.Default,
+                Prefix = BackupSettings.Prefix,
+                Reveal = reveal,
+            }
+        );
         return reply.Vars.ToDictionary(item => item.Key, item => ExtraVar.Unquote(item.Json), StringComparer.Ordinal);
     }
 
-    private static Dictionary<string, string> Environment(IReadOnlyDictionary<string, string> settings) => settings
-        .Where(item => item.Key == BackupSettings.PasswordKey || item.Key.StartsWith(BackupSettings.EnvironmentPrefix, StringComparison.Ordinal))
-        .ToDictionary(item => item.Key == BackupSettings.PasswordKey ? Repository.KeyVariable : item.Key[BackupSettings.EnvironmentPrefix.Length..], item => item.Value, StringComparer.Ordinal);
+    private static Dictionary<string, string> Environment(IReadOnlyDictionary<string, string> settings) =>
+        settings
+            .Where(item =>
+                item.Key == BackupSettings.PasswordKey
+                || item.Key.StartsWith(BackupSettings.EnvironmentPrefix, StringComparison.Ordinal)
+            )
+            .ToDictionary(
+                item =>
+                    item.Key == BackupSettings.PasswordKey
+                        ? Repository.KeyVariable
+                        : item.Key[BackupSettings.EnvironmentPrefix.Length..],
+                item => item.Value,
+                StringComparer.Ordinal
+            );
 }

@@ -23,24 +23,40 @@ internal sealed class BackupUser
         }
 
         var name = UserName.Parse(text, out var error) ?? throw CliException.Usage($"{error}.");
-        return [.. copies.Where(copy => BackupJob.UserOf(copy.Subject) is var (component, key) && key == name.Key && (call.Value(Component) ?? component) == component)];
+        return
+        [
+            .. copies.Where(copy =>
+                BackupJob.UserOf(copy.Subject) is var (component, key)
+                && key == name.Key
+                && (call.Value(Component) ?? component) == component
+            ),
+        ];
     }
 
     /// <summary>Returns the subject of the backup to use: the given user, or <paramref name="other"/>.</summary>
     /// <param name="other">The subject given as an argument, or null.</param>
     /// <exception cref="CliException">Neither or both were given, or several components have backups of the user.</exception>
-    public string SubjectOr(Call call, string? other, IReadOnlyList<StoredBackup> copies) => (call.Value(Name), other) switch
-    {
-        (null, null) => throw CliException.Usage("Specify an instance, or a user with --user."),
-        (null, { } named) => named,
-        (_, null) => SubjectOf(call, copies),
-        _ => throw CliException.Usage("Name an instance or a user, not both at once."),
-    };
+    public string SubjectOr(Call call, string? other, IReadOnlyList<StoredBackup> copies) =>
+        (call.Value(Name), other) switch
+        {
+            (null, null) => throw CliException.Usage("Specify an instance, or a user with --user."),
+            (null, { } named) => named,
+            (_, null) => SubjectOf(call, copies),
+            _ => throw CliException.Usage("Name an instance or a user, not both at once."),
+        };
 
-    private string SubjectOf(Call call, IReadOnlyList<StoredBackup> copies) => Filter(call, copies).Select(copy => copy.Subject).Distinct(StringComparer.Ordinal).ToList() switch
-    {
-        [var only] => only,
-        [] => throw new CliException(ExitCode.NotFound, $"There is no backup of the user {call.Value(Name)}.", "'pryvd backup list' shows all backups, including those of whole instances"),
-        var several => throw CliException.Usage($"There are backups of {string.Join(" and ", several)}.", "choose the component with --component"),
-    };
+    private string SubjectOf(Call call, IReadOnlyList<StoredBackup> copies) =>
+        Filter(call, copies).Select(copy => copy.Subject).Distinct(StringComparer.Ordinal).ToList() switch
+        {
+            [var only] => only,
+            [] => throw new CliException(
+                ExitCode.NotFound,
+                $"There is no backup of the user {call.Value(Name)}.",
+                "'pryvd backup list' shows all backups, including those of whole instances"
+            ),
+            var several => throw CliException.Usage(
+                $"There are backups of {string.Join(" and ", several)}.",
+                "choose the component with --component"
+            ),
+        };
 }

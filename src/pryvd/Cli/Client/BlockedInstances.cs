@@ -23,7 +23,8 @@ internal sealed class BlockedInstances(Call call)
     private Deadline _next = Deadline.In(InitialDelay);
 
     /// <summary>Returns why the instance was blocked in two consecutive polls, or null if it does not need an operator.</summary>
-    public string? Why(Instance instance) => _reasons.TryGetValue(KeyOf(instance), out var known) && known.Looks > 1 ? known.Why : null;
+    public string? Why(Instance instance) =>
+        _reasons.TryGetValue(KeyOf(instance), out var known) && known.Looks > 1 ? known.Why : null;
 
     /// <param name="beforePrint">Called before anything is printed.</param>
     public async Task Poll(IEnumerable<Component> components, Action beforePrint)
@@ -33,8 +34,13 @@ internal sealed class BlockedInstances(Call call)
             return;
         }
 
-        var waiting = components.SelectMany(component => component.Instances.Where(instance => instance.Missing != "" && WaitsForLeader(instance, component)))
-            .GroupBy(KeyOf, StringComparer.Ordinal).Take(MaxQueries).ToDictionary(same => same.Key, same => same.First(), StringComparer.Ordinal);
+        var waiting = components
+            .SelectMany(component =>
+                component.Instances.Where(instance => instance.Missing != "" && WaitsForLeader(instance, component))
+            )
+            .GroupBy(KeyOf, StringComparer.Ordinal)
+            .Take(MaxQueries)
+            .ToDictionary(same => same.Key, same => same.First(), StringComparer.Ordinal);
         _reasons.Keys.Except(waiting.Keys).ToList().ForEach(key => _reasons.Remove(key));
         foreach (var (key, instance) in waiting)
         {
@@ -50,7 +56,8 @@ internal sealed class BlockedInstances(Call call)
     }
 
     /// <summary>Returns whether the instance has no current assignment that a node could carry out.</summary>
-    private static bool WaitsForLeader(Instance instance, Component component) => instance.Node == "" || instance.State == ComponentFormatter.Unknown || instance.SpecVersion < component.Version;
+    private static bool WaitsForLeader(Instance instance, Component component) =>
+        instance.Node == "" || instance.State == ComponentFormatter.Unknown || instance.SpecVersion < component.Version;
 
     /// <summary>Unplaced instances of one component share a key, because they wait for the same reason.</summary>
     private static string KeyOf(Instance instance) => instance.Node == "" ? instance.Id.Split('/')[0] : instance.Id;

@@ -2,8 +2,8 @@ using System.CommandLine;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Contexts;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Rpc;
 
 namespace Pryvd.Cli.Client;
@@ -91,11 +91,14 @@ internal sealed class Call : IDisposable
     }
 
     /// <summary>Makes a write call and sets the request id on <paramref name="request"/>.</summary>
-    public Task<T> Write<T>(IIdentifiedRequest request, Func<CallOptions, AsyncUnaryCall<T>> call) => Write((id, options) =>
-    {
-        request.RequestId = id;
-        return call(options);
-    });
+    public Task<T> Write<T>(IIdentifiedRequest request, Func<CallOptions, AsyncUnaryCall<T>> call) =>
+        Write(
+            (id, options) =>
+            {
+                request.RequestId = id;
+                return call(options);
+            }
+        );
 
     /// <summary>Makes a call without retries, for answers about this node's current state.</summary>
     public async Task<T> Once<T>(Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan? timeout = null)
@@ -115,13 +118,27 @@ internal sealed class Call : IDisposable
     /// </summary>
     public async Task<CliException> Explain(Exception e)
     {
-        var failure = _connection is null ? Failure.FromException(e, Stop.IsCancellationRequested) : await Failure.Explain(e, _connection, Stop);
+        var failure = _connection is null
+            ? Failure.FromException(e, Stop.IsCancellationRequested)
+            : await Failure.Explain(e, _connection, Stop);
         if (failure is { ExitCode: ExitCode.NotFound, Hint: null } && e is RpcException && _connection is not null)
         {
-            return new CliException(failure.ExitCode, failure.Message, await NameSuggestions.Hint(_connection, _arguments.CommandResult.Tokens.Concat(_arguments.CommandResult.Children.SelectMany(child => child.Tokens)).Select(token => token.Value), Stop));
+            return new CliException(
+                failure.ExitCode,
+                failure.Message,
+                await NameSuggestions.Hint(
+                    _connection,
+                    _arguments
+                        .CommandResult.Tokens.Concat(_arguments.CommandResult.Children.SelectMany(child => child.Tokens))
+                        .Select(token => token.Value),
+                    Stop
+                )
+            );
         }
 
-        return failure is { ExitCode: ExitCode.WrongUsage, Hint: null } ? CliException.Usage(failure.Message, UsageError.SeeHelp(_arguments)) : failure;
+        return failure is { ExitCode: ExitCode.WrongUsage, Hint: null }
+            ? CliException.Usage(failure.Message, UsageError.SeeHelp(_arguments))
+            : failure;
     }
 
     /// <summary>Returns a copy of this call that ignores Ctrl-C, for work that must finish after an interrupt.</summary>
@@ -180,19 +197,21 @@ internal sealed class Call : IDisposable
         return Timeout - _connectDuration ?? otherwise;
     }
 
-    private bool IsJson => Text(_globals.Output, "PRYVD_OUTPUT") switch
-    {
-        null or "table" => false,
-        "json" => true,
-        { } other => throw CliException.Usage($"PRYVD_OUTPUT is '{other}'; it must be table or json."),
-    };
+    private bool IsJson =>
+        Text(_globals.Output, "PRYVD_OUTPUT") switch
+        {
+            null or "table" => false,
+            "json" => true,
+            { } other => throw CliException.Usage($"PRYVD_OUTPUT is '{other}'; it must be table or json."),
+        };
 
-    private TimeSpan? TimeoutOfEnvironment => Terminal.Environment("PRYVD_TIMEOUT") switch
-    {
-        null or "" => null,
-        { } text when DurationText.TryParse(text, out var timeout) => timeout,
-        { } text => throw CliException.Usage($"PRYVD_TIMEOUT is '{text}'; write a duration such as 500ms, 10s or 2m."),
-    };
+    private TimeSpan? TimeoutOfEnvironment =>
+        Terminal.Environment("PRYVD_TIMEOUT") switch
+        {
+            null or "" => null,
+            { } text when DurationText.TryParse(text, out var timeout) => timeout,
+            { } text => throw CliException.Usage($"PRYVD_TIMEOUT is '{text}'; write a duration such as 500ms, 10s or 2m."),
+        };
 
     private string? Text(Option<string?> option, string variable) =>
         Value(option) ?? (Terminal.Environment(variable) is { Length: > 0 } text ? text : null);

@@ -17,7 +17,9 @@ internal sealed class CallRetrier(TimeProvider clock, TimeSpan timeout, Cancella
         {
             try
             {
-                using var call = start(new CallOptions(deadline: clock.GetUtcNow().UtcDateTime + _deadline.Remaining, cancellationToken: stop));
+                using var call = start(
+                    new CallOptions(deadline: clock.GetUtcNow().UtcDateTime + _deadline.Remaining, cancellationToken: stop)
+                );
                 var reply = await call;
                 _wasReached = true;
                 return reply;

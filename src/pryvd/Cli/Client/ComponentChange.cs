@@ -11,15 +11,33 @@ internal static class ComponentChange
     public static async Task Run(Call call, string target, string change, string outcome, string? next = null)
     {
         var reply = await Send(call, target, change);
-        call.Output.Print(JsonViews.Write(reply), Visible.Sanitize($"{target} {outcome}; {next ?? $"'pryvd component show {target.Split('/')[0]}' shows the progress"}."));
+        call.Output.Print(
+            JsonViews.Write(reply),
+            Visible.Sanitize(
+                $"{target} {outcome}; {next ?? $"'pryvd component show {target.Split('/')[0]}' shows the progress"}."
+            )
+        );
     }
 
-    public static Task<WriteReply> Send(Call call, string target, string change) => call.Write((id, options) =>
-        call.Daemon.Components.ChangeComponentAsync(new ChangeComponentRequest { RequestId = id, Target = target, Change = change }, options));
+    public static Task<WriteReply> Send(Call call, string target, string change) =>
+        call.Write(
+            (id, options) =>
+                call.Daemon.Components.ChangeComponentAsync(
+                    new ChangeComponentRequest
+                    {
+                        RequestId = id,
+                        Target = target,
+                        Change = change,
+                    },
+                    options
+                )
+        );
 
     /// <summary>Reads the component, including all writes that completed before this call.</summary>
     public static async Task<Component> Get(Call call, string name) =>
-        (await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = name }, options))).Component;
+        (
+            await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = name }, options))
+        ).Component;
 
     /// <summary>
     /// Announces a change that affects a whole component. An interactive user must confirm it; scripts are not prompted.

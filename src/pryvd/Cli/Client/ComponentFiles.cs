@@ -19,7 +19,11 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     private const int MaxBytes = 512 * 1024;
 
     // Placeholder for an image that has not been resolved yet.
-    private static readonly ArtifactContent _placeholderImage = new() { Sha256 = new string('0', 64), ImageId = $"sha256:{new string('0', 64)}" };
+    private static readonly ArtifactContent _placeholderImage = new()
+    {
+        Sha256 = new string('0', 64),
+        ImageId = $"sha256:{new string('0', 64)}",
+    };
 
     // A registry may be slow.
     private static readonly TimeSpan _imageTimeout = TimeSpan.FromMinutes(15);
@@ -41,13 +45,26 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             return await FromTexts(call, sources, isPulled);
         }
 
-        var (project, secrets) = await ProjectFile.ImportedAsync(call, first.Path, first.Yaml, running: null, [.. others.Select(file => file.Path)]);
-        return await FromTexts(call, [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)], isPulled) with { Secrets = secrets };
+        var (project, secrets) = await ProjectFile.ImportedAsync(
+            call,
+            first.Path,
+            first.Yaml,
+            running: null,
+            [.. others.Select(file => file.Path)]
+        );
+        return await FromTexts(call, [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)], isPulled) with
+        {
+            Secrets = secrets,
+        };
     }
 
     /// <param name="sources">Each file's content and path. Artifacts and templates are resolved relative to the path.</param>
     /// <param name="isPulled">Whether to check the registries for newer images.</param>
-    public static async Task<ComponentFiles> FromTexts(Call call, IEnumerable<(string Path, string Yaml)> sources, bool isPulled = false)
+    public static async Task<ComponentFiles> FromTexts(
+        Call call,
+        IEnumerable<(string Path, string Yaml)> sources,
+        bool isPulled = false
+    )
     {
         var files = new List<ComponentFile>();
         var images = new List<(ComponentFile File, string Image)>();
@@ -67,7 +84,9 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
                 }
             }
 
-            foreach (var template in SpecFiles.TemplatePaths(file.Yaml).Where(template => Path.Exists(ResolvePath(path, template))))
+            foreach (
+                var template in SpecFiles.TemplatePaths(file.Yaml).Where(template => Path.Exists(ResolvePath(path, template)))
+            )
             {
                 // Normalize line endings, so that the template does not depend on the platform that saved it.
                 var text = await BoundedText.FromFile(ResolvePath(path, template), MaxBytes, call.Stop);
@@ -85,7 +104,12 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     /// Resolves each image name once, so that all nodes run the same image. This can take minutes, so the files are validated
     /// first.
     /// </summary>
-    private static async Task ResolveImages(Call call, List<ComponentFile> files, List<(ComponentFile File, string Image)> images, bool isPulled)
+    private static async Task ResolveImages(
+        Call call,
+        List<ComponentFile> files,
+        List<(ComponentFile File, string Image)> images,
+        bool isPulled
+    )
     {
         if (images.Count == 0)
         {
@@ -97,7 +121,10 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
         foreach (var (file, image) in images)
         {
-            var found = file.Artifacts[image] = await call.Once(options => call.Daemon.Artifacts.TakeImageAsync(new TakeImageRequest { Name = image, Pull = isPulled }, options), _imageTimeout);
+            var found = file.Artifacts[image] = await call.Once(
+                options => call.Daemon.Artifacts.TakeImageAsync(new TakeImageRequest { Name = image, Pull = isPulled }, options),
+                _imageTimeout
+            );
             if (isPulled)
             {
                 Report.Note(call.Terminal, About(image, found));
@@ -117,20 +144,31 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     }
 
     /// <summary>Shortens an image id as container engines do.</summary>
-    private static string Short(string id) => id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..] is { Length: > 12 } text ? text[..12] : id;
+    private static string Short(string id) =>
+        id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..] is { Length: > 12 } text ? text[..12] : id;
 
-    private static Task<string> Text(Call call, string path) => path == "-"
-        ? BoundedText.FromStream(call.Terminal.In, "standard input", MaxBytes, call.Stop)
-        : BoundedText.FromFile(path, MaxBytes, call.Stop);
+    private static Task<string> Text(Call call, string path) =>
+        path == "-"
+            ? BoundedText.FromStream(call.Terminal.In, "standard input", MaxBytes, call.Stop)
+            : BoundedText.FromFile(path, MaxBytes, call.Stop);
 
     private static string ResolvePath(string path, string artifact) =>
-        Path.GetFullPath(artifact, path == "-" ? Directory.GetCurrentDirectory() : Path.GetDirectoryName(Path.GetFullPath(path))!);
+        Path.GetFullPath(
+            artifact,
+            path == "-" ? Directory.GetCurrentDirectory() : Path.GetDirectoryName(Path.GetFullPath(path))!
+        );
 
     /// <summary>
     /// Hashes an artifact and schedules its upload. A missing artifact is skipped, and the daemon reports it with its line
     /// number.
     /// </summary>
-    private static async Task Add(ComponentFile file, string path, ContentReference named, Dictionary<string, string> uploads, CancellationToken stop)
+    private static async Task Add(
+        ComponentFile file,
+        string path,
+        ContentReference named,
+        Dictionary<string, string> uploads,
+        CancellationToken stop
+    )
     {
         BoundedText.RequireFile(path);
         if (!File.Exists(path))

@@ -51,13 +51,19 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
                     return;
                 }
             }
-            catch (RpcException e) when (RetryRule.IsTransient(e, wasReached: true, call.Stop) && !(_current is null && _firstReplyDeadline.IsExpired))
+            catch (RpcException e)
+                when (RetryRule.IsTransient(e, wasReached: true, call.Stop)
+                    && !(_current is null && _firstReplyDeadline.IsExpired)
+                )
             {
                 // The daemon is restarting or the node is changing its session. The new stream starts with all components again.
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
             {
-                throw CliException.Failed("The change continues in the cluster, but the daemon is older than this program and cannot report its progress.", "check with 'pryvd component show', or use --detach to skip waiting");
+                throw CliException.Failed(
+                    "The change continues in the cluster, but the daemon is older than this program and cannot report its progress.",
+                    "check with 'pryvd component show', or use --detach to skip waiting"
+                );
             }
 
             if (_current is not null && await isDone(_current))
@@ -73,8 +79,11 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
     private async Task<bool> Read(Func<IReadOnlyDictionary<string, Component>, Task<bool>> isDone)
     {
         var components = new SortedDictionary<string, Component>(StringComparer.Ordinal);
-        using var stream = call.Daemon.Components.WatchComponents(new WatchComponentsRequest { Names = { names } }, call.StreamOptions(timeout: null));
-        for (var next = stream.ResponseStream.MoveNext(call.Stop); ;)
+        using var stream = call.Daemon.Components.WatchComponents(
+            new WatchComponentsRequest { Names = { names } },
+            call.StreamOptions(timeout: null)
+        );
+        for (var next = stream.ResponseStream.MoveNext(call.Stop); ; )
         {
             if (await Task.WhenAny(next, Task.Delay(PollInterval, call.Terminal.Clock, call.Stop)) == next)
             {

@@ -19,7 +19,12 @@ internal static class ComposeFolder
     /// directory.</param>
     /// <param name="components">The folder for the component files.</param>
     /// <param name="others">Override files, or empty for those that compose finds by default.</param>
-    public static ComposeEnvironment CreateEnvironment(Func<string, string?> variable, string file, string components, params IReadOnlyList<string> others)
+    public static ComposeEnvironment CreateEnvironment(
+        Func<string, string?> variable,
+        string file,
+        string components,
+        params IReadOnlyList<string> others
+    )
     {
         var folder = file == "-" ? Directory.GetCurrentDirectory() : Path.GetDirectoryName(Path.GetFullPath(file))!;
         bool? IsFile(string path)
@@ -39,7 +44,10 @@ internal static class ComposeFolder
             FilesIn = path => FilesIn(path, In(path)),
             Glob = FilePattern.Find,
             ReadConfigFile = path => TextOf(In(path)),
-            ModeOf = path => !OperatingSystem.IsWindows() && File.Exists(In(path)) ? FileSpec.FormatMode((int)File.GetUnixFileMode(In(path)) & PermissionMask) : "0644",
+            ModeOf = path =>
+                !OperatingSystem.IsWindows() && File.Exists(In(path))
+                    ? FileSpec.FormatMode((int)File.GetUnixFileMode(In(path)) & PermissionMask)
+                    : "0644",
             Architecture = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? "amd64" : "arm64",
             OverrideFiles = others.Count > 0 ? [.. others.Select(other => ToComposePath(Path.GetFullPath(other)))] : null,
             FromComponent = path => ToComposePath(Path.GetRelativePath(Path.GetFullPath(components), In(path))),
@@ -51,20 +59,38 @@ internal static class ComposeFolder
     /// <summary>Lists the files in a folder recursively. Unreadable folders are treated as empty.</summary>
     private static IReadOnlyList<string> FilesIn(string path, string folder)
     {
-        var options = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = true, AttributesToSkip = FileAttributes.ReparsePoint };
-        return !Directory.Exists(folder) ? []
-            : [.. Directory.EnumerateFiles(folder, "*", options).Take(SpecLimits.Files + 1).Order(StringComparer.Ordinal).Select(file => $"{path.TrimEnd('/')}/{ToComposePath(Path.GetRelativePath(folder, file))}")];
+        var options = new EnumerationOptions
+        {
+            RecurseSubdirectories = true,
+            IgnoreInaccessible = true,
+            AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        return !Directory.Exists(folder)
+            ? []
+            :
+            [
+                .. Directory
+                    .EnumerateFiles(folder, "*", options)
+                    .Take(SpecLimits.Files + 1)
+                    .Order(StringComparer.Ordinal)
+                    .Select(file => $"{path.TrimEnd('/')}/{ToComposePath(Path.GetRelativePath(folder, file))}"),
+            ];
     }
 
     /// <summary>Converts a local path to the forward slashes that compose files use, also on Windows.</summary>
     /// <param name="separator">The local directory separator.</param>
-    internal static string ToComposePath(string path, char? separator = null) => path.Replace(separator ?? Path.DirectorySeparatorChar, '/');
+    internal static string ToComposePath(string path, char? separator = null) =>
+        path.Replace(separator ?? Path.DirectorySeparatorChar, '/');
 
     private static string? TextOf(string path)
     {
         try
         {
-            return BoundedText.IfReadable(path, VarFile.MaxSecretBytes) is { } text && JsonEncodedText.Encode(text).EncodedUtf8Bytes.Length + "\"\"".Length <= VarFile.MaxSecretBytes ? text : null;
+            return
+                BoundedText.IfReadable(path, VarFile.MaxSecretBytes) is { } text
+                && JsonEncodedText.Encode(text).EncodedUtf8Bytes.Length + "\"\"".Length <= VarFile.MaxSecretBytes
+                ? text
+                : null;
         }
         catch (CliException)
         {

@@ -22,15 +22,16 @@ internal sealed class Connection : IDisposable
     private readonly SshPipe? _pipe;
 
     public Connection(string socket)
-        : this(socket, cancel => GrpcTransport.OpenAsync(socket, cancel), GrpcTransport.UnixSocket(socket))
-    {
-    }
+        : this(socket, cancel => GrpcTransport.OpenAsync(socket, cancel), GrpcTransport.UnixSocket(socket)) { }
 
     private Connection(string socket, Func<CancellationToken, ValueTask<Stream>> open, SocketsHttpHandler calls)
     {
         if (System.Text.Encoding.UTF8.GetByteCount(socket) is 0 or > MaxSocketPath || socket.Contains('\0'))
         {
-            throw CliException.Usage($"The path of the socket must have 1 to {MaxSocketPath} bytes.", "give a shorter one with --socket");
+            throw CliException.Usage(
+                $"The path of the socket must have 1 to {MaxSocketPath} bytes.",
+                "give a shorter one with --socket"
+            );
         }
 
         (Socket, OpenAsync) = (socket, open);

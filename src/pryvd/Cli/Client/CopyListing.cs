@@ -13,9 +13,12 @@ internal sealed class CopyListing(Call call)
 {
     private readonly BackupLocationOptions _place = new();
 
-    public Task<ListCopiesReply> OnNodesAsync(string component, bool measure) => call.Once(
-        options => call.Daemon.Data.ListCopiesAsync(new ListCopiesRequest { Component = component, Measure = measure }, options),
-        TimeSpan.FromSeconds(15));
+    public Task<ListCopiesReply> OnNodesAsync(string component, bool measure) =>
+        call.Once(
+            options =>
+                call.Daemon.Data.ListCopiesAsync(new ListCopiesRequest { Component = component, Measure = measure }, options),
+            TimeSpan.FromSeconds(15)
+        );
 
     /// <summary>Opens the backups of the cluster.</summary>
     public async Task<BackupCatalog> RepositoryAsync() => BackupLocationOptions.CatalogOf(call, await _place.OpenAsync(call));
@@ -35,24 +38,39 @@ internal sealed class CopyListing(Call call)
     /// <summary>When each backup is deleted, by its full id. A backup without an entry has no expiry.</summary>
     public IReadOnlyDictionary<string, DateTimeOffset> ExpiryTimes(BackupPolicyInfo policy, IReadOnlyList<StoredBackup> backups)
     {
-        var settings = new BackupSettings { To = "", Keep = policy.Keep, Schedule = policy.Schedule, ScheduleSetMs = 0, Rate = 0 };
+        var settings = new BackupSettings
+        {
+            To = "",
+            Keep = policy.Keep,
+            Schedule = policy.Schedule,
+            ScheduleSetMs = 0,
+            Rate = 0,
+        };
         var subjects = new BackupSubjects(policy.Scheduled, policy.Unscheduled);
         return Retention.ExpiryTimes(settings, backups, subjects, call.Terminal.Clock.GetUtcNow());
     }
 
     /// <summary>The instance whose data a backup has. Null for a backup of a user or of the cluster's state.</summary>
-    public static InstanceId? InstanceOf(StoredBackup backup) => InstanceId.TryParse(backup.Subject, out var instance) ? instance : null;
+    public static InstanceId? InstanceOf(StoredBackup backup) =>
+        InstanceId.TryParse(backup.Subject, out var instance) ? instance : null;
 
     /// <exception cref="CliException">No backup of an instance has the id.</exception>
     public StoredBackup RequireBackup(ListCopiesReply reply, IReadOnlyList<StoredBackup> backups, string id)
     {
-        if (backups.FirstOrDefault(backup => InstanceOf(backup) is not null && (backup.ShortId == id || backup.Id == id)) is { } found)
+        if (
+            backups.FirstOrDefault(backup => InstanceOf(backup) is not null && (backup.ShortId == id || backup.Id == id)) is
+            { } found
+        )
         {
             return found;
         }
 
         NoteUnlisted(reply);
-        throw new CliException(ExitCode.NotFound, $"There is no copy '{Visible.Sanitize(id)}'.", "'pryvd data list' shows all copies");
+        throw new CliException(
+            ExitCode.NotFound,
+            $"There is no copy '{Visible.Sanitize(id)}'.",
+            "'pryvd data list' shows all copies"
+        );
     }
 
     /// <summary>Tells the user which nodes may have further copies.</summary>
@@ -85,9 +103,12 @@ internal sealed class CopyListing(Call call)
             return;
         }
 
-        foreach (var copy in reply.Copies.Where(copy => copy.Role == CopyCodes.Format(CopyRole.Orphaned) || copy.MountPoint.Length > 0))
+        foreach (
+            var copy in reply.Copies.Where(copy => copy.Role == CopyCodes.Format(CopyRole.Orphaned) || copy.MountPoint.Length > 0)
+        )
         {
-            var advice = copy.MountPoint.Length > 0 ? $"until you unmount {copy.MountPoint}" : $"until 'pryvd data delete {copy.Id}'";
+            var advice =
+                copy.MountPoint.Length > 0 ? $"until you unmount {copy.MountPoint}" : $"until 'pryvd data delete {copy.Id}'";
             Report.Note(call.Terminal, $"{Visible.Sanitize($"homes/{copy.Folder} stays on {copy.Node} {advice}")}.");
         }
 

@@ -19,7 +19,10 @@ namespace Pryvd.Cli.Client;
 internal sealed class DashboardProxy : IAsyncDisposable
 {
     /// <summary>Hop-by-hop headers, and cookie headers that this proxy handles itself.</summary>
-    private static readonly HashSet<string> UnforwardedHeaders = new(["Connection", "Keep-Alive", "Transfer-Encoding", "Upgrade", "Cookie", "Set-Cookie"], StringComparer.OrdinalIgnoreCase);
+    private static readonly HashSet<string> UnforwardedHeaders = new(
+        ["Connection", "Keep-Alive", "Transfer-Encoding", "Upgrade", "Cookie", "Set-Cookie"],
+        StringComparer.OrdinalIgnoreCase
+    );
 
     private readonly string _key = NewKey();
     private string? _oneTimeKey = NewKey();
@@ -28,12 +31,22 @@ internal sealed class DashboardProxy : IAsyncDisposable
 
     private DashboardProxy(Func<CancellationToken, ValueTask<Stream>> open, int port)
     {
-        _daemon = new HttpClient(new SocketsHttpHandler
+        _daemon = new HttpClient(
+            new SocketsHttpHandler
+            {
+                UseProxy = false,
+                UseCookies = false,
+                AllowAutoRedirect = false,
+                ConnectCallback = (_, cancel) => open(cancel),
+            }
+        )
         {
-            UseProxy = false, UseCookies = false, AllowAutoRedirect = false, ConnectCallback = (_, cancel) => open(cancel),
-        }) { Timeout = Timeout.InfiniteTimeSpan };
+            Timeout = Timeout.InfiniteTimeSpan,
+        };
         var builder = ServerApp.CreateBuilder(Serilog.Core.Logger.None);
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port, listen => listen.Protocols = HttpProtocols.Http1));
+        builder.WebHost.ConfigureKestrel(kestrel =>
+            kestrel.Listen(IPAddress.Loopback, port, listen => listen.Protocols = HttpProtocols.Http1)
+        );
         _app = builder.Build();
         _app.Run(HandleAsync);
     }
@@ -47,7 +60,8 @@ internal sealed class DashboardProxy : IAsyncDisposable
     /// </summary>
     public string OneTimeAddress => $"{BaseAddress}/{_oneTimeKey}";
 
-    private string BaseAddress => _app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
+    private string BaseAddress =>
+        _app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
 
     private string Cookie => $"pryvd-{new Uri(BaseAddress).Port}";
 
@@ -75,10 +89,19 @@ internal sealed class DashboardProxy : IAsyncDisposable
             http.Response.Cookies.Append(Cookie, _key, new CookieOptions { HttpOnly = true, SameSite = SameSiteMode.Strict });
             http.Response.Redirect("/");
         }
-        else if (http.Request.Cookies[Cookie] is not { } cookie || !CryptographicOperations.FixedTimeEquals(System.Text.Encoding.UTF8.GetBytes(cookie), System.Text.Encoding.UTF8.GetBytes(_key)))
+        else if (
+            http.Request.Cookies[Cookie] is not { } cookie
+            || !CryptographicOperations.FixedTimeEquals(
+                System.Text.Encoding.UTF8.GetBytes(cookie),
+                System.Text.Encoding.UTF8.GetBytes(_key)
+            )
+        )
         {
             http.Response.StatusCode = StatusCodes.Status403Forbidden;
-            await http.Response.WriteAsync("Open the address that 'pryvd ui' printed: it has the key to this page.\n", http.RequestAborted);
+            await http.Response.WriteAsync(
+                "Open the address that 'pryvd ui' printed: it has the key to this page.\n",
+                http.RequestAborted
+            );
         }
         else
         {
@@ -86,13 +109,17 @@ internal sealed class DashboardProxy : IAsyncDisposable
         }
     }
 
-    private bool TryUseOneTimeKey(PathString path) => _oneTimeKey is { } key && path == $"/{key}" && Interlocked.Exchange(ref _oneTimeKey, null) is not null;
+    private bool TryUseOneTimeKey(PathString path) =>
+        _oneTimeKey is { } key && path == $"/{key}" && Interlocked.Exchange(ref _oneTimeKey, null) is not null;
 
     private static string NewKey() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16));
 
     private async Task ForwardAsync(HttpContext http)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(http.Request.Method), $"http://{http.Request.Host}{http.Request.Path.ToUriComponent()}{http.Request.QueryString}");
+        using var request = new HttpRequestMessage(
+            new HttpMethod(http.Request.Method),
+            $"http://{http.Request.Host}{http.Request.Path.ToUriComponent()}{http.Request.QueryString}"
+        );
         request.Content = HttpMethods.IsPost(http.Request.Method) ? new StreamContent(http.Request.Body) : null;
         foreach (var (name, value) in http.Request.Headers.Where(header => !UnforwardedHeaders.Contains(header.Key)))
         {
@@ -106,7 +133,11 @@ internal sealed class DashboardProxy : IAsyncDisposable
         {
             using var answer = await _daemon.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, http.RequestAborted);
             http.Response.StatusCode = (int)answer.StatusCode;
-            foreach (var (name, values) in answer.Headers.Concat(answer.Content.Headers).Where(header => !UnforwardedHeaders.Contains(header.Key)))
+            foreach (
+                var (name, values) in answer
+                    .Headers.Concat(answer.Content.Headers)
+                    .Where(header => !UnforwardedHeaders.Contains(header.Key))
+            )
             {
                 http.Response.Headers[name] = values.ToArray();
             }

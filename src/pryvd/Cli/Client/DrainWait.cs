@@ -1,6 +1,6 @@
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Client;
@@ -40,14 +40,31 @@ internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> 
     /// <exception cref="CliException">The wait timed out; the message names the remaining instances.</exception>
     public async Task<IReadOnlyList<string>> Run()
     {
-        var name = (await call.Read(options => call.Daemon.Nodes.GetNodeAsync(new GetNodeRequest { Node = node, Mode = new ReadMode() }, options))).Node.Name;
+        var name = (
+            await call.Read(options =>
+                call.Daemon.Nodes.GetNodeAsync(new GetNodeRequest { Node = node, Mode = new ReadMode() }, options)
+            )
+        )
+            .Node
+            .Name;
         var (deadline, nextExplanation) = (Deadline.In(call.LongTimeout), Deadline.In(ExplainInterval));
         await new ComponentFollow(call).Until(async now =>
         {
             Update(name, now.Values.SelectMany(component => component.Instances).ToLookup(instance => instance.Node == name));
             _settleDeadline = job > 0 && jobEnded.IsCompletedSuccessfully ? _settleDeadline ?? Deadline.In(SettleDelay) : null;
-            var leaving = _onNode.Where(instance => instance.Home != Stays && _settleDeadline is not { IsExpired: true }).Select(instance => instance.Id).ToList();
-            if (deadline.IsExpired || (leaving.Count == 0 && _moved.TrueForAll(instance => !IsUnhealthy(instance) || instance.Node == "" || ComponentFormatter.NeedsOperator(instance))))
+            var leaving = _onNode
+                .Where(instance => instance.Home != Stays && _settleDeadline is not { IsExpired: true })
+                .Select(instance => instance.Id)
+                .ToList();
+            if (
+                deadline.IsExpired
+                || (
+                    leaving.Count == 0
+                    && _moved.TrueForAll(instance =>
+                        !IsUnhealthy(instance) || instance.Node == "" || ComponentFormatter.NeedsOperator(instance)
+                    )
+                )
+            )
             {
                 return leaving.Count == 0 ? true : throw TimedOut(leaving);
             }
@@ -74,7 +91,9 @@ internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> 
 
     private static bool IsUnhealthy(Instance instance) => instance.Wanted && instance.Missing != "";
 
-    private CliException TimedOut(List<string> leaving) => CliException.Failed(
-        $"The node is being drained, but after {DurationText.Format(call.LongTimeout)} it still has {string.Join(", ", leaving.Take(10))}.",
-        $"the drain continues; 'pryvd component explain {leaving[0]}' says what it waits for, {(job > 0 ? $"'pryvd job watch {job}' keeps waiting, 'pryvd job cancel {job}' cancels it" : "--timeout waits longer, --detach does not wait")}");
+    private CliException TimedOut(List<string> leaving) =>
+        CliException.Failed(
+            $"The node is being drained, but after {DurationText.Format(call.LongTimeout)} it still has {string.Join(", ", leaving.Take(10))}.",
+            $"the drain continues; 'pryvd component explain {leaving[0]}' says what it waits for, {(job > 0 ? $"'pryvd job watch {job}' keeps waiting, 'pryvd job cancel {job}' cancels it" : "--timeout waits longer, --detach does not wait")}"
+        );
 }

@@ -1,6 +1,6 @@
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Client;
@@ -22,14 +22,21 @@ internal sealed class EndWait(Call call, string name)
         {
             if (now.GetValueOrDefault(name) is not { Stopped: true } component)
             {
-                throw new CliException(ExitCode.Conflict, $"{name} was started or deleted in the meantime.", $"'pryvd component show {name}' shows what runs now");
+                throw new CliException(
+                    ExitCode.Conflict,
+                    $"{name} was started or deleted in the meantime.",
+                    $"'pryvd component show {name}' shows what runs now"
+                );
             }
 
             lines.Show(component.Instances);
             unreachable = [.. component.Instances.Where(instance => instance.State == ComponentFormatter.Unknown)];
             var remaining = component.Instances.FirstOrDefault(instance => instance.Missing != "");
             return remaining is not null && _deadline.IsExpired
-                ? throw CliException.Failed($"{name} is being stopped, but after {DurationText.Format(call.LongTimeout)} {ComponentFormatter.Missing(remaining)}.", "the cluster keeps stopping it; --timeout waits longer, --detach does not wait")
+                ? throw CliException.Failed(
+                    $"{name} is being stopped, but after {DurationText.Format(call.LongTimeout)} {ComponentFormatter.Missing(remaining)}.",
+                    "the cluster keeps stopping it; --timeout waits longer, --detach does not wait"
+                )
                 : Task.FromResult(remaining is null);
         });
         unreachable.ToList().ForEach(instance => Report.Note(call.Terminal, $"{instance.Id} may still run: {instance.Detail}."));
@@ -38,21 +45,26 @@ internal sealed class EndWait(Call call, string name)
     /// <summary>
     /// Waits until the component is deleted. A timeout is not an error, because the deletion continues in the cluster.
     /// </summary>
-    public Task Deleted() => new ComponentFollow(call, name) { IncludesDeleting = true }.Until(now =>
-    {
-        if (now.GetValueOrDefault(name) is not { Deleting: true, Instances: var remaining })
+    public Task Deleted() =>
+        new ComponentFollow(call, name) { IncludesDeleting = true }.Until(now =>
         {
-            // A component that is not being deleted is a new one with the same name.
-            return Task.FromResult(true);
-        }
+            if (now.GetValueOrDefault(name) is not { Deleting: true, Instances: var remaining })
+            {
+                // A component that is not being deleted is a new one with the same name.
+                return Task.FromResult(true);
+            }
 
-        var isUnreachable = remaining.Count > 0 && remaining.All(instance => instance.State == ComponentFormatter.Unknown);
-        if (isUnreachable || _deadline.IsExpired)
-        {
-            Report.Note(call.Terminal, isUnreachable ? $"the deletion of {name} completes when the {(remaining.Count == 1 ? "node" : "nodes")} of {string.Join(", ", remaining.Select(instance => instance.Id))} can be reached."
-                : $"after {DurationText.Format(call.LongTimeout)} {name} is still being deleted{(remaining.Count > 0 ? $": {ComponentFormatter.Line(remaining[0])}" : "")}; the deletion continues in the background.");
-        }
+            var isUnreachable = remaining.Count > 0 && remaining.All(instance => instance.State == ComponentFormatter.Unknown);
+            if (isUnreachable || _deadline.IsExpired)
+            {
+                Report.Note(
+                    call.Terminal,
+                    isUnreachable
+                        ? $"the deletion of {name} completes when the {(remaining.Count == 1 ? "node" : "nodes")} of {string.Join(", ", remaining.Select(instance => instance.Id))} can be reached."
+                        : $"after {DurationText.Format(call.LongTimeout)} {name} is still being deleted{(remaining.Count > 0 ? $": {ComponentFormatter.Line(remaining[0])}" : "")}; the deletion continues in the background."
+                );
+            }
 
-        return Task.FromResult(isUnreachable || _deadline.IsExpired);
-    });
+            return Task.FromResult(isUnreachable || _deadline.IsExpired);
+        });
 }

@@ -25,7 +25,11 @@ internal sealed class ExecClient(Call call) : IDisposable
         using var stream = client.RunProgram(call.StreamOptions(call.ExplicitTimeout));
         await SendAsync(stream.RequestStream, new ProgramInput { Order = request });
         ProgramEnd end;
-        using (var raw = hasTerminal ? new RawTerminal(() => _ = SendAsync(stream.RequestStream, new ProgramInput { Size = SizeNow() })) : null)
+        using (
+            var raw = hasTerminal
+                ? new RawTerminal(() => _ = SendAsync(stream.RequestStream, new ProgramInput { Size = SizeNow() }))
+                : null
+        )
         {
             // Not awaited, because the process may exit while its input is still open.
             _ = FeedAsync(raw?.Keys ?? JoinedPipe.Input(call.Terminal.In), stream.RequestStream);
@@ -42,7 +46,8 @@ internal sealed class ExecClient(Call call) : IDisposable
 
     public void Dispose() => _writeLock.Dispose();
 
-    private static TerminalSize SizeNow() => RawTerminal.Size() is var (columns, rows) ? new TerminalSize { Columns = columns, Rows = rows } : new TerminalSize();
+    private static TerminalSize SizeNow() =>
+        RawTerminal.Size() is var (columns, rows) ? new TerminalSize { Columns = columns, Rows = rows } : new TerminalSize();
 
     private async Task SendAsync(IClientStreamWriter<ProgramInput> to, ProgramInput input)
     {
@@ -60,7 +65,7 @@ internal sealed class ExecClient(Call call) : IDisposable
     private async Task FeedAsync(Stream from, IClientStreamWriter<ProgramInput> to)
     {
         var buffer = new byte[ChunkBytes];
-        for (int read; (read = await from.ReadAsync(buffer, call.Stop)) > 0;)
+        for (int read; (read = await from.ReadAsync(buffer, call.Stop)) > 0; )
         {
             await SendAsync(to, new ProgramInput { Data = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, read)) });
         }
@@ -78,7 +83,10 @@ internal sealed class ExecClient(Call call) : IDisposable
                 return end;
             }
 
-            var (to, data) = from.Current.WhatCase == ProgramOutput.WhatOneofCase.Errors ? (errors, from.Current.Errors) : (output, from.Current.Data);
+            var (to, data) =
+                from.Current.WhatCase == ProgramOutput.WhatOneofCase.Errors
+                    ? (errors, from.Current.Errors)
+                    : (output, from.Current.Data);
             await to.WriteAsync(data.Memory, call.Stop);
         }
 

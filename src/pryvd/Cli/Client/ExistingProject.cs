@@ -17,7 +17,8 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
     public static readonly ExistingProject None = new([], []);
 
     /// <param name="component">Name of the project.</param>
-    public static async Task<ExistingProject> LoadAsync(Call call, string component) => new(await VarsAsync(call, component), await VersionsAsync(call, component));
+    public static async Task<ExistingProject> LoadAsync(Call call, string component) =>
+        new(await VarsAsync(call, component), await VersionsAsync(call, component));
 
     /// <summary>
     /// Loads the project if a cluster is reachable. Otherwise returns <see cref="None"/>, and warns if a folder might have a
@@ -27,19 +28,26 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
     {
         try
         {
-            if (await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options)) is { State: "running" })
+            if (
+                await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options)) is
+                { State: "running" }
+            )
             {
                 return await LoadAsync(call, project.Name);
             }
         }
-        catch (Exception failure) when (failure is CliException or RpcException && !call.Stop.IsCancellationRequested)
-        {
-        }
+        catch (Exception failure) when (failure is CliException or RpcException && !call.Stop.IsCancellationRequested) { }
 
         // Before 0.4, a folder was named after the last segment of its path.
-        if (project.Folders.FirstOrDefault(folder => folder.IsPath && Path.GetFileName(folder.Source) != folder.Home) is { } folder)
+        if (
+            project.Folders.FirstOrDefault(folder => folder.IsPath && Path.GetFileName(folder.Source) != folder.Home) is
+            { } folder
+        )
         {
-            Report.Note(call.Terminal, $"no cluster was contacted. If {project.Name} already runs in one, compare folder names such as {folder.Home} with 'pryvd component show {project.Name} -o json' before you apply this: a folder with a different name starts empty.");
+            Report.Note(
+                call.Terminal,
+                $"no cluster was contacted. If {project.Name} already runs in one, compare folder names such as {folder.Home} with 'pryvd component show {project.Name} -o json' before you apply this: a folder with a different name starts empty."
+            );
         }
 
         return None;
@@ -49,7 +57,12 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
     {
         try
         {
-            return [.. (await Client.Versions.Read(call, component, new ReadMode())).Versions.Select(version => SpecJson.Read(version.SpecJson))];
+            return
+            [
+                .. (await Client.Versions.Read(call, component, new ReadMode())).Versions.Select(version =>
+                    SpecJson.Read(version.SpecJson)
+                ),
+            ];
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {
@@ -58,17 +71,24 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
     }
 
     public ComposeEnvironment AddTo(ComposeEnvironment environment) =>
-        environment with { StoredVariables = Vars.ToDictionary(item => item.Key, item => JsonText.Bare(item.Json), StringComparer.Ordinal), Versions = Versions };
+        environment with
+        {
+            StoredVariables = Vars.ToDictionary(item => item.Key, item => JsonText.Bare(item.Json), StringComparer.Ordinal),
+            Versions = Versions,
+        };
 
     /// <summary>Returns whether the cluster already stores this value as a secret.</summary>
-    public bool HasSecret(string key, string value) => Vars.Any(item => item.Key == key && item.Secret && JsonText.Bare(item.Json) == value);
+    public bool HasSecret(string key, string value) =>
+        Vars.Any(item => item.Key == key && item.Secret && JsonText.Bare(item.Json) == value);
 
     /// <summary>Returns nothing if the user may not read secrets. Such a user cannot apply anything either.</summary>
     private static async Task<IReadOnlyList<Var>> VarsAsync(Call call, string component)
     {
         try
         {
-            return (await Pages.All(call, new ListVarsRequest { Scope = $"{VarScope.ForComponent(component)}", Reveal = true })).Vars;
+            return (
+                await Pages.All(call, new ListVarsRequest { Scope = $"{VarScope.ForComponent(component)}", Reveal = true })
+            ).Vars;
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.PermissionDenied)
         {

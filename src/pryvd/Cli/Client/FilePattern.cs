@@ -26,20 +26,31 @@ internal static partial class FilePattern
             return [Path.Combine(folder, part)];
         }
 
-        var name = new Regex($"^{GlobToken().Replace(part, ToRegex)}\\z", RegexOptions.CultureInvariant | RegexOptions.Singleline);
-        return !Directory.Exists(folder) ? [] : Directory.EnumerateFileSystemEntries(folder, "*", All).Where(path => Path.GetFileName(path) is var file && (file[0] != '.' || part[0] == '.') && name.IsMatch(file));
+        var name = new Regex(
+            $"^{GlobToken().Replace(part, ToRegex)}\\z",
+            RegexOptions.CultureInvariant | RegexOptions.Singleline
+        );
+        return !Directory.Exists(folder)
+            ? []
+            : Directory
+                .EnumerateFileSystemEntries(folder, "*", All)
+                .Where(path => Path.GetFileName(path) is var file && (file[0] != '.' || part[0] == '.') && name.IsMatch(file));
     }
 
-    private static string ToRegex(Match token) => token.Value switch
-    {
-        "*" => ".*",
-        "?" => ".",
-        ['[', '!', .. var others, ']'] => $"[^{Escaped(others)}]",
-        ['[', .. var ones, ']'] => $"[{Escaped(ones)}]",
-        var text => Regex.Escape(text),
-    };
+    private static string ToRegex(Match token) =>
+        token.Value switch
+        {
+            "*" => ".*",
+            "?" => ".",
+            ['[', '!', .. var others, ']'] => $"[^{Escaped(others)}]",
+            ['[', .. var ones, ']'] => $"[{Escaped(ones)}]",
+            var text => Regex.Escape(text),
+        };
 
-    private static string Escaped(string set) => set.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("[", "\\[", StringComparison.Ordinal).Replace("^", "\\^", StringComparison.Ordinal);
+    private static string Escaped(string set) =>
+        set.Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("[", "\\[", StringComparison.Ordinal)
+            .Replace("^", "\\^", StringComparison.Ordinal);
 
     /// <summary>
     /// Matches one glob token: a character class or a single character. A malformed class is treated as literal text.

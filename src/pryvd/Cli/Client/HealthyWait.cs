@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using UpdatePolicy = Pryvd.Model.Components.UpdatePolicy;
@@ -55,7 +55,12 @@ internal sealed class HealthyWait(Call call)
         }
 
         var (found, first) = (new List<Component>(), versions.Keys.First());
-        var follow = new ComponentFollow(call, [.. versions.Keys]) { InterruptHint = RollsBackOnFailure ? null : $"'pryvd component show {first}' shows the progress, 'pryvd component pause {first}' pauses the update" };
+        var follow = new ComponentFollow(call, [.. versions.Keys])
+        {
+            InterruptHint = RollsBackOnFailure
+                ? null
+                : $"'pryvd component show {first}' shows the progress, 'pryvd component pause {first}' pauses the update",
+        };
         await follow.Until(now =>
         {
             found = [.. versions.Select(requested => Find(now, requested.Key, requested.Value))];
@@ -80,18 +85,25 @@ internal sealed class HealthyWait(Call call)
         {
             throw CliException.Failed(
                 $"Version {version} of {name} failed and was rolled back automatically: {Sentence.WithPeriod(update.Reason)} Instances that did not have it yet were not touched.",
-                $"'pryvd component history {name}' shows the versions, 'pryvd logs {name}' the output of the instances; then apply a corrected file");
+                $"'pryvd component history {name}' shows the versions, 'pryvd logs {name}' the output of the instances; then apply a corrected file"
+            );
         }
 
         throw new CliException(
-            ExitCode.Conflict, $"Version {version} of {name} was replaced by version {found.Version} before all of it was healthy.", $"'pryvd component show {name}' shows what runs now");
+            ExitCode.Conflict,
+            $"Version {version} of {name} was replaced by version {found.Version} before all of it was healthy.",
+            $"'pryvd component show {name}' shows what runs now"
+        );
     }
 
     private bool ShouldRun(Component component)
     {
         if (component.Stopped && _reported.Add(component.Name))
         {
-            Report.Note(call.Terminal, $"component {component.Name} is stopped, so none of it runs; 'pryvd component start {component.Name}' starts it.");
+            Report.Note(
+                call.Terminal,
+                $"component {component.Name} is stopped, so none of it runs; 'pryvd component start {component.Name}' starts it."
+            );
         }
 
         return !component.Stopped;
@@ -101,9 +113,16 @@ internal sealed class HealthyWait(Call call)
     {
         _lines.Show(components.SelectMany(component => component.Instances));
         var isUpdating = IsUpdating(components);
-        var missing = components.Where(component => !AwaitingOperator.ContainsKey(component.Name)).SelectMany(component => component.Instances).Where(instance => instance.Missing != "").ToList();
+        var missing = components
+            .Where(component => !AwaitingOperator.ContainsKey(component.Name))
+            .SelectMany(component => component.Instances)
+            .Where(instance => instance.Missing != "")
+            .ToList();
         ThrowIfStuck(missing);
-        _healthyDeadline = isUpdating || missing.Count > 0 ? null : _healthyDeadline ?? Deadline.In(components.Select(MinHealthyTimeOf).Append(MinHealthyTime).Max());
+        _healthyDeadline =
+            isUpdating || missing.Count > 0
+                ? null
+                : _healthyDeadline ?? Deadline.In(components.Select(MinHealthyTimeOf).Append(MinHealthyTime).Max());
         if (_healthyDeadline is { IsExpired: true })
         {
             return true;
@@ -127,9 +146,12 @@ internal sealed class HealthyWait(Call call)
         }
     }
 
-    private TimeSpan MinHealthyTimeOf(Component component) => New.Contains(component.Name) && component.Instances.Any(instance => instance.State == "healthy")
-        ? TimeSpan.FromMilliseconds((int?)JsonNode.Parse(component.SpecJson)?["update"]?["healthy_for_ms"] ?? UpdatePolicy.Default.HealthyForMs)
-        : TimeSpan.Zero;
+    private TimeSpan MinHealthyTimeOf(Component component) =>
+        New.Contains(component.Name) && component.Instances.Any(instance => instance.State == "healthy")
+            ? TimeSpan.FromMilliseconds(
+                (int?)JsonNode.Parse(component.SpecJson)?["update"]?["healthy_for_ms"] ?? UpdatePolicy.Default.HealthyForMs
+            )
+            : TimeSpan.Zero;
 
     /// <summary>Returns whether an update is still in progress.</summary>
     private bool IsUpdating(List<Component> components)
@@ -137,7 +159,9 @@ internal sealed class HealthyWait(Call call)
         var updates = components.Where(component => component.Update is not null).ToLookup(component => component.Update.State);
         if (updates["paused"].FirstOrDefault() is { } paused)
         {
-            throw CliException.Failed($"The change is made, but updates of {paused.Name} are paused: {Sentence.WithPeriod(paused.Update.Detail)}");
+            throw CliException.Failed(
+                $"The change is made, but updates of {paused.Name} are paused: {Sentence.WithPeriod(paused.Update.Detail)}"
+            );
         }
 
         AwaitingOperator.Clear();
@@ -147,7 +171,8 @@ internal sealed class HealthyWait(Call call)
         return _halted is { IsExpired: true }
             ? throw CliException.Failed(
                 $"The change is made, but its update is halted: {Sentence.WithPeriod(halted!)} The other instances keep running unchanged.",
-                $"'pryvd component explain {halted!.Split(' ')[0]}' says why and shows its last output; then apply a corrected file")
+                $"'pryvd component explain {halted!.Split(' ')[0]}' says why and shows its last output; then apply a corrected file"
+            )
             : halted is not null || updates["updating"].Concat(updates["rolling_back"]).Any();
     }
 
@@ -168,18 +193,33 @@ internal sealed class HealthyWait(Call call)
         _stuck.Update(missing);
         if (missing.Count > 0 && missing.TrueForAll(instance => _stuck.Has(instance) || _blocked.Why(instance) is not null))
         {
-            throw missing.Find(instance => _blocked.Why(instance) is not null) is { } blocked ? CliException.Failed(
-                $"{ErrorPrefix}some instances do not become healthy: {Names(missing)}.", $"the cluster continues as soon as it can; 'pryvd component explain {blocked.Id}' shows every node") : CliException.Failed(
-                $"{ErrorPrefix}some instances do not become healthy: {Names(missing)}.",
-                $"'pryvd component explain {missing[0].Id}' says why and shows its last output; {(missing.Exists(instance => instance.State == ComponentFormatter.GaveUp) ? "'pryvd component restart' lets it try again" : "the cluster keeps retrying")}");
+            throw missing.Find(instance => _blocked.Why(instance) is not null) is { } blocked
+                ? CliException.Failed(
+                    $"{ErrorPrefix}some instances do not become healthy: {Names(missing)}.",
+                    $"the cluster continues as soon as it can; 'pryvd component explain {blocked.Id}' shows every node"
+                )
+                : CliException.Failed(
+                    $"{ErrorPrefix}some instances do not become healthy: {Names(missing)}.",
+                    $"'pryvd component explain {missing[0].Id}' says why and shows its last output; {(missing.Exists(instance => instance.State == ComponentFormatter.GaveUp) ? "'pryvd component restart' lets it try again" : "the cluster keeps retrying")}"
+                );
         }
     }
 
     private string ErrorPrefix => RollsBackOnFailure ? "The change failed: " : "The change is made, but ";
 
-    private CliException TimedOut(List<Component> components, List<Instance> missing) => CliException.Failed(
-        $"{ErrorPrefix}{(call.Timeout is { } timeout ? $"after {DurationText.Format(timeout)}" : $"there was no progress for {DurationText.Format(Call.DefaultLongTimeout)}, and")} not all instances are healthy: {(missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not finished")}.",
-        $"the cluster keeps trying; 'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' says what it waits for, --timeout waits longer, --detach does not wait");
+    private CliException TimedOut(List<Component> components, List<Instance> missing) =>
+        CliException.Failed(
+            $"{ErrorPrefix}{(call.Timeout is { } timeout ? $"after {DurationText.Format(timeout)}" : $"there was no progress for {DurationText.Format(Call.DefaultLongTimeout)}, and")} not all instances are healthy: {(missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not finished")}.",
+            $"the cluster keeps trying; 'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' says what it waits for, --timeout waits longer, --detach does not wait"
+        );
 
-    private string Names(List<Instance> missing) => string.Join("; ", missing.Take(10).Select(instance => $"{ComponentFormatter.Missing(instance)}{(_blocked.Why(instance) is { } why ? $": {why}" : "")}"));
+    private string Names(List<Instance> missing) =>
+        string.Join(
+            "; ",
+            missing
+                .Take(10)
+                .Select(instance =>
+                    $"{ComponentFormatter.Missing(instance)}{(_blocked.Why(instance) is { } why ? $": {why}" : "")}"
+                )
+        );
 }

@@ -42,7 +42,9 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
         else
         {
-            await MergeByTime([.. sources.Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source }))]);
+            await MergeByTime([
+                .. sources.Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source })),
+            ]);
             RequireComplete();
         }
     }
@@ -56,8 +58,12 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
 
         try
         {
-            var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = instance.Component }, options));
-            return reply.Component?.Instances.FirstOrDefault(item => item.Id == request.Instance) is { } found ? SourcesOf(found) : [];
+            var reply = await call.Read(options =>
+                call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = instance.Component }, options)
+            );
+            return reply.Component?.Instances.FirstOrDefault(item => item.Id == request.Instance) is { } found
+                ? SourcesOf(found)
+                : [];
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {
@@ -68,7 +74,9 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
 
     /// <summary>Returns the output sources of an instance: its parts, or the instance itself.</summary>
     private IReadOnlyList<string> SourcesOf(Instance instance) =>
-        instance.Parts.Count == 0 && Part.Length == 0 ? [instance.Id] : [.. instance.Parts.Where(part => Part.Length == 0 || part == Part).Select(part => $"{instance.Id}/{part}")];
+        instance.Parts.Count == 0 && Part.Length == 0
+            ? [instance.Id]
+            : [.. instance.Parts.Where(part => Part.Length == 0 || part == Part).Select(part => $"{instance.Id}/{part}")];
 
     /// <summary>
     /// Prints the stored output of all instances in time order. In follow mode, prints lines as they arrive, including those of
@@ -76,11 +84,20 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     /// </summary>
     public async Task PrintComponent()
     {
-        var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = request.Instance }, options));
-        if (Part.Length > 0 && !reply.Component.Instances.Any(instance => instance.Parts.Contains(Part)) && reply.Component.Instances.Count > 0)
+        var reply = await call.Read(options =>
+            call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = request.Instance }, options)
+        );
+        if (
+            Part.Length > 0
+            && !reply.Component.Instances.Any(instance => instance.Parts.Contains(Part))
+            && reply.Component.Instances.Count > 0
+        )
         {
             var parts = reply.Component.Instances[0].Parts;
-            throw new CliException(ExitCode.NotFound, $"{request.Instance} has no part {Visible.Sanitize(Part)}{(parts.Count > 0 ? $"; it has {string.Join(", ", parts)}" : "")}.");
+            throw new CliException(
+                ExitCode.NotFound,
+                $"{request.Instance} has no part {Visible.Sanitize(Part)}{(parts.Count > 0 ? $"; it has {string.Join(", ", parts)}" : "")}."
+            );
         }
 
         if (request.Follow)
@@ -89,7 +106,11 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
             return;
         }
 
-        await MergeByTime([.. reply.Component.Instances.SelectMany(SourcesOf).Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source }))]);
+        await MergeByTime([
+            .. reply
+                .Component.Instances.SelectMany(SourcesOf)
+                .Select(source => new OutputLines(call, new ReadLogsRequest(request) { Instance = source })),
+        ]);
         if (reply.Component.Instances.Count == 0)
         {
             Report.Note(call.Terminal, $"component {request.Instance} has no instances.");
@@ -156,16 +177,22 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         var followed = new Dictionary<string, Task>(StringComparer.Ordinal);
         var failed = new TaskCompletionSource();
         var watch = new Watch(call).Follow(
-            (_, options) => call.Daemon.Components.WatchInstances(new WatchInstancesRequest { Component = request.Instance }, options),
+            (_, options) =>
+                call.Daemon.Components.WatchInstances(new WatchInstancesRequest { Component = request.Instance }, options),
             "",
             _ => "",
             change =>
             {
-                foreach (var id in change is { Instance: { } instance, Removed: false } ? SourcesOf(instance).Where(id => !followed.TryGetValue(id, out var running) || running.IsCompleted) : [])
+                foreach (
+                    var id in change is { Instance: { } instance, Removed: false }
+                        ? SourcesOf(instance).Where(id => !followed.TryGetValue(id, out var running) || running.IsCompleted)
+                        : []
+                )
                 {
                     followed[id] = FollowAsync(id);
                 }
-            });
+            }
+        );
         await await Task.WhenAny(watch, failed.Task);
         await Task.WhenAll(followed.Values);
 
@@ -205,8 +232,13 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
     }
 
-    private Task Follow(ReadLogsRequest one, bool isOneOfMany) => new Watch(call, isQuiet: isOneOfMany).Follow(
-        (after, options) => call.Daemon.Logs.ReadLogs(new ReadLogsRequest(one) { After = after }, options), "", lines => lines.Position, lines => Print(one, lines.Lines, isOneOfMany));
+    private Task Follow(ReadLogsRequest one, bool isOneOfMany) =>
+        new Watch(call, isQuiet: isOneOfMany).Follow(
+            (after, options) => call.Daemon.Logs.ReadLogs(new ReadLogsRequest(one) { After = after }, options),
+            "",
+            lines => lines.Position,
+            lines => Print(one, lines.Lines, isOneOfMany)
+        );
 
     private void Print(ReadLogsRequest one, IEnumerable<LogLine> lines, bool isOneOfMany)
     {
@@ -224,8 +256,19 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
 
     private void Print(string instance, LogLine line, bool isOneOfMany)
     {
-        JsonObject Document() => new() { ["time"] = Times.Rfc3339(line.TimeMs), ["stream"] = line.Stream, ["text"] = line.Text.ToStringUtf8(), ["instance"] = instance };
+        JsonObject Document() =>
+            new()
+            {
+                ["time"] = Times.Rfc3339(line.TimeMs),
+                ["stream"] = line.Stream,
+                ["text"] = line.Text.ToStringUtf8(),
+                ["instance"] = instance,
+            };
         var head = $"{(hasTimes ? $"{Times.Rfc3339(line.TimeMs) ?? "-"}  " : "")}{(isOneOfMany ? $"{instance}  " : "")}";
-        call.Output.Line(Document, head, line.Stream == OwnStream ? Encoding.UTF8.GetBytes($"[{OwnStream}: {line.Text.ToStringUtf8()}]") : line.Text.Span);
+        call.Output.Line(
+            Document,
+            head,
+            line.Stream == OwnStream ? Encoding.UTF8.GetBytes($"[{OwnStream}: {line.Text.ToStringUtf8()}]") : line.Text.Span
+        );
     }
 }

@@ -9,7 +9,16 @@ internal static class InstancesOn
     /// <exception cref="Grpc.Core.RpcException">The state cannot be read.</exception>
     public static async Task<IReadOnlyList<Instance>> Node(Call call, string node)
     {
-        var known = await call.Once(options => call.Daemon.Nodes.GetNodeAsync(new GetNodeRequest { Node = node, Mode = new ReadMode { Stale = true } }, options));
+        var known = await call.Once(options =>
+            call.Daemon.Nodes.GetNodeAsync(
+                new GetNodeRequest
+                {
+                    Node = node,
+                    Mode = new ReadMode { Stale = true },
+                },
+                options
+            )
+        );
         var name = known.Node?.Name ?? node;
         var components = await Pages.All(call, new ListComponentsRequest { Mode = new ReadMode { Stale = true } });
         return [.. components.Components.SelectMany(component => component.Instances).Where(instance => instance.Node == name)];

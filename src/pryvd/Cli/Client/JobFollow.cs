@@ -41,7 +41,10 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded && _job is not null)
             {
-                throw CliException.Failed($"Job {id} is still under way: {JobFormatter.Status(_job)}", $"the job continues; 'pryvd job watch {id}' follows it");
+                throw CliException.Failed(
+                    $"Job {id} is still under way: {JobFormatter.Status(_job)}",
+                    $"the job continues; 'pryvd job watch {id}' follows it"
+                );
             }
             catch (RpcException e) when (RetryRule.IsTransient(e, wasReached: _job is not null, call.Stop))
             {
@@ -60,7 +63,10 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         {
             "done" => ExitCode.Done,
             "running" when job.Step == Until => ExitCode.Done,
-            "halted" => throw CliException.Failed($"Job {job.Id} has halted: {job.Message}", $"'pryvd job approve {job.Id}' retries the step, 'pryvd job cancel {job.Id}' rolls back as far as possible"),
+            "halted" => throw CliException.Failed(
+                $"Job {job.Id} has halted: {job.Message}",
+                $"'pryvd job approve {job.Id}' retries the step, 'pryvd job cancel {job.Id}' rolls back as far as possible"
+            ),
             _ => throw CliException.Failed($"Job {job.Id} is {job.State}: {job.Message}"),
         };
     }
@@ -74,7 +80,10 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         }
         catch (Exception) when (call.Stop.IsCancellationRequested)
         {
-            Report.Note(call.Terminal, $"job {id} continues; 'pryvd job watch {id}' follows it, 'pryvd job cancel {id}' cancels it.");
+            Report.Note(
+                call.Terminal,
+                $"job {id} continues; 'pryvd job watch {id}' follows it, 'pryvd job cancel {id}' cancels it."
+            );
             throw;
         }
     }
@@ -82,7 +91,10 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
     /// <summary>Prints the job output that is stored on one node.</summary>
     public async Task Output(string node)
     {
-        using var stream = call.Daemon.Jobs.WatchJob(new WatchJobRequest { Id = id, OnlyNode = node }, call.StreamOptions(call.Timeout));
+        using var stream = call.Daemon.Jobs.WatchJob(
+            new WatchJobRequest { Id = id, OnlyNode = node },
+            call.StreamOptions(call.Timeout)
+        );
         while (await stream.ResponseStream.MoveNext(call.Stop))
         {
             Handle(stream.ResponseStream.Current);
@@ -93,7 +105,10 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
     {
         if (news.Output is { } output)
         {
-            (_next.AfterNode, _next.After) = (output.Node, output.Lines.Position.Length > 0 ? output.Lines.Position : _next.After);
+            (_next.AfterNode, _next.After) = (
+                output.Node,
+                output.Lines.Position.Length > 0 ? output.Lines.Position : _next.After
+            );
             Print(output);
         }
 
@@ -104,7 +119,10 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
             if (text != _lastStatus && !isQuiet && (job.Message.Length > 0 || job.State != "running"))
             {
                 _lastStatus = text;
-                call.Output.Item(new JsonObject { ["job"] = JobFormatter.ToJson(job) }, $"{call.Output.Time(job.ChangedMs)}  job {job.Id}  {text}{Approval(job)}");
+                call.Output.Item(
+                    new JsonObject { ["job"] = JobFormatter.ToJson(job) },
+                    $"{call.Output.Time(job.ChangedMs)}  job {job.Id}  {text}{Approval(job)}"
+                );
             }
         }
     }
@@ -114,7 +132,13 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
     {
         foreach (var line in isQuiet ? [] : output.Lines.Lines.Where(line => !LastOutput.IsStart(line)))
         {
-            var json = new JsonObject { ["time"] = Times.Rfc3339(line.TimeMs), ["stream"] = line.Stream, ["text"] = line.Text.ToStringUtf8(), ["node"] = output.Node };
+            var json = new JsonObject
+            {
+                ["time"] = Times.Rfc3339(line.TimeMs),
+                ["stream"] = line.Stream,
+                ["text"] = line.Text.ToStringUtf8(),
+                ["node"] = output.Node,
+            };
             call.Output.Line(() => json, $"{output.Node}  ", line.Text.Span);
         }
     }

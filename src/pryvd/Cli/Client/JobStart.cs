@@ -7,7 +7,8 @@ namespace Pryvd.Cli.Client;
 /// <summary>Follows a job that a request has just started, or only prints its id.</summary>
 internal static class JobStart
 {
-    public static Option<bool> Detach() => new("--detach") { Description = "Do not wait for the job; it continues in the background" };
+    public static Option<bool> Detach() =>
+        new("--detach") { Description = "Do not wait for the job; it continues in the background" };
 
     /// <param name="reply">Carries the job id in place of a version.</param>
     /// <param name="detach">Whether to return immediately.</param>
@@ -23,7 +24,10 @@ internal static class JobStart
 
         var json = JsonViews.Write(reply);
         json["job"] = job;
-        call.Output.Print(json, $"job {job} {description}; 'pryvd job watch {job}' follows it, 'pryvd job cancel {job}' cancels it.");
+        call.Output.Print(
+            json,
+            $"job {job} {description}; 'pryvd job watch {job}' follows it, 'pryvd job cancel {job}' cancels it."
+        );
         return ExitCode.Done;
     }
 }

@@ -16,7 +16,9 @@ internal static class LastOutput
     private const string Starting = "starting";
     private const int MaxLines = 20;
     private const int MaxLineLength = 500;
-    private static readonly ByteString _noOutputNotice = ByteString.CopyFromUtf8($"{InstanceLog.StartsAgain}, and has written nothing since");
+    private static readonly ByteString _noOutputNotice = ByteString.CopyFromUtf8(
+        $"{InstanceLog.StartsAgain}, and has written nothing since"
+    );
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Prints nothing for an instance that is healthy or has not run.</summary>
@@ -45,7 +47,10 @@ internal static class LastOutput
         }
         catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
         {
-            var why = failure.StatusCode == StatusCode.DeadlineExceeded ? $"node {instance.Node} did not answer in time" : failure.Status.Detail;
+            var why =
+                failure.StatusCode == StatusCode.DeadlineExceeded
+                    ? $"node {instance.Node} did not answer in time"
+                    : failure.Status.Detail;
             Report.Note(call.Terminal, $"the last output of {instance.Id} cannot be shown: {why}");
         }
     }
@@ -55,8 +60,19 @@ internal static class LastOutput
     /// </summary>
     private static IEnumerable<string> Sources(Instance instance)
     {
-        var unhealthy = instance.Parts.Where(part => instance.Detail.Split("; ").Any(clause => clause.StartsWith($"{part}: ", StringComparison.Ordinal) || clause.StartsWith($"{part} is ", StringComparison.Ordinal))).ToList();
-        return instance.Parts.Count == 0 ? [instance.Id] : (unhealthy.Count > 0 ? unhealthy : [.. instance.Parts]).Select(part => $"{instance.Id}/{part}");
+        var unhealthy = instance
+            .Parts.Where(part =>
+                instance
+                    .Detail.Split("; ")
+                    .Any(clause =>
+                        clause.StartsWith($"{part}: ", StringComparison.Ordinal)
+                        || clause.StartsWith($"{part} is ", StringComparison.Ordinal)
+                    )
+            )
+            .ToList();
+        return instance.Parts.Count == 0
+            ? [instance.Id]
+            : (unhealthy.Count > 0 ? unhealthy : [.. instance.Parts]).Select(part => $"{instance.Id}/{part}");
     }
 
     private static async Task Print(Call call, Instance instance, string source)
@@ -64,7 +80,13 @@ internal static class LastOutput
         var lines = await Read(call, instance, source);
 
         // Skip parts that have written nothing.
-        if (lines.Count > 0 && (instance.Parts.Count == 0 || !lines.TrueForAll(line => line.StartsWith($"[{InstanceOutput.OwnStream}:", StringComparison.Ordinal))))
+        if (
+            lines.Count > 0
+            && (
+                instance.Parts.Count == 0
+                || !lines.TrueForAll(line => line.StartsWith($"[{InstanceOutput.OwnStream}:", StringComparison.Ordinal))
+            )
+        )
         {
             call.Terminal.Out.WriteLine($"last output of {source}; 'pryvd logs {source}' shows more:");
             lines.ForEach(line => call.Terminal.Out.WriteLine("  " + Visible.Line(line)));
@@ -74,7 +96,10 @@ internal static class LastOutput
     private static async Task<List<string>> Read(Call call, Instance instance, string source)
     {
         var lines = new List<LogLine>();
-        using var stream = call.Daemon.Logs.ReadLogs(new ReadLogsRequest { Instance = source, Tail = MaxLines }, call.StreamOptions(ReadTimeout));
+        using var stream = call.Daemon.Logs.ReadLogs(
+            new ReadLogsRequest { Instance = source, Tail = MaxLines },
+            call.StreamOptions(ReadTimeout)
+        );
         while (await stream.ResponseStream.MoveNext(call.Stop))
         {
             lines.AddRange(stream.ResponseStream.Current.Lines);
@@ -93,11 +118,14 @@ internal static class LastOutput
     private static IEnumerable<LogLine> OfLastRun(List<LogLine> lines)
     {
         var written = lines[..(lines.FindLastIndex(line => !IsStart(line)) + 1)];
-        return written.Skip(written.FindLastIndex(IsStart) + 1).Concat(lines.Skip(written.Count).TakeLast(1).Select(start => new LogLine(start) { Text = _noOutputNotice }));
+        return written
+            .Skip(written.FindLastIndex(IsStart) + 1)
+            .Concat(lines.Skip(written.Count).TakeLast(1).Select(start => new LogLine(start) { Text = _noOutputNotice }));
     }
 
     /// <summary>Returns whether a line is only the marker for a process start.</summary>
-    public static bool IsStart(LogLine line) => line.Stream == InstanceOutput.OwnStream && line.Text.ToStringUtf8() == InstanceLog.StartsAgain;
+    public static bool IsStart(LogLine line) =>
+        line.Stream == InstanceOutput.OwnStream && line.Text.ToStringUtf8() == InstanceLog.StartsAgain;
 
     private static string Text(LogLine line)
     {

@@ -40,15 +40,34 @@ internal sealed class LogSearchPrinter(Call call)
         var time = Times.Rfc3339(line.TimeMs);
         if (line.Category.Length == 0)
         {
-            var json = new JsonObject { ["time"] = time, ["node"] = line.Node, ["instance"] = line.Instance, ["stream"] = line.Stream, ["text"] = line.Text.ToStringUtf8() };
+            var json = new JsonObject
+            {
+                ["time"] = time,
+                ["node"] = line.Node,
+                ["instance"] = line.Instance,
+                ["stream"] = line.Stream,
+                ["text"] = line.Text.ToStringUtf8(),
+            };
             var isOwn = line.Stream == InstanceOutput.OwnStream;
-            call.Output.Line(() => json, $"{time}  {line.Node}  {line.Instance}  ", isOwn ? Encoding.UTF8.GetBytes($"[{line.Stream}: {line.Text.ToStringUtf8()}]") : line.Text.Span);
+            call.Output.Line(
+                () => json,
+                $"{time}  {line.Node}  {line.Instance}  ",
+                isOwn ? Encoding.UTF8.GetBytes($"[{line.Stream}: {line.Text.ToStringUtf8()}]") : line.Text.Span
+            );
             return;
         }
 
         var entry = EntryOf(line.Text.ToStringUtf8());
         var message = entry["message"]?.ToString() ?? "";
-        var document = new JsonObject { ["time"] = time, ["node"] = line.Node, ["category"] = line.Category, ["level"] = entry["level"]?.DeepClone(), ["text"] = message, ["properties"] = entry["properties"]?.DeepClone() };
+        var document = new JsonObject
+        {
+            ["time"] = time,
+            ["node"] = line.Node,
+            ["category"] = line.Category,
+            ["level"] = entry["level"]?.DeepClone(),
+            ["text"] = message,
+            ["properties"] = entry["properties"]?.DeepClone(),
+        };
         call.Output.Line(() => document, $"{time}  {line.Node}  {line.Category}  ", Encoding.UTF8.GetBytes(message));
     }
 

@@ -27,9 +27,17 @@ internal sealed class LostInstances(Call call)
     {
         var components = await Pages.All(call, new ListComponentsRequest());
 
-        var all = components.Components.SelectMany(component => component.Instances).Where(IsLost).ToLookup(instance => DescribeNewerData(call, instance) is not null);
+        var all = components
+            .Components.SelectMany(component => component.Instances)
+            .Where(IsLost)
+            .ToLookup(instance => DescribeNewerData(call, instance) is not null);
         var lost = all[false].Select(SubjectOf).ToList();
-        _failures.AddRange(all[true].Select(instance => $"{instance.Id} is not restored from a backup, because newer data exists: {DescribeNewerData(call, instance)}."));
+        _failures.AddRange(
+            all[true]
+                .Select(instance =>
+                    $"{instance.Id} is not restored from a backup, because newer data exists: {DescribeNewerData(call, instance)}."
+                )
+        );
         var copies = new List<StoredBackup>();
         foreach (var instance in lost)
         {
@@ -42,13 +50,19 @@ internal sealed class LostInstances(Call call)
 
         if (copies.Count > 0)
         {
-            await Question.Confirm(call, yes, $"The lost data is replaced by backups: {Lines.Names([.. copies.Select(copy => $"{copy.Subject} of {call.Output.Time(copy.Time.ToUnixTimeMilliseconds())}")])}.");
+            await Question.Confirm(
+                call,
+                yes,
+                $"The lost data is replaced by backups: {Lines.Names([.. copies.Select(copy => $"{copy.Subject} of {call.Output.Time(copy.Time.ToUnixTimeMilliseconds())}")])}."
+            );
         }
 
         var jobs = new List<long>();
         foreach (var copy in copies)
         {
-            await TryAsync(copy.Subject, async () => jobs.Add((await BackupRestore.RequestAsync(call, copy, onlyVerify: false, cause, to)).Versions[0]));
+            await TryAsync(copy.Subject, async () =>
+                jobs.Add((await BackupRestore.RequestAsync(call, copy, onlyVerify: false, cause, to)).Versions[0])
+            );
         }
 
         try
@@ -66,10 +80,20 @@ internal sealed class LostInstances(Call call)
 
         if (lost.Count + _failures.Count == 0 || detach)
         {
-            call.Output.Print(new JsonObject { ["jobs"] = JsonText.Array(jobs, job => JsonValue.Create(job)) }, lost.Count + _failures.Count == 0 ? "No instance has lost its data." : $"Jobs {string.Join(", ", jobs)} restore them; 'pryvd job list' shows the progress.");
+            call.Output.Print(
+                new JsonObject { ["jobs"] = JsonText.Array(jobs, job => JsonValue.Create(job)) },
+                lost.Count + _failures.Count == 0
+                    ? "No instance has lost its data."
+                    : $"Jobs {string.Join(", ", jobs)} restore them; 'pryvd job list' shows the progress."
+            );
         }
 
-        return _failures.Count == 0 ? ExitCode.Done : throw CliException.Failed(string.Join(" ", _failures), "'pryvd component explain INSTANCE' shows other ways to recover it");
+        return _failures.Count == 0
+            ? ExitCode.Done
+            : throw CliException.Failed(
+                string.Join(" ", _failures),
+                "'pryvd component explain INSTANCE' shows other ways to recover it"
+            );
     }
 
     /// <summary>
@@ -89,29 +113,47 @@ internal sealed class LostInstances(Call call)
             return false;
         }
 
-        if ((await Pages.All(call, new ListComponentsRequest())).Components.SelectMany(component => component.Instances).Any(instance => IsLost(instance) && SubjectOf(instance) == $"{id.First}"))
+        if (
+            (await Pages.All(call, new ListComponentsRequest()))
+                .Components.SelectMany(component => component.Instances)
+                .Any(instance => IsLost(instance) && SubjectOf(instance) == $"{id.First}")
+        )
         {
             return true;
         }
 
-        Report.Note(call.Terminal, $"{node} is treated as a folder, not a node, because {subject} still has its data; 'pryvd component move {subject} --to {node}' moves it to the node.");
+        Report.Note(
+            call.Terminal,
+            $"{node} is treated as a folder, not a node, because {subject} still has its data; 'pryvd component move {subject} --to {node}' moves it to the node."
+        );
         return false;
     }
 
     /// <summary>
     /// Describes, for the confirmation prompt, what happens to the data that an instance wrote after the backup being restored.
     /// </summary>
-    public static async Task<string> WrittenSince(Call call, string subject) => await Find(call, subject) is not { } lost ? "What it wrote since is kept aside for a day."
-        : $"What it wrote since is lost{(DescribeNewerData(call, lost) is { } newer ? $", although newer data exists: {newer}" : "")}.";
+    public static async Task<string> WrittenSince(Call call, string subject) =>
+        await Find(call, subject) is not { } lost
+            ? "What it wrote since is kept aside for a day."
+            : $"What it wrote since is lost{(DescribeNewerData(call, lost) is { } newer ? $", although newer data exists: {newer}" : "")}.";
 
     /// <summary>
     /// Describes how an instance that lost its data could recover instead of starting empty. Returns null if no option is known.
     /// </summary>
-    public static async Task<string?> RecoveryOption(Call call, string subject) => await Find(call, subject) is not { } lost ? null
-        : DescribeNewerData(call, lost) ?? (lost.SavedMs > 0 ? $"'pryvd backup restore {subject}' restores its backup of {call.Output.Time(lost.SavedMs)}" : null);
+    public static async Task<string?> RecoveryOption(Call call, string subject) =>
+        await Find(call, subject) is not { } lost
+            ? null
+            : DescribeNewerData(call, lost)
+                ?? (
+                    lost.SavedMs > 0
+                        ? $"'pryvd backup restore {subject}' restores its backup of {call.Output.Time(lost.SavedMs)}"
+                        : null
+                );
 
     private static async Task<Instance?> Find(Call call, string subject) =>
-        (await Pages.All(call, new ListComponentsRequest())).Components.SelectMany(component => component.Instances).FirstOrDefault(instance => IsLost(instance) && SubjectOf(instance) == subject);
+        (await Pages.All(call, new ListComponentsRequest()))
+            .Components.SelectMany(component => component.Instances)
+            .FirstOrDefault(instance => IsLost(instance) && SubjectOf(instance) == subject);
 
     /// <summary>
     /// Followers are excluded. They copy their data from the primary, which must not be rolled back for their sake.
@@ -143,7 +185,8 @@ internal sealed class LostInstances(Call call)
     }
 
     /// <summary>Returns the backup subject, which all copies of an instance share.</summary>
-    private static string SubjectOf(Instance instance) => InstanceId.TryParse(instance.Id, out var id) ? $"{id.First}" : instance.Id;
+    private static string SubjectOf(Instance instance) =>
+        InstanceId.TryParse(instance.Id, out var id) ? $"{id.First}" : instance.Id;
 
     private async Task TryAsync(string instance, Func<Task> action)
     {
@@ -151,9 +194,18 @@ internal sealed class LostInstances(Call call)
         {
             await action();
         }
-        catch (Exception failure) when (failure is CliException or RpcException { StatusCode: StatusCode.NotFound or StatusCode.FailedPrecondition or StatusCode.InvalidArgument })
+        catch (Exception failure)
+            when (failure
+                    is CliException
+                        or RpcException
+                        {
+                            StatusCode: StatusCode.NotFound or StatusCode.FailedPrecondition or StatusCode.InvalidArgument
+                        }
+            )
         {
-            _failures.Add($"{(instance.Length > 0 ? $"{instance}: " : "")}{(failure as RpcException)?.Status.Detail ?? failure.Message}");
+            _failures.Add(
+                $"{(instance.Length > 0 ? $"{instance}: " : "")}{(failure as RpcException)?.Status.Detail ?? failure.Message}"
+            );
         }
     }
 }

@@ -16,10 +16,16 @@ internal static class NameSuggestions
         try
         {
             var stale = new ReadMode { Stale = true };
-            var options = new CallOptions(deadline: TimeProvider.System.GetUtcNow().UtcDateTime + LookupTimeout, cancellationToken: stop);
+            var options = new CallOptions(
+                deadline: TimeProvider.System.GetUtcNow().UtcDateTime + LookupTimeout,
+                cancellationToken: stop
+            );
             var nodes = await daemon.Nodes.ListNodesAsync(new ListNodesRequest { Mode = stale }, options);
             var components = await daemon.Components.ListComponentsAsync(new ListComponentsRequest { Mode = stale }, options);
-            return Suggest(typed, [.. nodes.Nodes.Select(node => node.Name), .. components.Components.Select(component => component.Name)]);
+            return Suggest(
+                typed,
+                [.. nodes.Nodes.Select(node => node.Name), .. components.Components.Select(component => component.Name)]
+            );
         }
         catch (RpcException)
         {
@@ -28,8 +34,15 @@ internal static class NameSuggestions
         }
     }
 
-    private static string? Suggest(IEnumerable<string> typed, List<string> known) => typed
-        .Select(word => word.Split('/')[0]).Where(word => word.Length > 0 && !known.Contains(word))
-        .Select(word => known.Find(name => name.Equals(word, StringComparison.OrdinalIgnoreCase)) ?? SpellingSuggestion.FindClosest(word, known)).OfType<string>()
-        .Select(name => $"did you mean '{name}'?").FirstOrDefault();
+    private static string? Suggest(IEnumerable<string> typed, List<string> known) =>
+        typed
+            .Select(word => word.Split('/')[0])
+            .Where(word => word.Length > 0 && !known.Contains(word))
+            .Select(word =>
+                known.Find(name => name.Equals(word, StringComparison.OrdinalIgnoreCase))
+                ?? SpellingSuggestion.FindClosest(word, known)
+            )
+            .OfType<string>()
+            .Select(name => $"did you mean '{name}'?")
+            .FirstOrDefault();
 }

@@ -22,7 +22,10 @@ internal sealed class OutputLines(Call call, ReadLogsRequest request) : IDisposa
     {
         while (_lines.Count == 0)
         {
-            _stream ??= call.Daemon.Logs.ReadLogs(new ReadLogsRequest(request) { After = _after }, call.StreamOptions(call.Timeout));
+            _stream ??= call.Daemon.Logs.ReadLogs(
+                new ReadLogsRequest(request) { After = _after },
+                call.StreamOptions(call.Timeout)
+            );
             try
             {
                 if (!await _stream.ResponseStream.MoveNext(call.Stop))

@@ -27,25 +27,41 @@ internal static class PartLines
         foreach (var (part, last) in parts.Zip(lastLines))
         {
             table.Row(
-                part.Id, part.State, part.SinceMs == 0 ? "" : call.Output.Time(part.SinceMs), part.Restarts == 0 ? "" : $"{part.Restarts}", part.Memory == 0 ? "" : CurrentMetrics.Size(part.Memory),
-                ComponentFormatter.Ports(part.Ports), part.Detail, last);
+                part.Id,
+                part.State,
+                part.SinceMs == 0 ? "" : call.Output.Time(part.SinceMs),
+                part.Restarts == 0 ? "" : $"{part.Restarts}",
+                part.Memory == 0 ? "" : CurrentMetrics.Size(part.Memory),
+                ComponentFormatter.Ports(part.Ports),
+                part.Detail,
+                last
+            );
         }
 
         call.Terminal.Out.WriteLine();
         table.Print(call.Terminal);
     }
 
-    private static bool IsHealthy(Part part) => part.State is "healthy" or "done" or "stopped" or "pending" or ComponentFormatter.Unknown;
+    private static bool IsHealthy(Part part) =>
+        part.State is "healthy" or "done" or "stopped" or "pending" or ComponentFormatter.Unknown;
 
     private static async Task<string> LastLine(Call call, string part)
     {
         try
         {
             var last = "";
-            using var stream = call.Daemon.Logs.ReadLogs(new ReadLogsRequest { Instance = part, Tail = 5 }, call.StreamOptions(ReadTimeout));
+            using var stream = call.Daemon.Logs.ReadLogs(
+                new ReadLogsRequest { Instance = part, Tail = 5 },
+                call.StreamOptions(ReadTimeout)
+            );
             while (await stream.ResponseStream.MoveNext(call.Stop))
             {
-                last = stream.ResponseStream.Current.Lines.LastOrDefault(line => line.Stream != InstanceOutput.OwnStream && line.Text.Length > 0)?.Text.ToStringUtf8() ?? last;
+                last = stream
+                    .ResponseStream.Current.Lines.LastOrDefault(line =>
+                        line.Stream != InstanceOutput.OwnStream && line.Text.Length > 0
+                    )
+                    ?.Text.ToStringUtf8()
+                    ?? last;
             }
 
             return Model.Clip.To(Visible.Line(last), MaxLineLength);

@@ -11,9 +11,14 @@ internal sealed class PartRestart(Call call, string name)
     /// <exception cref="CliException">The part does not become healthy in time.</exception>
     public async Task Run(bool isDetached)
     {
-        var restart = await call.Once(options => call.Daemon.Components.RestartPartAsync(new RestartPartRequest { Part = name }, options));
+        var restart = await call.Once(options =>
+            call.Daemon.Components.RestartPartAsync(new RestartPartRequest { Part = name }, options)
+        );
         var part = isDetached ? null : await WaitHealthyAsync(restart);
-        call.Output.Print(new JsonObject { ["part"] = restart.Part, ["state"] = part?.State }, isDetached ? $"{restart.Part} is being restarted." : $"{restart.Part} has restarted and is {part!.State}.");
+        call.Output.Print(
+            new JsonObject { ["part"] = restart.Part, ["state"] = part?.State },
+            isDetached ? $"{restart.Part} is being restarted." : $"{restart.Part} has restarted and is {part!.State}."
+        );
     }
 
     private async Task<Part> WaitHealthyAsync(RestartPartReply restart)
@@ -21,11 +26,20 @@ internal sealed class PartRestart(Call call, string name)
         var (deadline, component, last) = (Deadline.In(call.LongTimeout), restart.Part.Split('/')[0], (Part?)null);
         await new ComponentFollow(call, component).Until(async _ =>
         {
-            var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Parts = true }, options));
-            last = reply.Component.Instances.SelectMany(instance => instance.PartStates).FirstOrDefault(part => part.Id == restart.Part);
-            return deadline.IsExpired || (last is { State: "healthy" or "done" or "crash_loop" or "gave_up" } && last.Run > restart.Run);
+            var reply = await call.Read(options =>
+                call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Parts = true }, options)
+            );
+            last = reply
+                .Component.Instances.SelectMany(instance => instance.PartStates)
+                .FirstOrDefault(part => part.Id == restart.Part);
+            return deadline.IsExpired
+                || (last is { State: "healthy" or "done" or "crash_loop" or "gave_up" } && last.Run > restart.Run);
         });
-        return last is { State: "healthy" or "done" } && last.Run > restart.Run ? last : throw CliException.Failed(
-            $"{restart.Part} was restarted, but it is {last?.State.Replace('_', ' ') ?? "gone"}{(last?.Detail is { Length: > 0 } why ? $": {why}" : "")}.", $"'pryvd logs {restart.Part}' shows what it wrote");
+        return last is { State: "healthy" or "done" } && last.Run > restart.Run
+            ? last
+            : throw CliException.Failed(
+                $"{restart.Part} was restarted, but it is {last?.State.Replace('_', ' ') ?? "gone"}{(last?.Detail is { Length: > 0 } why ? $": {why}" : "")}.",
+                $"'pryvd logs {restart.Part}' shows what it wrote"
+            );
     }
 }

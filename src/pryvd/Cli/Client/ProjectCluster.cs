@@ -14,7 +14,8 @@ namespace Pryvd.Cli.Client;
 /// <param name="node">Name of this node.</param>
 /// <param name="paths">This node's folders.</param>
 [SupportedOSPlatform("linux")]
-internal sealed class ProjectCluster(Call call, string component, ComponentFiles? files, string node, AgentPaths paths) : ISuccessor
+internal sealed class ProjectCluster(Call call, string component, ComponentFiles? files, string node, AgentPaths paths)
+    : ISuccessor
 {
     /// <summary>Nodes report their data to the leader only every few seconds.</summary>
     private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(20);
@@ -35,14 +36,22 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         for (var deadline = Deadline.In(PlacementTimeout); ; await Task.Delay(PollInterval, call.Stop))
         {
             var plan = await PlanAsync();
-            if (plan.Decisions.Any(decision => decision.Instance == $"{component}/0" && decision.Node == node && decision.Reason.Contains(ExistingHomes.DataOnNodeText, StringComparison.Ordinal)))
+            if (
+                plan.Decisions.Any(decision =>
+                    decision.Instance == $"{component}/0"
+                    && decision.Node == node
+                    && decision.Reason.Contains(ExistingHomes.DataOnNodeText, StringComparison.Ordinal)
+                )
+            )
             {
                 return;
             }
 
             if (deadline.IsExpired)
             {
-                throw CliException.Failed($"The cluster would not run {component} on this node{(plan.Waits.Count > 0 ? $": {plan.Waits[0].Reason}" : "")}");
+                throw CliException.Failed(
+                    $"The cluster would not run {component} on this node{(plan.Waits.Count > 0 ? $": {plan.Waits[0].Reason}" : "")}"
+                );
             }
         }
     }
@@ -51,8 +60,13 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
     {
         var request = new PlanComponentsRequest { Files = { files!.Files } };
         var plan = await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
-        return plan.Versions[0] == 0 && plan.Components[0].Change == "new" ? plan
-            : throw new CliException(ExitCode.Conflict, $"The cluster has a component {component} already.", "give the new one another name in its file");
+        return plan.Versions[0] == 0 && plan.Components[0].Change == "new"
+            ? plan
+            : throw new CliException(
+                ExitCode.Conflict,
+                $"The cluster has a component {component} already.",
+                "give the new one another name in its file"
+            );
     }
 
     public async Task ApplyAsync()
@@ -62,7 +76,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         {
             await call.Write(request, options => call.Daemon.Components.ApplyComponentsAsync(request, options));
         }
-        catch (RpcException rejection) when (rejection.StatusCode is StatusCode.FailedPrecondition or StatusCode.Aborted or StatusCode.InvalidArgument)
+        catch (RpcException rejection)
+            when (rejection.StatusCode is StatusCode.FailedPrecondition or StatusCode.Aborted or StatusCode.InvalidArgument)
         {
             // A component with this name is not ours, so it must not be removed during cleanup.
             _isRejected = true;
@@ -77,7 +92,11 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         await ComponentChange.Send(call, component, "restart");
 
         // Wait until the cluster no longer shows the status from before the restart.
-        for (var end = Deadline.In(FailureTimeout); !end.IsExpired && (await ComponentChange.Get(call, component)).Instances.Any(IsFilling);)
+        for (
+            var end = Deadline.In(FailureTimeout);
+            !end.IsExpired && (await ComponentChange.Get(call, component)).Instances.Any(IsFilling);
+
+        )
         {
             await Task.Delay(PollInterval, call.Stop);
         }
@@ -92,9 +111,15 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
     {
         Instance? instance = null;
         Deadline? failing = null;
-        for (var deadline = Deadline.In(ReadyTimeout); !deadline.IsExpired && failing is not { IsExpired: true }; await Task.Delay(PollInterval, call.Stop))
+        for (
+            var deadline = Deadline.In(ReadyTimeout);
+            !deadline.IsExpired && failing is not { IsExpired: true };
+            await Task.Delay(PollInterval, call.Stop)
+        )
         {
-            var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Parts = true }, options));
+            var reply = await call.Read(options =>
+                call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Parts = true }, options)
+            );
             instance = reply.Component.Instances.FirstOrDefault();
             List<(string State, string Detail)> processes = instance switch
             {
@@ -102,16 +127,26 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
                 { PartStates.Count: 0 } => [(instance.State, instance.Detail)],
                 _ => [.. instance.PartStates.Select(part => (part.State, part.Detail))],
             };
-            if (processes.Count > 0 && processes.TrueForAll(process => process.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal)))
+            if (
+                processes.Count > 0
+                && processes.TrueForAll(process => process.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal))
+            )
             {
                 return;
             }
 
             // Tolerate a failure for a while, because a retry may succeed.
-            failing = processes.Exists(process => process.State == Failed && !process.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal)) ? failing ?? Deadline.In(FailureTimeout) : null;
+            failing = processes.Exists(process =>
+                process.State == Failed && !process.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal)
+            )
+                ? failing ?? Deadline.In(FailureTimeout)
+                : null;
         }
 
-        throw CliException.Failed($"{component} cannot be made ready on this node{(instance is { Detail.Length: > 0 } ? $": {instance.Detail}" : "")}", "the project was not stopped; correct the file and try again");
+        throw CliException.Failed(
+            $"{component} cannot be made ready on this node{(instance is { Detail.Length: > 0 } ? $": {instance.Detail}" : "")}",
+            "the project was not stopped; correct the file and try again"
+        );
     }
 
     /// <exception cref="CliException">The component does not become healthy; the message names what is missing.</exception>
@@ -120,7 +155,11 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         try
         {
             // A process without health checks counts as healthy as soon as it runs, but may exit shortly afterwards.
-            await new HealthyWait(call) { RollsBackOnFailure = true, MinHealthyTime = TimeSpan.FromMilliseconds(UpdatePolicy.Default.HealthyForMs) }.Run(new Dictionary<string, long> { [component] = 0 });
+            await new HealthyWait(call)
+            {
+                RollsBackOnFailure = true,
+                MinHealthyTime = TimeSpan.FromMilliseconds(UpdatePolicy.Default.HealthyForMs),
+            }.Run(new Dictionary<string, long> { [component] = 0 });
         }
         catch (CliException failure)
         {
@@ -144,7 +183,13 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
 
         try
         {
-            await cleanup.Write((id, options) => cleanup.Daemon.Components.DeleteComponentAsync(new DeleteComponentRequest { RequestId = id, Name = component }, options));
+            await cleanup.Write(
+                (id, options) =>
+                    cleanup.Daemon.Components.DeleteComponentAsync(
+                        new DeleteComponentRequest { RequestId = id, Name = component },
+                        options
+                    )
+            );
             while (true)
             {
                 await ComponentChange.Get(cleanup, component);

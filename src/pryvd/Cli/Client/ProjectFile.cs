@@ -1,11 +1,11 @@
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
+using Pryvd.Model.Schema;
 using Pryvd.Specs;
 using Pryvd.Specs.Compose;
 using Pryvd.Specs.Crontabs;
 using Pryvd.Specs.Units;
-using Pryvd.Model.Schema;
 using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Cli.Client;
@@ -21,14 +21,20 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     /// <param name="others">Compose override files.</param>
     /// <exception cref="CliException">The file cannot be read, or does not describe a single instance that can replace the
     /// project.</exception>
-    public static async Task<ProjectFile> ReadAsync(Call call, ContainerSettingsLookup running, string path, params string[] others)
+    public static async Task<ProjectFile> ReadAsync(
+        Call call,
+        ContainerSettingsLookup running,
+        string path,
+        params string[] others
+    )
     {
         var text = await BoundedText.FromFile(path, ComposeFolder.MaxBytes, call.Stop);
         if (UnitFiles.IsUnit(text) || Crontab.IsCrontab(text))
         {
             throw CliException.Failed(
                 $"{path} is {(UnitFiles.IsUnit(text) ? "a systemd unit" : "a crontab")}, and only compose projects can be taken over.",
-                $"'pryvd component import {path}' converts it to a component, and docs/import.md explains how to migrate its data");
+                $"'pryvd component import {path}' converts it to a component, and docs/import.md explains how to migrate its data"
+            );
         }
 
         if (YamlTreeReader.Read(path, text).Documents.OfType<YamlMap>().Any(document => document.Find("component") is not null))
@@ -39,7 +45,13 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         }
 
         var (imported, secrets) = await ImportedAsync(call, path, text, running, others);
-        var files = await ComponentFiles.FromTexts(call, [(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(path))!, $"{imported.Name}.yaml"), imported.Yaml)]) with { Secrets = secrets };
+        var files = await ComponentFiles.FromTexts(
+            call,
+            [(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(path))!, $"{imported.Name}.yaml"), imported.Yaml)]
+        ) with
+        {
+            Secrets = secrets,
+        };
         return new ProjectFile(imported.Name, SpecOf(files), files);
     }
 
@@ -59,16 +71,32 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     /// </summary>
     /// <param name="running">Looks up the running containers during a take-over; otherwise null.</param>
     /// <exception cref="CliException">The file cannot be read.</exception>
-    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportedAsync(Call call, string path, string text, ContainerSettingsLookup? running, params string[] others)
+    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportedAsync(
+        Call call,
+        string path,
+        string text,
+        ContainerSettingsLookup? running,
+        params string[] others
+    )
     {
         var (file, folder) = path == "-" ? ("standard input", ".") : (path, Path.GetDirectoryName(Path.GetFullPath(path))!);
-        var environment = ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, folder, others) with { IsTakenOver = running is not null, IsApplied = true };
-        if (running is not null && ComposeProject.Import(file, text, environment) is { Fault: null } project && running(project.Name) is { Count: > 0 } containers)
+        var environment = ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, folder, others) with
+        {
+            IsTakenOver = running is not null,
+            IsApplied = true,
+        };
+        if (
+            running is not null
+            && ComposeProject.Import(file, text, environment) is { Fault: null } project
+            && running(project.Name) is { Count: > 0 } containers
+        )
         {
             environment = AsStarted(file, text, environment, containers);
         }
 
-        var (imported, secrets) = await ProjectSecrets.ImportAsync(call, environment, known => ComposeProject.Import(file, text, known));
+        var (imported, secrets) = await ProjectSecrets.ImportAsync(call, environment, known =>
+            ComposeProject.Import(file, text, known)
+        );
         if (imported.Fault is { } fault)
         {
             throw CliException.Failed(fault.ToString());
@@ -83,24 +111,48 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     /// file may be meant for something else.
     /// </summary>
     /// <exception cref="CliException">Some variables cannot be recovered from the containers.</exception>
-    private static ComposeEnvironment AsStarted(string file, string text, ComposeEnvironment environment, IReadOnlyDictionary<string, ILookup<string, string>> containers)
+    private static ComposeEnvironment AsStarted(
+        string file,
+        string text,
+        ComposeEnvironment environment,
+        IReadOnlyDictionary<string, ILookup<string, string>> containers
+    )
     {
         var known = RunningVariables.Infer(file, text, environment, containers);
-        var completed = environment with { Variable = name => known.Values.GetValueOrDefault(name) ?? environment.Variable(name) };
-        return ComposeProject.Import(file, text, completed).Unset.Except(known.Unset).ToList() is not { Count: > 0 } unset ? completed : throw CliException.Failed(
-            $"{string.Join(", ", unset)} {(unset.Count == 1 ? "has" : "have")} no value here, and the project's containers do not show what {(unset.Count == 1 ? "it was" : "they were")} when the project started. Nothing was stopped.",
-            $"sudo drops exported variables: repeat this with 'sudo --preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the file .env beside the compose file (NAME= for an empty value)");
+        var completed = environment with
+        {
+            Variable = name => known.Values.GetValueOrDefault(name) ?? environment.Variable(name),
+        };
+        return ComposeProject.Import(file, text, completed).Unset.Except(known.Unset).ToList() is not { Count: > 0 } unset
+            ? completed
+            : throw CliException.Failed(
+                $"{string.Join(", ", unset)} {(unset.Count == 1 ? "has" : "have")} no value here, and the project's containers do not show what {(unset.Count == 1 ? "it was" : "they were")} when the project started. Nothing was stopped.",
+                $"sudo drops exported variables: repeat this with 'sudo --preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the file .env beside the compose file (NAME= for an empty value)"
+            );
     }
 
     private static ComponentSpec SpecOf(ComponentFiles files)
     {
-        var read = files.Files.Select(file => new SpecFile(file.Name, file.Yaml, file.Artifacts.ToDictionary(
-            item => item.Key, item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal), StringComparer.Ordinal)) { Templates = file.Templates });
+        var read = files.Files.Select(file => new SpecFile(
+            file.Name,
+            file.Yaml,
+            file.Artifacts.ToDictionary(
+                item => item.Key,
+                item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal),
+                StringComparer.Ordinal
+            )
+        )
+        {
+            Templates = file.Templates,
+        });
         return SpecFiles.Read([.. read]) switch
         {
             ({ Count: 0 }, var faults) => throw CliException.Failed(string.Join('\n', faults)),
             ([{ Count: 1, Replicas: 1, KeepsData: true } spec], _) => spec,
-            _ => throw CliException.Failed("A project can only be replaced by one component with one instance that keeps its data.", "see 'count', 'replicas' and 'home' in the file"),
+            _ => throw CliException.Failed(
+                "A project can only be replaced by one component with one instance that keeps its data.",
+                "see 'count', 'replicas' and 'home' in the file"
+            ),
         };
     }
 }

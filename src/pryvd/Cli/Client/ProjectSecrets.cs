@@ -20,7 +20,11 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
     public IEnumerable<string> Lines => Values.Keys.Select(key => $"+ secret {key} of {Component}");
 
     /// <param name="import">Converts the project to a component.</param>
-    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportAsync(Call call, ComposeEnvironment environment, Func<ComposeEnvironment, ImportedProject> import)
+    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportAsync(
+        Call call,
+        ComposeEnvironment environment,
+        Func<ComposeEnvironment, ImportedProject> import
+    )
     {
         var project = import(environment);
         if (project.Fault is not null)
@@ -30,11 +34,25 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
 
         var known = await ExistingProject.LoadAsync(call, project.Name);
         project = import(known.AddTo(environment));
-        return (project, new ProjectSecrets(project.Name, project.Secrets.Where(secret => !known.HasSecret(secret.Key, secret.Value)).ToDictionary(StringComparer.Ordinal)));
+        return (
+            project,
+            new ProjectSecrets(
+                project.Name,
+                project.Secrets.Where(secret => !known.HasSecret(secret.Key, secret.Value)).ToDictionary(StringComparer.Ordinal)
+            )
+        );
     }
 
-    public async Task UploadAsync(Call call) => await new VarBatchWriter(call).RunAsync(
-        [.. Values.Select(item => new VarAssignment { Scope = ScopeOf(Component), Key = item.Key, Json = JsonValue.Create(item.Value).ToJsonString(), Secret = true })]);
+    public async Task UploadAsync(Call call) =>
+        await new VarBatchWriter(call).RunAsync([
+            .. Values.Select(item => new VarAssignment
+            {
+                Scope = ScopeOf(Component),
+                Key = item.Key,
+                Json = JsonValue.Create(item.Value).ToJsonString(),
+                Secret = true,
+            }),
+        ]);
 
     /// <summary>Deletes secrets that were replaced by a newer value and that no retained version of the component uses.</summary>
     /// <returns>One line for each deleted secret.</returns>
@@ -45,13 +63,30 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
             return [];
         }
 
-        var named = (await ExistingProject.VersionsAsync(call, Component)).SelectMany(UnsetVariables.KeysOf).SelectMany(item => item.Names).ToHashSet(StringComparer.Ordinal);
+        var named = (await ExistingProject.VersionsAsync(call, Component))
+            .SelectMany(UnsetVariables.KeysOf)
+            .SelectMany(item => item.Names)
+            .ToHashSet(StringComparer.Ordinal);
         var present = named.Select(WithoutNumber).ToHashSet(StringComparer.Ordinal);
         var known = await Pages.All(call, new ListVarsRequest { Scope = ScopeOf(Component) });
-        var unused = known.Vars.Where(item => item.Secret && !named.Contains(item.Key) && present.Contains(WithoutNumber(item.Key))).Select(item => item.Key).ToList();
+        var unused = known
+            .Vars.Where(item => item.Secret && !named.Contains(item.Key) && present.Contains(WithoutNumber(item.Key)))
+            .Select(item => item.Key)
+            .ToList();
         foreach (var key in unused)
         {
-            await call.Write((id, options) => call.Daemon.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = ScopeOf(Component), Key = key, RequestId = id }, options));
+            await call.Write(
+                (id, options) =>
+                    call.Daemon.Vars.DeleteVarAsync(
+                        new DeleteVarRequest
+                        {
+                            Scope = ScopeOf(Component),
+                            Key = key,
+                            RequestId = id,
+                        },
+                        options
+                    )
+            );
         }
 
         return unused.ConvertAll(key => $"- secret {key} of {Component}");
@@ -60,7 +95,13 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
     /// <summary>Removes the plan's waits that are caused only by these not yet uploaded secrets.</summary>
     public PlanComponentsReply RemoveResolvedWaits(PlanComponentsReply plan)
     {
-        foreach (var wait in plan.Waits.Where(wait => wait.Instance.StartsWith($"{Component}/", StringComparison.Ordinal) && wait.UnsetVariables.Count > 0).ToList())
+        foreach (
+            var wait in plan
+                .Waits.Where(wait =>
+                    wait.Instance.StartsWith($"{Component}/", StringComparison.Ordinal) && wait.UnsetVariables.Count > 0
+                )
+                .ToList()
+        )
         {
             if (wait.UnsetVariables.All(Values.ContainsKey))
             {

@@ -20,9 +20,12 @@ internal sealed class ProjectTakeOver : IDisposable
     private readonly Call _call;
     private readonly StatusReply _node;
     private readonly LockFile _lock;
-    private readonly PosixSignalRegistration _hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => signal.Cancel = true);
+    private readonly PosixSignalRegistration _hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+        signal.Cancel = true
+    );
 
-    private ProjectTakeOver(Call call, StatusReply node, TakeOverFolder folder, LockFile lockFile) => (_call, _node, Folder, _lock) = (call, node, folder, lockFile);
+    private ProjectTakeOver(Call call, StatusReply node, TakeOverFolder folder, LockFile lockFile) =>
+        (_call, _node, Folder, _lock) = (call, node, folder, lockFile);
 
     public TakeOverFolder Folder { get; }
 
@@ -31,7 +34,10 @@ internal sealed class ProjectTakeOver : IDisposable
     {
         if (call.Daemon.Host is { } host)
         {
-            throw CliException.Usage($"A take-over must run on the machine that runs the project, but this command is connected to {host}.", "log in there, and run the command without --context");
+            throw CliException.Usage(
+                $"A take-over must run on the machine that runs the project, but this command is connected to {host}.",
+                "log in there, and run the command without --context"
+            );
         }
 
         if (Libc.EffectiveUser() != 0)
@@ -46,8 +52,13 @@ internal sealed class ProjectTakeOver : IDisposable
         }
 
         var folder = new TakeOverFolder(node.DataFolder);
-        return folder.TryLock() is { } lockFile ? new ProjectTakeOver(call, node, folder, lockFile)
-            : throw new CliException(ExitCode.Conflict, "Another take-over is under way on this node.", $"'tail -f {folder.Log}' follows it");
+        return folder.TryLock() is { } lockFile
+            ? new ProjectTakeOver(call, node, folder, lockFile)
+            : throw new CliException(
+                ExitCode.Conflict,
+                "Another take-over is under way on this node.",
+                $"'tail -f {folder.Log}' follows it"
+            );
     }
 
     public ProjectEngine Engine => new(new Engine(_node.ContainerEngine));
@@ -55,14 +66,22 @@ internal sealed class ProjectTakeOver : IDisposable
     public string HomeOf(string component) => Paths.Home(new InstanceId(component, 0));
 
     /// <exception cref="CliException">The cluster already has a component with that name, or rejects the file.</exception>
-    public Task<PlanComponentsReply> PlanAsync(string component, ComponentFiles files) => new ProjectCluster(_call, component, files, _node.Node, Paths).PlanAsync();
+    public Task<PlanComponentsReply> PlanAsync(string component, ComponentFiles files) =>
+        new ProjectCluster(_call, component, files, _node.Node, Paths).PlanAsync();
 
     /// <param name="engine">The container engine that runs the project.</param>
     /// <param name="component">The component that replaces the project.</param>
     /// <param name="files">Null if the component may already have been applied.</param>
     /// <param name="copy">Passed on to <see cref="TakeOver"/>.</param>
-    public TakeOver CreateTakeOver(ProjectEngine engine, string component, ComponentFiles? files, Func<bool, Task> copy) => new(
-        Folder, engine, new TakeOverHome(Paths, _node.ClusterId, new InstanceId(component, 0)), new ProjectCluster(_call, component, files, _node.Node, Paths), copy, Log);
+    public TakeOver CreateTakeOver(ProjectEngine engine, string component, ComponentFiles? files, Func<bool, Task> copy) =>
+        new(
+            Folder,
+            engine,
+            new TakeOverHome(Paths, _node.ClusterId, new InstanceId(component, 0)),
+            new ProjectCluster(_call, component, files, _node.Node, Paths),
+            copy,
+            Log
+        );
 
     /// <summary>Writes a progress line to the terminal, and to a log file in case the terminal disconnects.</summary>
     public void Log(string text)

@@ -17,7 +17,10 @@ internal static class Question
 
         if (!call.Terminal.CanPrompt)
         {
-            throw CliException.Usage($"{what} This needs confirmation, and there is no terminal to ask on.", "add --yes when you are sure");
+            throw CliException.Usage(
+                $"{what} This needs confirmation, and there is no terminal to ask on.",
+                "add --yes when you are sure"
+            );
         }
 
         await call.Terminal.Error.WriteAsync($"{Visible.Lines(what)}\nContinue? [y/N] ");

@@ -16,7 +16,20 @@ internal sealed class RawTerminal : IDisposable
     private const nuint GetSize = 0x5413;
 
     /// <summary>Terminal types that most machines and images know. Newer terminals are compatible with xterm.</summary>
-    private static readonly string[] CommonTypes = ["xterm", "xterm-256color", "screen", "screen-256color", "tmux", "tmux-256color", "linux", "vt100", "vt220", "ansi", "dumb"];
+    private static readonly string[] CommonTypes =
+    [
+        "xterm",
+        "xterm-256color",
+        "screen",
+        "screen-256color",
+        "tmux",
+        "tmux-256color",
+        "linux",
+        "vt100",
+        "vt220",
+        "ansi",
+        "dumb",
+    ];
 
     private readonly IDisposable _mode;
 
@@ -26,8 +39,10 @@ internal sealed class RawTerminal : IDisposable
     /// <summary>
     /// Unbuffered keyboard input. Except on Windows, the console's own stream would wait for the end of a line.
     /// </summary>
-    public Stream Keys { get; } = OperatingSystem.IsWindows() ? Console.OpenStandardInput()
-        : new FileStream(new SafeFileHandle(StandardInput, ownsHandle: false), FileAccess.Read, bufferSize: 0);
+    public Stream Keys { get; } =
+        OperatingSystem.IsWindows()
+            ? Console.OpenStandardInput()
+            : new FileStream(new SafeFileHandle(StandardInput, ownsHandle: false), FileAccess.Read, bufferSize: 0);
 
     public static (int Columns, int Rows) Size()
     {

@@ -22,7 +22,12 @@ internal static class Report
         if (withJson && failure.Message != "")
         {
             // The lines above stay as they were before 0.5, and standard output has only results.
-            var error = new JsonObject { ["code"] = failure.Code, ["message"] = failure.Message, ["hint"] = failure.Hint };
+            var error = new JsonObject
+            {
+                ["code"] = failure.Code,
+                ["message"] = failure.Message,
+                ["hint"] = failure.Hint,
+            };
             terminal.Error.WriteLine(JsonText.Line(new JsonObject { ["error"] = error }));
         }
 

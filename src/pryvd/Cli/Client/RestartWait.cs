@@ -1,6 +1,6 @@
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 using Pryvd.Model;
 
@@ -27,8 +27,14 @@ internal sealed class RestartWait(Call call, string name)
     {
         Component? found = null;
         _step = (Deadline.In(call.LongTimeout), "");
-        await new ComponentFollow(call, name) { InterruptHint = $"'pryvd component pause {name}' pauses it" }
-            .Until(now => Task.FromResult(IsOver(found = now.GetValueOrDefault(name) ?? throw new CliException(ExitCode.NotFound, $"Component {name} was deleted."))));
+        await new ComponentFollow(call, name) { InterruptHint = $"'pryvd component pause {name}' pauses it" }.Until(now =>
+            Task.FromResult(
+                IsOver(
+                    found = now.GetValueOrDefault(name)
+                        ?? throw new CliException(ExitCode.NotFound, $"Component {name} was deleted.")
+                )
+            )
+        );
         return found!;
     }
 
@@ -36,7 +42,11 @@ internal sealed class RestartWait(Call call, string name)
     {
         if (now.Stopped)
         {
-            throw new CliException(ExitCode.Conflict, $"{name} was stopped in the meantime.", $"'pryvd component start {name}' starts it");
+            throw new CliException(
+                ExitCode.Conflict,
+                $"{name} was stopped in the meantime.",
+                $"'pryvd component start {name}' starts it"
+            );
         }
 
         // For a single instance, progress is shown only on a terminal; otherwise the final line is enough.
@@ -51,16 +61,28 @@ internal sealed class RestartWait(Call call, string name)
             throw CliException.Failed($"The restart of {name} is paused: {Sentence.WithPeriod(detail)}");
         }
 
-        var missing = now.Instances.Where(instance => IsSelected(instance) && ComponentFormatter.Runs(instance) && instance.Missing != "").MaxBy(ComponentFormatter.NeedsOperator);
+        var missing = now
+            .Instances.Where(instance => IsSelected(instance) && ComponentFormatter.Runs(instance) && instance.Missing != "")
+            .MaxBy(ComponentFormatter.NeedsOperator);
         var isUnreachable = now.Instances.Any(instance => instance is { State: ComponentFormatter.Unknown, Missing: not "" });
-        if (missing is null && (Only is not null || state is not ("restarting" or "updating" or "halted") || (state == "updating" && isUnreachable)))
+        if (
+            missing is null
+            && (
+                Only is not null
+                || state is not ("restarting" or "updating" or "halted")
+                || (state == "updating" && isUnreachable)
+            )
+        )
         {
             return true;
         }
 
         // The timeout applies to each instance separately.
         _step = detail == _step.Said ? _step : (Deadline.In(call.LongTimeout), detail);
-        _failureDeadline = state == "halted" || (missing is { Outdated: false } && ComponentFormatter.NeedsOperator(missing)) ? _failureDeadline ?? Deadline.In(FailureGracePeriod) : null;
+        _failureDeadline =
+            state == "halted" || (missing is { Outdated: false } && ComponentFormatter.NeedsOperator(missing))
+                ? _failureDeadline ?? Deadline.In(FailureGracePeriod)
+                : null;
         return !_step.End.IsExpired && _failureDeadline is not { IsExpired: true } ? false : throw Halted(now, missing);
     }
 
@@ -71,6 +93,7 @@ internal sealed class RestartWait(Call call, string name)
         var what = missing is null ? now.Update?.Detail ?? "its state is unknown" : ComponentFormatter.Missing(missing);
         return CliException.Failed(
             $"The restart of {name} is halted, because {(_step.End.IsExpired ? $"after {DurationText.Format(call.LongTimeout)} " : "")}{what}.{(now.Update is { State: "restarting" } update ? $" {Sentence.WithPeriod(update.Detail)}" : "")}",
-            $"'pryvd component explain {what.Split(' ')[0]}' says why; the others restart when it is healthy, and 'pryvd component pause {name}' pauses the restart");
+            $"'pryvd component explain {what.Split(' ')[0]}' says why; the others restart when it is healthy, and 'pryvd component pause {name}' pauses the restart"
+        );
     }
 }

@@ -28,14 +28,20 @@ internal static class RetryRule
     }
 
     /// <summary>Returns whether a broken stream may be reopened. This includes a disconnect for reading too slowly.</summary>
-    public static bool IsTransient(RpcException failure, bool wasReached, CancellationToken stop) => !stop.IsCancellationRequested
-        && (failure.StatusCode is StatusCode.ResourceExhausted or StatusCode.Aborted or StatusCode.Cancelled || Wait(failure, wasReached) is not null);
+    public static bool IsTransient(RpcException failure, bool wasReached, CancellationToken stop) =>
+        !stop.IsCancellationRequested
+        && (
+            failure.StatusCode is StatusCode.ResourceExhausted or StatusCode.Aborted or StatusCode.Cancelled
+            || Wait(failure, wasReached) is not null
+        );
 
     private static TimeSpan? NotNegative(int milliseconds) => milliseconds < 0 ? null : TimeSpan.FromMilliseconds(milliseconds);
 
     private static int? PushbackOf(RpcException failure)
     {
         var text = failure.Trailers.FirstOrDefault(entry => entry.Key == PushbackTrailer)?.Value;
-        return int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var milliseconds) ? milliseconds : null;
+        return int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var milliseconds)
+            ? milliseconds
+            : null;
     }
 }

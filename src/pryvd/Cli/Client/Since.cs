@@ -21,7 +21,9 @@ internal static class Since
         {
             if (result.Tokens is [{ Value: var text }] && !IsTime(text) && !EventPosition.TryParse(text, out _))
             {
-                result.AddError($"'{Clip.To(text, 80)}' is not a valid starting point: give a duration, such as 10m, 24h or 7d, a time, such as '2026-12-21 14:00', 14:00 or yesterday, or the position of an event, such as 1:120:0.");
+                result.AddError(
+                    $"'{Clip.To(text, 80)}' is not a valid starting point: give a duration, such as 10m, 24h or 7d, a time, such as '2026-12-21 14:00', 14:00 or yesterday, or the position of an event, such as 1:120:0."
+                );
             }
         });
         return option;
@@ -38,7 +40,9 @@ internal static class Since
         {
             if (result.Tokens is [{ Value: var text }] && !IsTime(text))
             {
-                result.AddError($"'{Clip.To(text, 80)}' is not a valid time for {name}: give a duration, such as 10m, or a time, such as '2026-12-21 14:00', 14:00 or yesterday.");
+                result.AddError(
+                    $"'{Clip.To(text, 80)}' is not a valid time for {name}: give a duration, such as 10m, or a time, such as '2026-12-21 14:00', 14:00 or yesterday."
+                );
             }
         });
         return option;
@@ -46,7 +50,9 @@ internal static class Since
 
     /// <summary>Returns the given time in Unix milliseconds, or null if the value is a position or missing.</summary>
     public static long? TimeMs(Call call, string? value) =>
-        value is not null && TimestampText.TryParse(value, call.Terminal.Clock.GetUtcNow(), call.Terminal.Zone, out var time) ? time.ToUnixTimeMilliseconds() : null;
+        value is not null && TimestampText.TryParse(value, call.Terminal.Clock.GetUtcNow(), call.Terminal.Zone, out var time)
+            ? time.ToUnixTimeMilliseconds()
+            : null;
 
     private static bool IsTime(string text) => TimestampText.TryParse(text, DateTimeOffset.UnixEpoch, TimeZoneInfo.Utc, out _);
 
@@ -65,9 +71,16 @@ internal static class Since
 
         _ = EventPosition.TryParse(value, out var position);
         var before = position with { Number = Math.Max(0, position.Number - 1) };
-        var reply = await call.Read(options => call.Daemon.Events.ListEventsAsync(new ListEventsRequest { Since = before.ToString(), Limit = 1 }, options));
-        return reply.Events is [var first] ? call.Terminal.Clock.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(first.TimeMs)
-            : throw new CliException(ExitCode.NotFound, $"There is no event at {value} or after it.", "'pryvd event list' shows the newest, with their positions");
+        var reply = await call.Read(options =>
+            call.Daemon.Events.ListEventsAsync(new ListEventsRequest { Since = before.ToString(), Limit = 1 }, options)
+        );
+        return reply.Events is [var first]
+            ? call.Terminal.Clock.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(first.TimeMs)
+            : throw new CliException(
+                ExitCode.NotFound,
+                $"There is no event at {value} or after it.",
+                "'pryvd event list' shows the newest, with their positions"
+            );
     }
 
     /// <summary>Returns the position after which a watch starts, or an empty string if the value is missing.</summary>
@@ -78,7 +91,9 @@ internal static class Since
             return value ?? "";
         }
 
-        var reply = await call.Read(options => call.Daemon.Events.ListEventsAsync(new ListEventsRequest { Limit = MaxEvents }, options));
+        var reply = await call.Read(options =>
+            call.Daemon.Events.ListEventsAsync(new ListEventsRequest { Limit = MaxEvents }, options)
+        );
         if (reply.Events.LastOrDefault(item => item.TimeMs < time) is { } before)
         {
             return before.Position;
@@ -86,9 +101,14 @@ internal static class Since
 
         if (reply.Events.Count == MaxEvents)
         {
-            Report.Note(call.Terminal, $"there were more than {MaxEvents} events in that time; this begins with the newest {MaxEvents}.");
+            Report.Note(
+                call.Terminal,
+                $"there were more than {MaxEvents} events in that time; this begins with the newest {MaxEvents}."
+            );
         }
 
-        return reply.Events is [var oldest, ..] && EventPosition.TryParse(oldest.Position, out var first) ? (first with { Number = first.Number - 1 }).ToString() : "";
+        return reply.Events is [var oldest, ..] && EventPosition.TryParse(oldest.Position, out var first)
+            ? (first with { Number = first.Number - 1 }).ToString()
+            : "";
     }
 }

@@ -16,20 +16,34 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
     {
         if (!overwrite && File.Exists(path))
         {
-            throw new CliException(ExitCode.Conflict, $"{path} exists already; nothing was written.", "give another name, or --yes to overwrite it");
+            throw new CliException(
+                ExitCode.Conflict,
+                $"{path} exists already; nothing was written.",
+                "give another name, or --yes to overwrite it"
+            );
         }
 
         // Open the stream before creating the file, so that no file appears if no daemon is running.
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
         idle.CancelAfter(call.Timeout ?? _idleTimeout);
-        using var stream = call.Daemon.Snapshots.SaveSnapshot(new SaveSnapshotRequest(), new CallOptions(cancellationToken: idle.Token));
+        using var stream = call.Daemon.Snapshots.SaveSnapshot(
+            new SaveSnapshotRequest(),
+            new CallOptions(cancellationToken: idle.Token)
+        );
         try
         {
             return await Receive(stream.ResponseStream, idle);
         }
-        catch (Exception e) when (idle.IsCancellationRequested && !call.Stop.IsCancellationRequested && e is RpcException or OperationCanceledException)
+        catch (Exception e)
+            when (idle.IsCancellationRequested
+                && !call.Stop.IsCancellationRequested
+                && e is RpcException or OperationCanceledException
+            )
         {
-            throw CliException.Failed("The daemon stopped sending the snapshot; nothing was written.", "allow more time with --timeout");
+            throw CliException.Failed(
+                "The daemon stopped sending the snapshot; nothing was written.",
+                "allow more time with --timeout"
+            );
         }
         finally
         {
@@ -47,7 +61,10 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
             var chunk = chunks.Current;
             if (chunk.Offset != received)
             {
-                throw CliException.Failed($"The snapshot has a gap: after {received} bytes, the next chunk starts at offset {chunk.Offset}.", "try again");
+                throw CliException.Failed(
+                    $"The snapshot has a gap: after {received} bytes, the next chunk starts at offset {chunk.Offset}.",
+                    "try again"
+                );
             }
 
             await Append(chunk, received == 0);
@@ -57,7 +74,10 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
 
         if (received != total)
         {
-            throw CliException.Failed($"The snapshot is truncated: received {received} of {Math.Max(0, total)} bytes; nothing was written.", "try again");
+            throw CliException.Failed(
+                $"The snapshot is truncated: received {received} of {Math.Max(0, total)} bytes; nothing was written.",
+                "try again"
+            );
         }
 
         DurableFile.Flush(_temporary);
@@ -67,7 +87,10 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
 
     private async Task Append(SnapshotChunk chunk, bool isFirst)
     {
-        await using var stream = new FileStream(_temporary, PrivateFile.WriteOptions(isFirst ? FileMode.Create : FileMode.Append));
+        await using var stream = new FileStream(
+            _temporary,
+            PrivateFile.WriteOptions(isFirst ? FileMode.Create : FileMode.Append)
+        );
         await stream.WriteAsync(chunk.Data.Memory, call.Stop);
     }
 

@@ -32,16 +32,30 @@ internal sealed class StrandedHomes
     /// <summary>Names the standbys and other copies that are the last of their instance; empty if there are none.</summary>
     public string LastCopies { get; private init; } = "";
 
-    private string HomesWarning => Lost.Count == 0 ? ""
-        : $" {Lines.Names([.. Lost.Select(instance => $"{instance.Id} (last saved: {LastBackupTime(instance)})")])} {(Lost.Count == 1 ? "loses its" : "lose their")} data: it stays in that machine's data folder, in homes/, and no other node takes it over. "
-        + (IsUnresponsive ? "Data that was not backed up exists only on that machine's disk." : $"'pryvd component move {Lost[0].Id}' moves it to another node first, and 'pryvd backup create {string.Join(' ', Lost.Take(10).Select(instance => instance.Id))}' saves it.");
+    private string HomesWarning =>
+        Lost.Count == 0
+            ? ""
+            : $" {Lines.Names([.. Lost.Select(instance => $"{instance.Id} (last saved: {LastBackupTime(instance)})")])} {(Lost.Count == 1 ? "loses its" : "lose their")} data: it stays in that machine's data folder, in homes/, and no other node takes it over. "
+                + (
+                    IsUnresponsive
+                        ? "Data that was not backed up exists only on that machine's disk."
+                        : $"'pryvd component move {Lost[0].Id}' moves it to another node first, and 'pryvd backup create {string.Join(' ', Lost.Take(10).Select(instance => instance.Id))}' saves it."
+                );
 
     /// <summary>Describes how to recover the instances after the node was removed. Starts with a space.</summary>
     public async Task<string> RecoveryAdvice()
     {
-        var recoverable = Lost.Count == 0 ? null : (await Pages.All(DaemonCall!, new ListComponentsRequest())).Components.SelectMany(component => component.Instances)
-            .FirstOrDefault(instance => LostHome.HasNewerData(instance.Detail) && Lost.Any(lost => lost.Id == instance.Id));
-        return recoverable is null ? FromBackup : $" {recoverable.Id} has no data now: {recoverable.Detail}.{(Lost.Count > 1 ? " 'pryvd component list' shows the other instances without data." : "")}";
+        var recoverable =
+            Lost.Count == 0
+                ? null
+                : (await Pages.All(DaemonCall!, new ListComponentsRequest()))
+                    .Components.SelectMany(component => component.Instances)
+                    .FirstOrDefault(instance =>
+                        LostHome.HasNewerData(instance.Detail) && Lost.Any(lost => lost.Id == instance.Id)
+                    );
+        return recoverable is null
+            ? FromBackup
+            : $" {recoverable.Id} has no data now: {recoverable.Detail}.{(Lost.Count > 1 ? " 'pryvd component list' shows the other instances without data." : "")}";
     }
 
     private string FromBackup
@@ -66,13 +80,37 @@ internal sealed class StrandedHomes
     {
         try
         {
-            var target = node ?? (await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options))).Node;
-            var known = await call.Once(options => call.Daemon.Nodes.GetNodeAsync(new GetNodeRequest { Node = target, Mode = new ReadMode { Stale = true } }, options));
+            var target = node
+                ?? (await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options))).Node;
+            var known = await call.Once(options =>
+                call.Daemon.Nodes.GetNodeAsync(
+                    new GetNodeRequest
+                    {
+                        Node = target,
+                        Mode = new ReadMode { Stale = true },
+                    },
+                    options
+                )
+            );
             var components = await Pages.All(call, new ListComponentsRequest { Mode = new ReadMode { Stale = true } });
-            var (name, all) = (known.Node?.Name ?? target, components.Components.Where(component => !IsOnEachNode(component)).SelectMany(component => component.Instances).ToList());
+            var (name, all) = (
+                known.Node?.Name ?? target,
+                components
+                    .Components.Where(component => !IsOnEachNode(component))
+                    .SelectMany(component => component.Instances)
+                    .ToList()
+            );
             return new StrandedHomes
             {
-                Lost = [.. all.Where(instance => instance.Node == name && instance.Home != Anywhere && instance.Role != "follower" && !all.Exists(other => TakesOver(other, instance)))],
+                Lost =
+                [
+                    .. all.Where(instance =>
+                        instance.Node == name
+                        && instance.Home != Anywhere
+                        && instance.Role != "follower"
+                        && !all.Exists(other => TakesOver(other, instance))
+                    ),
+                ],
                 DaemonCall = call,
                 LastCopies = known.LastCopiesWarning,
                 IsUnresponsive = known.Node?.State is "dead" or "unreachable",
@@ -84,11 +122,17 @@ internal sealed class StrandedHomes
         }
     }
 
-    private static bool IsOnEachNode(Pryv.V1.Component component) => component.SpecJson.Length > 0 && SpecJson.Read(component.SpecJson).OnEachNode;
+    private static bool IsOnEachNode(Pryv.V1.Component component) =>
+        component.SpecJson.Length > 0 && SpecJson.Read(component.SpecJson).OnEachNode;
 
     private static bool TakesOver(Instance other, Instance instance) =>
-        other.Node != instance.Node && other.State == "healthy" && instance.Role == "primary"
-        && InstanceId.TryParse(other.Id, out var copy) && InstanceId.TryParse(instance.Id, out var id) && copy.First == id.First;
+        other.Node != instance.Node
+        && other.State == "healthy"
+        && instance.Role == "primary"
+        && InstanceId.TryParse(other.Id, out var copy)
+        && InstanceId.TryParse(instance.Id, out var id)
+        && copy.First == id.First;
 
-    private string LastBackupTime(Instance instance) => instance.SavedMs == 0 ? "never" : DaemonCall!.Output.Time(instance.SavedMs);
+    private string LastBackupTime(Instance instance) =>
+        instance.SavedMs == 0 ? "never" : DaemonCall!.Output.Time(instance.SavedMs);
 }

@@ -24,13 +24,23 @@ internal sealed class StuckInstances(TimeProvider clock)
     /// unhealthy.</param>
     public void Update(List<Instance> missing)
     {
-        _since.Keys.Except(missing.Where(instance => !instance.Outdated).Select(instance => instance.Id)).ToList().ForEach(id => _since.Remove(id));
-        foreach (var instance in missing.Where(instance => !instance.Outdated && (ComponentFormatter.NeedsOperator(instance) || instance.Note is "former_file" or TemplateRefused)))
+        _since
+            .Keys.Except(missing.Where(instance => !instance.Outdated).Select(instance => instance.Id))
+            .ToList()
+            .ForEach(id => _since.Remove(id));
+        foreach (
+            var instance in missing.Where(instance =>
+                !instance.Outdated
+                && (ComponentFormatter.NeedsOperator(instance) || instance.Note is "former_file" or TemplateRefused)
+            )
+        )
         {
             _since.TryAdd(instance.Id, clock.GetTimestamp());
         }
     }
 
-    public bool Has(Instance instance) => _since.TryGetValue(instance.Id, out var since)
-        && clock.GetElapsedTime(since) >= (instance.State == ComponentFormatter.GaveUp || instance.Note == TemplateRefused ? ShortGracePeriod : GracePeriod);
+    public bool Has(Instance instance) =>
+        _since.TryGetValue(instance.Id, out var since)
+        && clock.GetElapsedTime(since)
+            >= (instance.State == ComponentFormatter.GaveUp || instance.Note == TemplateRefused ? ShortGracePeriod : GracePeriod);
 }

@@ -15,14 +15,34 @@ internal static class TrafficSpan
         var request = new GetFiguresRequest { Subject = "host/", Span = since <= TimeSpan.FromHours(1) ? "hour" : "day" };
         var reply = await call.Read(options => call.Daemon.Metrics.GetFiguresAsync(request, options));
         var steps = reply.StepMs == 0 ? 0 : (int)Math.Ceiling(since.TotalMilliseconds / reply.StepMs);
-        var hosts = reply.Figures.Select(metrics => new HostSpan(metrics, reply, steps)).Where(host => host.Requests > 0).OrderByDescending(host => host.Requests).ToList();
+        var hosts = reply
+            .Figures.Select(metrics => new HostSpan(metrics, reply, steps))
+            .Where(host => host.Requests > 0)
+            .OrderByDescending(host => host.Requests)
+            .ToList();
         var table = new TextTable("HOST", "REQUESTS", "5XX", "HALF WITHIN", "95 % WITHIN", "99 % WITHIN", "SLOWEST");
         foreach (var host in hosts)
         {
-            table.Row(host.Name, Count(host.Requests), Count(host.Errors), Time(host.Median), Time(host.P95), Time(host.P99), host.SlowestMs == 0 ? "" : $"{Time(host.Slowest)} at {call.Output.Time(host.SlowestMs)}");
+            table.Row(
+                host.Name,
+                Count(host.Requests),
+                Count(host.Errors),
+                Time(host.Median),
+                Time(host.P95),
+                Time(host.P99),
+                host.SlowestMs == 0 ? "" : $"{Time(host.Slowest)} at {call.Output.Time(host.SlowestMs)}"
+            );
         }
 
-        call.Output.Print(new JsonObject { ["hosts"] = JsonText.Array(hosts, ToJson), ["missing"] = JsonText.Array(reply.Missing, name => JsonValue.Create(name)) }, table, "no proxy has logged a request in that time; its component file names the log under 'traffic'.");
+        call.Output.Print(
+            new JsonObject
+            {
+                ["hosts"] = JsonText.Array(hosts, ToJson),
+                ["missing"] = JsonText.Array(reply.Missing, name => JsonValue.Create(name)),
+            },
+            table,
+            "no proxy has logged a request in that time; its component file names the log under 'traffic'."
+        );
         if (reply.Missing.Count > 0)
         {
             Report.Note(call.Terminal, $"The metrics of {Lines.Names(reply.Missing)} are missing: these nodes did not answer.");
@@ -31,19 +51,21 @@ internal static class TrafficSpan
 
     private static string Count(double value) => value.ToString("0", CultureInfo.InvariantCulture);
 
-    private static string Time(double seconds) => seconds == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"{Math.Round(seconds * 1_000)} ms");
+    private static string Time(double seconds) =>
+        seconds == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"{Math.Round(seconds * 1_000)} ms");
 
-    private static JsonObject ToJson(HostSpan host) => new()
-    {
-        ["host"] = host.Name,
-        ["requests"] = Math.Round(host.Requests),
-        ["errors"] = Math.Round(host.Errors),
-        ["median_seconds"] = host.Median,
-        ["late_seconds"] = host.P95,
-        ["slow_seconds"] = host.P99,
-        ["slowest_seconds"] = host.Slowest,
-        ["slowest_at"] = host.SlowestMs == 0 ? null : Times.Rfc3339(host.SlowestMs),
-    };
+    private static JsonObject ToJson(HostSpan host) =>
+        new()
+        {
+            ["host"] = host.Name,
+            ["requests"] = Math.Round(host.Requests),
+            ["errors"] = Math.Round(host.Errors),
+            ["median_seconds"] = host.Median,
+            ["late_seconds"] = host.P95,
+            ["slow_seconds"] = host.P99,
+            ["slowest_seconds"] = host.Slowest,
+            ["slowest_at"] = host.SlowestMs == 0 ? null : Times.Rfc3339(host.SlowestMs),
+        };
 
     /// <summary>
     /// Latencies are averaged over the time steps, weighted by requests. The slowest step is the one with the highest 95th
@@ -61,11 +83,22 @@ internal static class TrafficSpan
             for (var at = first; at < metrics.Requests.Count; at++)
             {
                 var rate = Math.Max(0, metrics.Requests[at]);
-                (Requests, Errors) = (Requests + (rate * seconds), Errors + (Math.Max(0, metrics.Errors.ElementAtOrDefault(at)) * seconds));
-                float[] times = [metrics.MedianSeconds.ElementAtOrDefault(at), metrics.LateSeconds.ElementAtOrDefault(at), metrics.SlowSeconds.ElementAtOrDefault(at)];
+                (Requests, Errors) = (
+                    Requests + (rate * seconds),
+                    Errors + (Math.Max(0, metrics.Errors.ElementAtOrDefault(at)) * seconds)
+                );
+                float[] times =
+                [
+                    metrics.MedianSeconds.ElementAtOrDefault(at),
+                    metrics.LateSeconds.ElementAtOrDefault(at),
+                    metrics.SlowSeconds.ElementAtOrDefault(at),
+                ];
                 for (var percentile = 0; percentile < times.Length && rate > 0; percentile++)
                 {
-                    (sums[percentile], weights[percentile]) = times[percentile] > 0 ? (sums[percentile] + (rate * times[percentile]), weights[percentile] + rate) : (sums[percentile], weights[percentile]);
+                    (sums[percentile], weights[percentile]) =
+                        times[percentile] > 0
+                            ? (sums[percentile] + (rate * times[percentile]), weights[percentile] + rate)
+                            : (sums[percentile], weights[percentile]);
                 }
 
                 if (rate > 0 && times[1] > Slowest)

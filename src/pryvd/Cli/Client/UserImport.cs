@@ -77,7 +77,10 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
         var error = fields.Count > 2 ? "expected only a name and an instance" : "";
         if (error.Length > 0 || UserName.Parse(fields[0], out error) is null)
         {
-            throw CliException.Failed($"{file}, line {_line}: {error}. {_added + _existing} users before it are in place.", "fix the line and run the command again; users that were already added are skipped");
+            throw CliException.Failed(
+                $"{file}, line {_line}: {error}. {_added + _existing} users before it are in place.",
+                "fix the line and run the command again; users that were already added are skipped"
+            );
         }
 
         return new NewUser { Name = fields[0], Instance = fields.ElementAtOrDefault(1) ?? "" };
@@ -100,8 +103,13 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
         {
             _existing += reply.Users.Count(user => user.Known);
             _added += reply.Users.Count(user => !user.Known);
-            _conflicts.AddRange(users.Zip(reply.Users).Where(item => item.First.Instance.Length > 0 && item.First.Instance != item.Second.Instance)
-                .Take(MaxListed + 1 - Math.Min(_conflicts.Count, MaxListed)).Select(item => $"{item.First.Name} is in {item.Second.Instance}, not in {item.First.Instance}"));
+            _conflicts.AddRange(
+                users
+                    .Zip(reply.Users)
+                    .Where(item => item.First.Instance.Length > 0 && item.First.Instance != item.Second.Instance)
+                    .Take(MaxListed + 1 - Math.Min(_conflicts.Count, MaxListed))
+                    .Select(item => $"{item.First.Name} is in {item.Second.Instance}, not in {item.First.Instance}")
+            );
             if (call.Terminal.Colours && !call.Output.IsJson)
             {
                 call.Terminal.Error.Write($"\r\u001b[K{_added + _existing} users");
@@ -120,7 +128,11 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
         call.Output.Print(new JsonObject { ["added"] = _added, ["known"] = _existing }, $"{_added} users are added{known}.");
         if (_conflicts.Count > 0)
         {
-            throw new CliException(ExitCode.Conflict, string.Join('\n', _conflicts.Take(MaxListed)) + (_conflicts.Count > MaxListed ? "\nand more" : ""), "'pryvd user move' moves a user with the data");
+            throw new CliException(
+                ExitCode.Conflict,
+                string.Join('\n', _conflicts.Take(MaxListed)) + (_conflicts.Count > MaxListed ? "\nand more" : ""),
+                "'pryvd user move' moves a user with the data"
+            );
         }
     }
 }

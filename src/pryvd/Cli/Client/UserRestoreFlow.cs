@@ -21,11 +21,26 @@ internal sealed class UserRestoreFlow(Call call, string user, StoredBackup copy)
         if (await HomeAsync() is { } home)
         {
             var time = call.Output.Time(copy.Time.ToUnixTimeMilliseconds());
-            await Question.Confirm(call, yes, $"The data of {Visible.Sanitize(user)} in {home} is replaced by the backup from {time}. The current data is saved as another backup first.");
+            await Question.Confirm(
+                call,
+                yes,
+                $"The data of {Visible.Sanitize(user)} in {home} is replaced by the backup from {time}. The current data is saved as another backup first."
+            );
         }
 
-        var request = new RestoreBackupRequest { User = user, Component = _component, Copy = copy.Id, Cause = cause };
-        return await JobStart.FollowAsync(call, await BackupRestore.SendAsync(call, request), detach, $"restores {Visible.Sanitize(user)}");
+        var request = new RestoreBackupRequest
+        {
+            User = user,
+            Component = _component,
+            Copy = copy.Id,
+            Cause = cause,
+        };
+        return await JobStart.FollowAsync(
+            call,
+            await BackupRestore.SendAsync(call, request),
+            detach,
+            $"restores {Visible.Sanitize(user)}"
+        );
     }
 
     /// <returns>The user's instance, or null if the user does not exist.</returns>
@@ -33,7 +48,14 @@ internal sealed class UserRestoreFlow(Call call, string user, StoredBackup copy)
     {
         try
         {
-            return (await call.Read(options => call.Daemon.Users.GetUserAsync(new GetUserRequest { Name = user, Component = _component }, options))).Homes[0].User.Instance;
+            return (
+                await call.Read(options =>
+                    call.Daemon.Users.GetUserAsync(new GetUserRequest { Name = user, Component = _component }, options)
+                )
+            )
+                .Homes[0]
+                .User
+                .Instance;
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {

@@ -33,7 +33,10 @@ internal sealed class VarBatchWriter(Call call)
         {
             if (sent > 0 && sent < requests.Count)
             {
-                Report.Note(call.Terminal, $"only the first {set} of {assignments.Count} variables are known to be set; run the command again to set all.");
+                Report.Note(
+                    call.Terminal,
+                    $"only the first {set} of {assignments.Count} variables are known to be set; run the command again to set all."
+                );
             }
         }
 
@@ -45,7 +48,8 @@ internal sealed class VarBatchWriter(Call call)
         var (next, bytes) = (new SetVarsRequest { Scope = ScopeText.Default }, 0);
         foreach (var assignment in assignments)
         {
-            var size = Encoding.UTF8.GetByteCount(assignment.Json) + assignment.Key.Length + assignment.Scope.Length + VarOverheadBytes;
+            var size =
+                Encoding.UTF8.GetByteCount(assignment.Json) + assignment.Key.Length + assignment.Scope.Length + VarOverheadBytes;
             if (next.Vars.Count == VarFile.MaxVarsInRequest || (next.Vars.Count > 0 && bytes + size > MaxRequestBytes))
             {
                 yield return next;

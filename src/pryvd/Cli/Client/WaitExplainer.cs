@@ -41,7 +41,9 @@ internal sealed class WaitExplainer(Call call)
     {
         try
         {
-            var reply = await call.Once(options => call.Daemon.Components.ExplainInstanceAsync(new ExplainInstanceRequest { Instance = id }, options));
+            var reply = await call.Once(options =>
+                call.Daemon.Components.ExplainInstanceAsync(new ExplainInstanceRequest { Instance = id }, options)
+            );
             return (string.Join("; ", reply.Next), reply.NeedsPerson);
         }
         catch (RpcException e) when (!call.Stop.IsCancellationRequested)

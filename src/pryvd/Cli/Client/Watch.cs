@@ -23,7 +23,11 @@ internal sealed class Watch(Call call, bool isQuiet = false)
     /// <param name="since">The initial position, or empty for the start of the stream.</param>
     /// <param name="positionOf">Returns the position after an item, or empty to keep the previous one.</param>
     public async Task Follow<T>(
-        Func<string, CallOptions, AsyncServerStreamingCall<T>> open, string since, Func<T, string> positionOf, Action<T> print)
+        Func<string, CallOptions, AsyncServerStreamingCall<T>> open,
+        string since,
+        Func<T, string> positionOf,
+        Action<T> print
+    )
         where T : class
     {
         var position = since;
@@ -90,7 +94,9 @@ internal sealed class Watch(Call call, bool isQuiet = false)
     private bool CanRetry(RpcException e)
     {
         var downtime = _disconnectedSince is { } since ? call.Terminal.Clock.GetElapsedTime(since) : TimeSpan.Zero;
-        return RetryRule.IsTransient(e, _wasReached, call.Stop) && !IsOver && (call.Timeout is not { } timeout || downtime < timeout);
+        return RetryRule.IsTransient(e, _wasReached, call.Stop)
+            && !IsOver
+            && (call.Timeout is not { } timeout || downtime < timeout);
     }
 
     private void OnDisconnected(RpcException e)

@@ -6,12 +6,14 @@ namespace Pryvd.Cli.Completion;
 /// </summary>
 internal static class BashCompletion
 {
-    public static string Script(CompletionModel words) => ShellText.Script(
-        "# bash completion for pryvd: source <(pryvd completion bash)",
-        words,
-        scope => $"commands='{Join(scope.Commands)}'; options='{Join(scope.Options)}'",
-        list => $"'{list}'",
-        Walk);
+    public static string Script(CompletionModel words) =>
+        ShellText.Script(
+            "# bash completion for pryvd: source <(pryvd completion bash)",
+            words,
+            scope => $"commands='{Join(scope.Commands)}'; options='{Join(scope.Options)}'",
+            list => $"'{list}'",
+            Walk
+        );
 
     private static string Join(IEnumerable<CompletionModel.Word> words) => string.Join(' ', words.Select(word => word.Text));
 

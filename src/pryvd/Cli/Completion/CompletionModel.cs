@@ -11,7 +11,12 @@ internal sealed record CompletionModel(IReadOnlyList<CompletionModel.CommandScop
     /// <summary>A command's path ("" for the root, "var set"), subcommands and options.</summary>
     /// <param name="Takes">The kind of each argument (<see cref="NameKinds"/>). The last kind also applies to all further
     /// arguments.</param>
-    public sealed record CommandScope(string Path, IReadOnlyList<Word> Commands, IReadOnlyList<Word> Options, IReadOnlyList<string> Takes);
+    public sealed record CommandScope(
+        string Path,
+        IReadOnlyList<Word> Commands,
+        IReadOnlyList<Word> Options,
+        IReadOnlyList<string> Takes
+    );
 
     /// <summary>A subcommand or option, its description, and its allowed values if they are a fixed set.</summary>
     /// <param name="Names">The kind of the option's value (<see cref="NameKinds"/>), or null if it takes no value.</param>
@@ -29,7 +34,14 @@ internal sealed record CompletionModel(IReadOnlyList<CompletionModel.CommandScop
     {
         var subcommands = command.Subcommands.Where(verb => !verb.Hidden).ToList();
         var own = command is RootCommand ? [] : command.Options.SelectMany(option => FromOption(option, path));
-        scopes.Add(new CommandScope(path, [.. subcommands.Select(FromCommand), .. Values(command)], [.. own, .. globalOptions], Takes(command, path)));
+        scopes.Add(
+            new CommandScope(
+                path,
+                [.. subcommands.Select(FromCommand), .. Values(command)],
+                [.. own, .. globalOptions],
+                Takes(command, path)
+            )
+        );
         foreach (var verb in subcommands)
         {
             Visit(verb, path == "" ? verb.Name : $"{path} {verb.Name}", globalOptions, scopes);
@@ -38,9 +50,10 @@ internal sealed record CompletionModel(IReadOnlyList<CompletionModel.CommandScop
 
     private static Word FromCommand(Command command) => new(command.Name, command.Description ?? "", null, []);
 
-    private static IEnumerable<Word> Values(Command command) => command.Arguments
-        .SelectMany(argument => argument.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty))
-        .Select(value => new Word(value.Label, "", null, []));
+    private static IEnumerable<Word> Values(Command command) =>
+        command
+            .Arguments.SelectMany(argument => argument.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty))
+            .Select(value => new Word(value.Label, "", null, []));
 
     private static List<string> Takes(Command command, string path)
     {
@@ -54,8 +67,12 @@ internal sealed record CompletionModel(IReadOnlyList<CompletionModel.CommandScop
     private static IEnumerable<Word> FromOption(Option option, string path)
     {
         var takesValue = option.ValueType != typeof(bool) && option.Arity.MaximumNumberOfValues > 0;
-        string[] values = takesValue ? [.. option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty).Select(value => value.Label)] : [];
+        string[] values = takesValue
+            ? [.. option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty).Select(value => value.Label)]
+            : [];
         var names = takesValue ? NameKinds.Classify(path, option.Name, option.HelpName) : null;
-        return (takesValue ? option.Aliases : []).Prepend(option.Name).Select(name => new Word(name, option.Description ?? "", names, values));
+        return (takesValue ? option.Aliases : [])
+            .Prepend(option.Name)
+            .Select(name => new Word(name, option.Description ?? "", names, values));
     }
 }

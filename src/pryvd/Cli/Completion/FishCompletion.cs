@@ -49,7 +49,11 @@ internal static class FishCompletion
     public static string Script(CompletionModel words)
     {
         var script = new StringBuilder(Head);
-        var valued = words.Scopes.SelectMany(scope => scope.Options).Where(word => word.Names is not null).Select(word => word.Text).Distinct();
+        var valued = words
+            .Scopes.SelectMany(scope => scope.Options)
+            .Where(word => word.Names is not null)
+            .Select(word => word.Text)
+            .Distinct();
         script.Append($"set -g __pryvd_valued {string.Join(' ', valued)}\n");
         foreach (var scope in words.Scopes)
         {
@@ -63,7 +67,9 @@ internal static class FishCompletion
     {
         foreach (var word in scope.Commands)
         {
-            script.Append($"complete -c pryvd -n \"__pryvd_at '{scope.Path}' 0\" -a {word.Text} -d '{ShellText.Quoted(word.Description)}'\n");
+            script.Append(
+                $"complete -c pryvd -n \"__pryvd_at '{scope.Path}' 0\" -a {word.Text} -d '{ShellText.Quoted(word.Description)}'\n"
+            );
         }
 
         foreach (var (index, kind) in scope.Takes.Index().Where(item => item.Item != NameKinds.None))
@@ -81,14 +87,17 @@ internal static class FishCompletion
                 _ => $" -r{Offer(word.Names)}",
             };
             var name = word.Text.StartsWith("--", StringComparison.Ordinal) ? $"-l {word.Text[2..]}" : $"-s {word.Text[1..]}";
-            script.Append($"complete -c pryvd -n \"__pryvd_at '{scope.Path}'\" {name}{value} -d '{ShellText.Quoted(word.Description)}'\n");
+            script.Append(
+                $"complete -c pryvd -n \"__pryvd_at '{scope.Path}'\" {name}{value} -d '{ShellText.Quoted(word.Description)}'\n"
+            );
         }
     }
 
-    private static string Offer(string kind) => kind switch
-    {
-        NameKinds.Files => " -F",
-        NameKinds.None => " -f",
-        _ => $" -f -a '(__pryvd_names {kind})'",
-    };
+    private static string Offer(string kind) =>
+        kind switch
+        {
+            NameKinds.Files => " -F",
+            NameKinds.None => " -f",
+            _ => $" -f -a '(__pryvd_names {kind})'",
+        };
 }

@@ -26,16 +26,17 @@ internal static class NameKinds
     /// <param name="verb">Path of the verb, such as "context use".</param>
     /// <param name="symbol">The option, or empty for an argument.</param>
     /// <param name="placeholder">The value's placeholder in the help.</param>
-    public static string Classify(string verb, string symbol, string? placeholder) => (placeholder, verb, symbol) switch
-    {
-        ("FILE" or "PATH" or "DIR" or "PLACE", _, _) => Files,
-        ("COMPONENT" or "COMPONENT=COUNT" or "C", _, _) => Components,
-        ("INSTANCE", _, _) => Instances,
-        ("TARGET" or "WHAT", _, _) => Targets,
-        ("NODE" or "MEMBER", _, _) or ("N", "var resolve", _) => Nodes,
-        ("JOB", _, _) => Jobs,
-        ("KEY", not "node tag", _) => Variables,
-        ("NAME", "context use" or "context remove", _) or (_, _, "--context") => Contexts,
-        _ => None,
-    };
+    public static string Classify(string verb, string symbol, string? placeholder) =>
+        (placeholder, verb, symbol) switch
+        {
+            ("FILE" or "PATH" or "DIR" or "PLACE", _, _) => Files,
+            ("COMPONENT" or "COMPONENT=COUNT" or "C", _, _) => Components,
+            ("INSTANCE", _, _) => Instances,
+            ("TARGET" or "WHAT", _, _) => Targets,
+            ("NODE" or "MEMBER", _, _) or ("N", "var resolve", _) => Nodes,
+            ("JOB", _, _) => Jobs,
+            ("KEY", not "node tag", _) => Variables,
+            ("NAME", "context use" or "context remove", _) or (_, _, "--context") => Contexts,
+            _ => None,
+        };
 }

@@ -14,26 +14,35 @@ internal static class ShellText
     /// <param name="offers">Formats the assignment of a command's subcommands and options.</param>
     /// <param name="list">Formats a list of words for the shell.</param>
     /// <param name="walk">The shell-specific completion function.</param>
-    public static string Script(string head, CompletionModel words, Func<CompletionModel.CommandScope, string> offers, Func<string, string> list, string walk) => $$"""
-        {{head}}
-        _pryvd_words() {
-          case "$1" in
-        {{string.Concat(words.Scopes.Select(scope => $"    '{scope.Path}') {offers(scope)}; takes=({string.Join(' ', scope.Takes)}) ;;\n"))}}    *) return 1 ;;
-          esac
-        }
-        _pryvd_values() {
-          case "$1 $2" in
-        {{OptionValueCases(words, list)}}    *) return 1 ;;
-          esac
-        }
-        _pryvd_names() {
-          local program="$1"
-          shift
-          export {{NoPasswordPrompt}}
-          eval "$program {{NameKinds.Verb}} --timeout 2s \"\$@\"" 2>/dev/null </dev/null
-        }
-        {{walk}}
-        """;
+    public static string Script(
+        string head,
+        CompletionModel words,
+        Func<CompletionModel.CommandScope, string> offers,
+        Func<string, string> list,
+        string walk
+    ) =>
+        $$"""
+            {{head}}
+            _pryvd_words() {
+              case "$1" in
+            {{string.Concat(
+                words.Scopes.Select(scope => $"    '{scope.Path}') {offers(scope)}; takes=({string.Join(' ', scope.Takes)}) ;;\n")
+            )}}    *) return 1 ;;
+              esac
+            }
+            _pryvd_values() {
+              case "$1 $2" in
+            {{OptionValueCases(words, list)}}    *) return 1 ;;
+              esac
+            }
+            _pryvd_names() {
+              local program="$1"
+              shift
+              export {{NoPasswordPrompt}}
+              eval "$program {{NameKinds.Verb}} --timeout 2s \"\$@\"" 2>/dev/null </dev/null
+            }
+            {{walk}}
+            """;
 
     /// <summary>
     /// Builds the case branches for options that take a value. Command-specific branches come first, then each option's most
@@ -42,17 +51,34 @@ internal static class ShellText
     /// <param name="list">Formats a list of words for the shell.</param>
     private static string OptionValueCases(CompletionModel words, Func<string, string> list)
     {
-        var all = words.Scopes.SelectMany(scope => scope.Options.Where(word => word.Names is not null).Select(word => (scope.Path, word.Text, Does: Does(word, list)))).ToList();
-        var usual = all.GroupBy(item => item.Text).ToDictionary(group => group.Key, group => group.CountBy(item => item.Does).MaxBy(does => does.Value).Key);
-        return string.Concat(all.Where(item => item.Does != usual[item.Text]).Select(item => $"    '{item.Path} {item.Text}') {item.Does} ;;\n"))
-            + string.Concat(usual.OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => $"    *' {item.Key}') {item.Value} ;;\n"));
+        var all = words
+            .Scopes.SelectMany(scope =>
+                scope
+                    .Options.Where(word => word.Names is not null)
+                    .Select(word => (scope.Path, word.Text, Does: Does(word, list)))
+            )
+            .ToList();
+        var usual = all.GroupBy(item => item.Text)
+            .ToDictionary(group => group.Key, group => group.CountBy(item => item.Does).MaxBy(does => does.Value).Key);
+        return string.Concat(
+                all.Where(item => item.Does != usual[item.Text])
+                    .Select(item => $"    '{item.Path} {item.Text}') {item.Does} ;;\n")
+            )
+            + string.Concat(
+                usual.OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => $"    *' {item.Key}') {item.Value} ;;\n")
+            );
     }
 
     /// <summary>A short description for single quotes, without characters that the shell would interpret.</summary>
     public static string Quoted(string description)
     {
         const int maxLength = 70;
-        var plain = description.Replace("'", "", StringComparison.Ordinal).Replace(':', ',').Replace('\\', ' ').Replace('[', '(').Replace(']', ')');
+        var plain = description
+            .Replace("'", "", StringComparison.Ordinal)
+            .Replace(':', ',')
+            .Replace('\\', ' ')
+            .Replace('[', '(')
+            .Replace(']', ')');
         return plain.Length <= maxLength ? plain : plain[..maxLength].TrimEnd() + "…";
     }
 

@@ -3,12 +3,14 @@ namespace Pryvd.Cli.Completion;
 /// <summary>Generates the zsh completion script, which works like the bash script but also shows descriptions.</summary>
 internal static class ZshCompletion
 {
-    public static string Script(CompletionModel words) => ShellText.Script(
-        "#compdef pryvd\n# zsh completion for pryvd: pryvd completion zsh > a folder of $fpath/_pryvd",
-        words,
-        scope => $"commands=({Described(scope.Commands)}); options=({Described(scope.Options)})",
-        list => $"({list})",
-        Walk);
+    public static string Script(CompletionModel words) =>
+        ShellText.Script(
+            "#compdef pryvd\n# zsh completion for pryvd: pryvd completion zsh > a folder of $fpath/_pryvd",
+            words,
+            scope => $"commands=({Described(scope.Commands)}); options=({Described(scope.Options)})",
+            list => $"({list})",
+            Walk
+        );
 
     private static string Described(IEnumerable<CompletionModel.Word> words) =>
         string.Join(' ', words.Select(word => $"'{word.Text}:{ShellText.Quoted(word.Description)}'"));

@@ -23,14 +23,20 @@ internal sealed partial record ContextAddress(string Socket, string? Host = null
 
         var match = Ssh().Match(text);
         var port = match.Groups["port"].Value;
-        return !match.Success || (port.Length > 0 && !ushort.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out _)) ? null : new ContextAddress(
-            match.Groups["socket"].Value is { Length: > 1 } socket ? socket : DaemonOptions.DefaultSocket,
-            match.Groups["host"].Value.Trim('[', ']'),
-            match.Groups["user"].Value is { Length: > 0 } user ? user : null,
-            port.Length > 0 ? int.Parse(port, CultureInfo.InvariantCulture) : null);
+        return
+            !match.Success || (port.Length > 0 && !ushort.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out _))
+            ? null
+            : new ContextAddress(
+                match.Groups["socket"].Value is { Length: > 1 } socket ? socket : DaemonOptions.DefaultSocket,
+                match.Groups["host"].Value.Trim('[', ']'),
+                match.Groups["user"].Value is { Length: > 0 } user ? user : null,
+                port.Length > 0 ? int.Parse(port, CultureInfo.InvariantCulture) : null
+            );
     }
 
     /// <summary>User and host names must not start with a hyphen, because ssh would read them as options.</summary>
-    [GeneratedRegex(@"\Assh://(?:(?<user>\w[\w.-]*)@)?(?<host>\w[\w.-]*|\[[0-9a-fA-F:.]+\])(?::(?<port>[1-9]\d{0,4}))?(?<socket>/[^\p{C}:]*)?\z")]
+    [GeneratedRegex(
+        @"\Assh://(?:(?<user>\w[\w.-]*)@)?(?<host>\w[\w.-]*|\[[0-9a-fA-F:.]+\])(?::(?<port>[1-9]\d{0,4}))?(?<socket>/[^\p{C}:]*)?\z"
+    )]
     private static partial Regex Ssh();
 }

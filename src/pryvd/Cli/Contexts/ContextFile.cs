@@ -15,7 +15,8 @@ internal sealed class ContextFile
 
     private readonly string? _path;
 
-    private ContextFile(string? path, string current, SortedDictionary<string, string> addresses) => (_path, Current, Addresses) = (path, current, addresses);
+    private ContextFile(string? path, string current, SortedDictionary<string, string> addresses) =>
+        (_path, Current, Addresses) = (path, current, addresses);
 
     /// <summary>The name of the context in use.</summary>
     public string Current { get; set; }
@@ -36,11 +37,18 @@ internal sealed class ContextFile
         {
             var root = JsonNode.Parse(File.ReadAllText(path))!.AsObject();
             var addresses = root["contexts"]!.AsObject().ToDictionary(item => item.Key, item => item.Value!.GetValue<string>());
-            return new ContextFile(path, root["current"]!.GetValue<string>(), new SortedDictionary<string, string>(addresses, StringComparer.Ordinal));
+            return new ContextFile(
+                path,
+                root["current"]!.GetValue<string>(),
+                new SortedDictionary<string, string>(addresses, StringComparer.Ordinal)
+            );
         }
         catch (Exception failure) when (failure is JsonException or InvalidOperationException or NullReferenceException)
         {
-            throw CliException.Failed($"{path} is not a valid context file: {failure.Message}", "delete it and add the contexts again; --socket works without it");
+            throw CliException.Failed(
+                $"{path} is not a valid context file: {failure.Message}",
+                "delete it and add the contexts again; --socket works without it"
+            );
         }
     }
 
@@ -48,8 +56,16 @@ internal sealed class ContextFile
     {
         var path = _path ?? throw CliException.Failed("There is no home folder to keep contexts in: HOME is not set.");
         DurableFile.CreateFolder(Path.GetDirectoryName(path)!);
-        var text = new JsonObject { ["current"] = Current, ["contexts"] = new JsonObject(Addresses.Select(item => KeyValuePair.Create(item.Key, (JsonNode?)item.Value))) };
-        DurableFile.Write(path, Encoding.UTF8.GetBytes(text.ToJsonString(new JsonSerializerOptions { WriteIndented = true }) + "\n"), PrivateFile.Owner);
+        var text = new JsonObject
+        {
+            ["current"] = Current,
+            ["contexts"] = new JsonObject(Addresses.Select(item => KeyValuePair.Create(item.Key, (JsonNode?)item.Value))),
+        };
+        DurableFile.Write(
+            path,
+            Encoding.UTF8.GetBytes(text.ToJsonString(new JsonSerializerOptions { WriteIndented = true }) + "\n"),
+            PrivateFile.Owner
+        );
     }
 
     /// <exception cref="CliException">No context has this name.</exception>
@@ -60,11 +76,17 @@ internal sealed class ContextFile
             return new ContextAddress(DaemonOptions.DefaultSocket);
         }
 
-        return Addresses.TryGetValue(name, out var text) && ContextAddress.Parse(text) is { } address ? address : throw NotFound(name);
+        return Addresses.TryGetValue(name, out var text) && ContextAddress.Parse(text) is { } address
+            ? address
+            : throw NotFound(name);
     }
 
-    public CliException NotFound(string name) => new(
-        ExitCode.NotFound, $"There is no context '{Formatting.Visible.Sanitize(name)}'.{Model.SpellingSuggestion.Hint(name, Addresses.Keys.Append(Default))}", "'pryvd context list' shows the contexts; 'pryvd context add' creates one");
+    public CliException NotFound(string name) =>
+        new(
+            ExitCode.NotFound,
+            $"There is no context '{Formatting.Visible.Sanitize(name)}'.{Model.SpellingSuggestion.Hint(name, Addresses.Keys.Append(Default))}",
+            "'pryvd context list' shows the contexts; 'pryvd context add' creates one"
+        );
 
     private static string? PathOf(Terminal terminal)
     {

@@ -17,11 +17,21 @@ internal static class SshLogin
     /// <param name="timeout">Null to wait as long as ssh does, which may include a prompt.</param>
     /// <param name="isReady">An additional check after the login.</param>
     /// <exception cref="CliException">The connection could not be established.</exception>
-    public static void Wait(Process ssh, string host, Terminal terminal, TimeSpan? timeout, Func<bool> isReady, CancellationToken stop)
+    public static void Wait(
+        Process ssh,
+        string host,
+        Terminal terminal,
+        TimeSpan? timeout,
+        Func<bool> isReady,
+        CancellationToken stop
+    )
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
         end.CancelAfter(timeout ?? Timeout.InfiniteTimeSpan);
-        if (WaitForLogin(ssh, () => Report.Note(terminal, $"ssh has not reached {host} yet; Ctrl-C ends the wait."), end.Token) && isReady())
+        if (
+            WaitForLogin(ssh, () => Report.Note(terminal, $"ssh has not reached {host} yet; Ctrl-C ends the wait."), end.Token)
+            && isReady()
+        )
         {
             return;
         }
@@ -29,7 +39,10 @@ internal static class SshLogin
         stop.ThrowIfCancellationRequested();
         throw end.IsCancellationRequested
             ? CliException.Failed($"ssh has not reached {host} in time.", "allow more time with --timeout")
-            : CliException.Failed($"ssh cannot reach {host}, or may not forward to a socket there; see its error above.", $"see whether 'ssh {host} pryvd status' works");
+            : CliException.Failed(
+                $"ssh cannot reach {host}, or may not forward to a socket there; see its error above.",
+                $"see whether 'ssh {host} pryvd status' works"
+            );
     }
 
     private static bool WaitForLogin(Process ssh, Action reportWaiting, CancellationToken end)
@@ -47,7 +60,7 @@ internal static class SshLogin
     {
         // Only the end of each line is kept.
         var line = new StringBuilder();
-        for (int read; (read = output.ReadByte()) >= 0;)
+        for (int read; (read = output.ReadByte()) >= 0; )
         {
             if (read is not ('\n' or '\r'))
             {

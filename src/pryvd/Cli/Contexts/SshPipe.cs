@@ -57,10 +57,16 @@ internal sealed class SshPipe : IDisposable
     {
         string[] arguments =
         [
-            "-T", "-o", "RemoteCommand=none", "-o", "ServerAliveInterval=10",
+            "-T",
+            "-o",
+            "RemoteCommand=none",
+            "-o",
+            "ServerAliveInterval=10",
             .. _to.Port is { } port ? ["-p", port.ToString(CultureInfo.InvariantCulture)] : Array.Empty<string>(),
             .. _to.User is { } user ? ["-l", user] : Array.Empty<string>(),
-            "--", _to.Host!, $"echo {SshLogin.Ready}; exec pryvd {Verb} --socket '{_to.Socket.Replace("'", @"'\''", StringComparison.Ordinal)}'",
+            "--",
+            _to.Host!,
+            $"echo {SshLogin.Ready}; exec pryvd {Verb} --socket '{_to.Socket.Replace("'", @"'\''", StringComparison.Ordinal)}'",
         ];
         var start = new ProcessStartInfo(FindSsh(), arguments) { RedirectStandardInput = true, RedirectStandardOutput = true };
         if (OperatingSystem.IsWindows())
@@ -75,10 +81,18 @@ internal sealed class SshPipe : IDisposable
         }
         catch (Win32Exception)
         {
-            throw CliException.Failed("There is no ssh on this machine.", "install OpenSSH; Windows has it among its optional features");
+            throw CliException.Failed(
+                "There is no ssh on this machine.",
+                "install OpenSSH; Windows has it among its optional features"
+            );
         }
     }
 
     /// <summary>Returns the first ssh in PATH. On Windows, the system resolves the name itself.</summary>
-    private string FindSsh() => (_terminal.Environment("PATH") ?? "").Split(Path.PathSeparator).Select(folder => Path.Combine(folder, "ssh")).FirstOrDefault(File.Exists) ?? "ssh";
+    private string FindSsh() =>
+        (_terminal.Environment("PATH") ?? "")
+            .Split(Path.PathSeparator)
+            .Select(folder => Path.Combine(folder, "ssh"))
+            .FirstOrDefault(File.Exists)
+        ?? "ssh";
 }

@@ -31,7 +31,12 @@ internal sealed class SshTunnel : IDisposable
     /// </summary>
     private static readonly string[] Settings =
     [
-        "RemoteCommand=none", "ClearAllForwardings=no", "ExitOnForwardFailure=no", "StreamLocalBindMask=0177", "ControlMaster=no", "ServerAliveInterval=10",
+        "RemoteCommand=none",
+        "ClearAllForwardings=no",
+        "ExitOnForwardFailure=no",
+        "StreamLocalBindMask=0177",
+        "ControlMaster=no",
+        "ServerAliveInterval=10",
     ];
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("pryvd-ssh-");
@@ -45,10 +50,12 @@ internal sealed class SshTunnel : IDisposable
         _environment = environment;
         _to =
         [
-            "-L", $"{Socket}:{to.Socket}",
+            "-L",
+            $"{Socket}:{to.Socket}",
             .. to.Port is { } port ? ["-p", port.ToString(CultureInfo.InvariantCulture)] : Array.Empty<string>(),
             .. to.User is { } user ? ["-l", user] : Array.Empty<string>(),
-            "--", to.Host!,
+            "--",
+            to.Host!,
         ];
         _ssh = Start(LaunchScript, ["-T", .. Settings.SelectMany(setting => new[] { "-o", setting }), .. _to, RemoteCommand]);
     }
@@ -90,7 +97,11 @@ internal sealed class SshTunnel : IDisposable
 
     private Process Start(string script, string[] arguments)
     {
-        var start = new ProcessStartInfo("/bin/sh", ["-c", script, "sh", .. arguments]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo("/bin/sh", ["-c", script, "sh", .. arguments])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
         start.Environment["PATH"] = _environment("PATH") ?? start.Environment["PATH"];
         return Process.Start(start)!;
     }

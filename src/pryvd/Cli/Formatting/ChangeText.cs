@@ -9,23 +9,35 @@ internal static class ChangeText
     private const int MaxLength = 80;
 
     /// <summary>The daemon's bookkeeping fields, which are shown only if nothing else differs.</summary>
-    private static readonly string[] _internalFields = ["generation", "spec_version", "run_version", "restart", "given_ms", "seen_ms", "runs", "wanted"];
+    private static readonly string[] _internalFields =
+    [
+        "generation",
+        "spec_version",
+        "run_version",
+        "restart",
+        "given_ms",
+        "seen_ms",
+        "runs",
+        "wanted",
+    ];
 
     /// <param name="old">The old value as JSON, or empty for none.</param>
     /// <param name="now">The new value as JSON, or empty for none.</param>
     /// <param name="isUntruncated">Disables truncation.</param>
-    public static string Describe(string old, string now, bool isUntruncated) => Describe(old, now) is var text && (isUntruncated || text.Length <= MaxLength) ? text : text[..(MaxLength - 1)] + "…";
+    public static string Describe(string old, string now, bool isUntruncated) =>
+        Describe(old, now) is var text && (isUntruncated || text.Length <= MaxLength) ? text : text[..(MaxLength - 1)] + "…";
 
-    private static string Describe(string old, string now) => (Parse(old), Parse(now)) switch
-    {
-        (null, null) => "",
-        (null, JsonObject added) => $"+ {Fields(added, added.Select(field => field.Key))}",
-        (JsonObject, null) => "removed",
-        (JsonObject before, JsonObject after) => Differences(before, after),
-        (null, { } added) => added.ToJsonString(),
-        ({ }, null) => "removed",
-        ({ } before, { } after) => $"{before.ToJsonString()} -> {after.ToJsonString()}",
-    };
+    private static string Describe(string old, string now) =>
+        (Parse(old), Parse(now)) switch
+        {
+            (null, null) => "",
+            (null, JsonObject added) => $"+ {Fields(added, added.Select(field => field.Key))}",
+            (JsonObject, null) => "removed",
+            (JsonObject before, JsonObject after) => Differences(before, after),
+            (null, { } added) => added.ToJsonString(),
+            ({ }, null) => "removed",
+            ({ } before, { } after) => $"{before.ToJsonString()} -> {after.ToJsonString()}",
+        };
 
     private static JsonNode? Parse(string json)
     {
@@ -42,14 +54,26 @@ internal static class ChangeText
     private static string Differences(JsonObject before, JsonObject after)
     {
         var (old, now) = (Leaves(before).ToDictionary(), Leaves(after).ToDictionary());
-        var changed = now.Keys.Union(old.Keys).Where(key => old.GetValueOrDefault(key, "") != now.GetValueOrDefault(key, "")).ToList();
+        var changed = now
+            .Keys.Union(old.Keys)
+            .Where(key => old.GetValueOrDefault(key, "") != now.GetValueOrDefault(key, ""))
+            .ToList();
         var relevant = changed.Except(_internalFields).ToList();
-        return string.Join(", ", (relevant.Count > 0 ? relevant : changed).Select(key => $"{key} {OrNone(old.GetValueOrDefault(key, ""))} -> {OrNone(now.GetValueOrDefault(key, ""))}"));
+        return string.Join(
+            ", ",
+            (relevant.Count > 0 ? relevant : changed).Select(key =>
+                $"{key} {OrNone(old.GetValueOrDefault(key, ""))} -> {OrNone(now.GetValueOrDefault(key, ""))}"
+            )
+        );
     }
 
     /// <summary>Flattens nested objects into dotted paths, so that a change shows only the affected field.</summary>
-    private static IEnumerable<KeyValuePair<string, string>> Leaves(JsonObject value, string path = "") => value.SelectMany(field =>
-        field.Value is JsonObject inner ? Leaves(inner, $"{path}{field.Key}.") : [KeyValuePair.Create(path + field.Key, Text(field.Value))]);
+    private static IEnumerable<KeyValuePair<string, string>> Leaves(JsonObject value, string path = "") =>
+        value.SelectMany(field =>
+            field.Value is JsonObject inner
+                ? Leaves(inner, $"{path}{field.Key}.")
+                : [KeyValuePair.Create(path + field.Key, Text(field.Value))]
+        );
 
     private static string OrNone(string text) => text.Length > 0 ? text : "none";
 
@@ -57,18 +81,20 @@ internal static class ChangeText
         string.Join(", ", keys.Where(key => Text(value[key]).Length > 0).Select(key => $"{key} {Summarize(value[key])}"));
 
     /// <summary>Abbreviates a large nested value, such as the spec of a new component. The JSON output has all of it.</summary>
-    private static string Summarize(JsonNode? value) => (value, Text(value)) switch
-    {
-        (JsonObject, { Length: > MaxLength }) => "{…}",
-        (JsonArray, { Length: > MaxLength }) => "[…]",
-        (_, var text) => text,
-    };
+    private static string Summarize(JsonNode? value) =>
+        (value, Text(value)) switch
+        {
+            (JsonObject, { Length: > MaxLength }) => "{…}",
+            (JsonArray, { Length: > MaxLength }) => "[…]",
+            (_, var text) => text,
+        };
 
-    private static string Text(JsonNode? value) => value switch
-    {
-        null => "",
-        JsonValue one when one.TryGetValue<string>(out var text) => text,
-        JsonObject { Count: 0 } => "",
-        _ => value.ToJsonString(),
-    };
+    private static string Text(JsonNode? value) =>
+        value switch
+        {
+            null => "",
+            JsonValue one when one.TryGetValue<string>(out var text) => text,
+            JsonObject { Count: 0 } => "",
+            _ => value.ToJsonString(),
+        };
 }

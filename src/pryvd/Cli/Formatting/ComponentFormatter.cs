@@ -22,35 +22,51 @@ internal static class ComponentFormatter
     /// <summary>
     /// Returns the component's lifecycle state, regardless of health. <see cref="Condition"/> also reflects health.
     /// </summary>
-    public static string State(Component component) => component switch
-    {
-        { Deleting: true } => "deleting",
-        { Stopped: true } => "stopped",
-        { Instances.Count: > 0 } when component.Instances.All(instance => instance.State == Done) => Done,
-        { Instances.Count: > 0 } when component.Instances.All(instance => instance.State == Scheduled) => Scheduled,
-        _ => Running,
-    };
+    public static string State(Component component) =>
+        component switch
+        {
+            { Deleting: true } => "deleting",
+            { Stopped: true } => "stopped",
+            { Instances.Count: > 0 } when component.Instances.All(instance => instance.State == Done) => Done,
+            { Instances.Count: > 0 } when component.Instances.All(instance => instance.State == Scheduled) => Scheduled,
+            _ => Running,
+        };
 
     /// <summary>
     /// Returns a one-word summary. An enabled component is "running" only if an instance is healthy and none needs an operator;
     /// otherwise the result is that instance's state, such as crash_loop.
     /// </summary>
-    public static string Condition(Component component) => State(component) is var state && state == Running && component.Instances.Count > 0
-        ? component.Instances.FirstOrDefault(NeedsOperator)?.State ?? (component.Instances.Any(IsHealthy) ? Running : component.Instances[0].State)
-        : state;
+    public static string Condition(Component component) =>
+        State(component) is var state && state == Running && component.Instances.Count > 0
+            ? component.Instances.FirstOrDefault(NeedsOperator)?.State
+                ?? (component.Instances.Any(IsHealthy) ? Running : component.Instances[0].State)
+            : state;
 
     /// <summary>Returns the condition for display, with "stopping" for a stopped component whose instances still run.</summary>
     public static string DisplayState(Component component) =>
-        component is { Stopped: true, Deleting: false } && component.Instances.Any(instance => instance.State is "healthy" or "unhealthy" or "starting") ? "stopping" : Condition(component);
+        component is { Stopped: true, Deleting: false }
+        && component.Instances.Any(instance => instance.State is "healthy" or "unhealthy" or "starting")
+            ? "stopping"
+            : Condition(component);
 
     /// <summary>Returns the display state followed by the state of the update, if any: "running, halted".</summary>
-    public static string StateWithUpdate(Component component) => component.Update is { } update ? $"{DisplayState(component)}, {update.State.Replace('_', ' ')}" : DisplayState(component);
+    public static string StateWithUpdate(Component component) =>
+        component.Update is { } update ? $"{DisplayState(component)}, {update.State.Replace('_', ' ')}" : DisplayState(component);
 
     /// <summary>Lists the component's nodes and marks those that host a primary.</summary>
-    public static string Nodes(Component component) => string.Join(",", component.Instances.Where(instance => instance.Node != "").GroupBy(instance => instance.Node)
-        .Select(here => here.Where(instance => instance.Role == Primary).Select(instance => instance.Id).ToList() is { Count: > 0 } primaries
-            ? $"{here.Key} (primary{(component.Instances.Count(instance => instance.Role == Primary) > 1 ? $" of {string.Join(" ", primaries)}" : "")})"
-            : here.Key));
+    public static string Nodes(Component component) =>
+        string.Join(
+            ",",
+            component
+                .Instances.Where(instance => instance.Node != "")
+                .GroupBy(instance => instance.Node)
+                .Select(here =>
+                    here.Where(instance => instance.Role == Primary).Select(instance => instance.Id).ToList()
+                        is { Count: > 0 } primaries
+                        ? $"{here.Key} (primary{(component.Instances.Count(instance => instance.Role == Primary) > 1 ? $" of {string.Join(" ", primaries)}" : "")})"
+                        : here.Key
+                )
+        );
 
     /// <summary>
     /// Formats the number of unplanned restarts within the last day and the time of the latest: "3, last 5 min ago".
@@ -68,9 +84,10 @@ internal static class ComponentFormatter
     /// <summary>
     /// Returns a note about the component's update, or null if there is no update or it is proceeding normally.
     /// </summary>
-    public static string? UpdateNote(Component component) => component.Update is { State: not "updating" } update
-        ? $"the update of {component.Name} is {update.State.Replace('_', ' ')}: {update.Detail}"
-        : null;
+    public static string? UpdateNote(Component component) =>
+        component.Update is { State: not "updating" } update
+            ? $"the update of {component.Name} is {update.State.Replace('_', ' ')}: {update.Detail}"
+            : null;
 
     /// <summary>Returns whether the instance is healthy, has finished its single run, or is waiting for its schedule.</summary>
     public static bool IsHealthy(Instance instance) => instance.State is "healthy" or Done or Scheduled;
@@ -90,8 +107,7 @@ internal static class ComponentFormatter
     /// <summary>Returns whether the instance is unlikely to recover without an operator.</summary>
     public static bool NeedsOperator(Instance instance) => instance.State is CrashLoop or GaveUp or "failed" or "data_lost";
 
-    public static string Healthy(Component component) =>
-        $"{component.Instances.Count(IsHealthy)}/{component.Instances.Count}";
+    public static string Healthy(Component component) => $"{component.Instances.Count(IsHealthy)}/{component.Instances.Count}";
 
     public static string Ports(Instance instance) => Ports(instance.Ports);
 
@@ -99,7 +115,10 @@ internal static class ComponentFormatter
         string.Join(",", ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"));
 
     /// <summary>Formats the instance's state, with its role if it is replicated.</summary>
-    public static string StateOf(Instance instance) => instance.Role == "" ? instance.State : $"{instance.State} {instance.Role}{(instance.Behind > 0 ? $", {instance.Behind} behind" : "")}{(instance is { HasInSync: true, InSync: false, State: "healthy" } ? ", not in sync" : "")}";
+    public static string StateOf(Instance instance) =>
+        instance.Role == ""
+            ? instance.State
+            : $"{instance.State} {instance.Role}{(instance.Behind > 0 ? $", {instance.Behind} behind" : "")}{(instance is { HasInSync: true, InSync: false, State: "healthy" } ? ", not in sync" : "")}";
 
     public static string Line(Instance instance) =>
         $"{instance.Id}  {(instance.Node == "" ? "no node" : instance.Node)}  {StateOf(instance)}{(instance.Detail == "" ? "" : $"  ({instance.Detail})")}";
@@ -108,42 +127,60 @@ internal static class ComponentFormatter
     public static string Missing(Instance instance) => $"{instance.Id} {instance.Missing}";
 
     /// <summary>The changes that applying would make, one line each.</summary>
-    public static IEnumerable<string> Lines(IEnumerable<ComponentDiff> components) => components.SelectMany(diff => Fields(diff.Words.Count > 0 ? diff.Words : diff.Fields)
-        .Prepend($"{Sign(diff.Change)} component {diff.Name} ({diff.Change})"));
+    public static IEnumerable<string> Lines(IEnumerable<ComponentDiff> components) =>
+        components.SelectMany(diff =>
+            Fields(diff.Words.Count > 0 ? diff.Words : diff.Fields)
+                .Prepend($"{Sign(diff.Change)} component {diff.Name} ({diff.Change})")
+        );
 
-    public static IEnumerable<string> Fields(IEnumerable<FieldDiff> fields) => fields
-        .Where(field => !IsNothing(field.Old) || !IsNothing(field.New))
-        .SelectMany(field => TextOf(field.Old) is var old && TextOf(field.New) is var now && (old + now).Contains('\n', StringComparison.Ordinal)
-            ? LineDiff.Compute(old, now).Select(line => $"      {line}").Prepend($"    {field.Path}:{(now.Length == 0 ? " removed" : "")}")
-            : [$"    {field.Path}: {Change(field)}"]);
+    public static IEnumerable<string> Fields(IEnumerable<FieldDiff> fields) =>
+        fields
+            .Where(field => !IsNothing(field.Old) || !IsNothing(field.New))
+            .SelectMany(field =>
+                TextOf(field.Old) is var old
+                && TextOf(field.New) is var now
+                && (old + now).Contains('\n', StringComparison.Ordinal)
+                    ? LineDiff
+                        .Compute(old, now)
+                        .Select(line => $"      {line}")
+                        .Prepend($"    {field.Path}:{(now.Length == 0 ? " removed" : "")}")
+                    : [$"    {field.Path}: {Change(field)}"]
+            );
 
     /// <summary>Removes the quotes from a JSON string. Other JSON values are returned unchanged.</summary>
     private static string TextOf(string json) => json.StartsWith('"') ? JsonText.Bare(json) : json;
 
     /// <summary>Formats a plan: what the cluster would do, and what it would wait for.</summary>
-    public static IEnumerable<string> Lines(PlanComponentsReply plan) => Lines(plan.Components).Concat(Steps(plan)).Concat(Notes(plan));
+    public static IEnumerable<string> Lines(PlanComponentsReply plan) =>
+        Lines(plan.Components).Concat(Steps(plan)).Concat(Notes(plan));
 
     public static IEnumerable<string> Notes(PlanComponentsReply plan) => plan.Notes.Select(note => $"  ! {note}");
 
-    public static IEnumerable<string> Steps(PlanComponentsReply plan) => plan.Decisions
-        .Select(item => $"  {item.Action} {item.Instance}{(item.Node == "" ? "" : $" on {item.Node}")}: {item.Reason}")
-        .Concat(plan.Waits.Select(item => $"  {item.Instance} waits: {item.Reason}"));
+    public static IEnumerable<string> Steps(PlanComponentsReply plan) =>
+        plan
+            .Decisions.Select(item =>
+                $"  {item.Action} {item.Instance}{(item.Node == "" ? "" : $" on {item.Node}")}: {item.Reason}"
+            )
+            .Concat(plan.Waits.Select(item => $"  {item.Instance} waits: {item.Reason}"));
 
-    public static bool Changes(PlanComponentsReply plan) => plan.Decisions.Count > 0 || plan.Components.Any(diff => diff.Change != "unchanged");
+    public static bool Changes(PlanComponentsReply plan) =>
+        plan.Decisions.Count > 0 || plan.Components.Any(diff => diff.Change != "unchanged");
 
     private static bool IsNothing(string json) => json is "" or "null";
 
-    private static string Change(FieldDiff field) => field switch
-    {
-        { Old: "" } => LongValues.Truncate(field.New),
-        { New: "" } => $"{LongValues.Truncate(field.Old)} removed",
-        _ => LongValues.Change(field.Old, field.New),
-    };
+    private static string Change(FieldDiff field) =>
+        field switch
+        {
+            { Old: "" } => LongValues.Truncate(field.New),
+            { New: "" } => $"{LongValues.Truncate(field.Old)} removed",
+            _ => LongValues.Change(field.Old, field.New),
+        };
 
-    private static string Sign(string change) => change switch
-    {
-        "new" => "+",
-        "changed" => "~",
-        _ => "=",
-    };
+    private static string Sign(string change) =>
+        change switch
+        {
+            "new" => "+",
+            "changed" => "~",
+            _ => "=",
+        };
 }

@@ -12,14 +12,19 @@ internal sealed class CurrentMetrics(GetFiguresReply reply)
     private const double Kilo = 1_000;
     private static readonly string[] _units = ["B", "KB", "MB", "GB", "TB", "PB"];
 
-    private readonly Dictionary<string, SubjectFigures> _bySubject = reply.Figures.ToDictionary(metrics => metrics.Subject, StringComparer.Ordinal);
+    private readonly Dictionary<string, SubjectFigures> _bySubject = reply.Figures.ToDictionary(
+        metrics => metrics.Subject,
+        StringComparer.Ordinal
+    );
 
     /// <summary>Returns empty metrics if the daemon is too old to provide them or does not respond.</summary>
     public static async Task<CurrentMetrics> Read(Call call)
     {
         try
         {
-            return new CurrentMetrics(await call.Once(options => call.Daemon.Metrics.GetFiguresAsync(new GetFiguresRequest(), options)));
+            return new CurrentMetrics(
+                await call.Once(options => call.Daemon.Metrics.GetFiguresAsync(new GetFiguresRequest(), options))
+            );
         }
         catch (RpcException) when (!call.Stop.IsCancellationRequested)
         {
@@ -28,36 +33,55 @@ internal sealed class CurrentMetrics(GetFiguresReply reply)
     }
 
     /// <summary>Returns a node's CPU, memory and disk use in percent, and its network throughput.</summary>
-    public string[] ForNode(string name) => _bySubject.GetValueOrDefault($"node/{name}") is not { } node ? ["", "", "", ""]
-        : [Percent(node.Cpu, node.CpuMost), Percent(node.Memory, node.MemoryMost), Percent(node.Disk, node.DiskMost), node.Network is [>= 0 and var bytes, ..] ? $"{Size(bytes)}/s" : ""];
+    public string[] ForNode(string name) =>
+        _bySubject.GetValueOrDefault($"node/{name}") is not { } node
+            ? ["", "", "", ""]
+            :
+            [
+                Percent(node.Cpu, node.CpuMost),
+                Percent(node.Memory, node.MemoryMost),
+                Percent(node.Disk, node.DiskMost),
+                node.Network is [>= 0 and var bytes, ..] ? $"{Size(bytes)}/s" : "",
+            ];
 
     /// <summary>Returns the total cores and memory that the instances use.</summary>
     public string[] ForInstances(IEnumerable<Instance> instances)
     {
-        var known = instances.Select(instance => _bySubject.GetValueOrDefault($"instance/{instance.Id}")).OfType<SubjectFigures>().ToList();
-        return [Sum(known.SelectMany(one => one.Cpu), cores => cores.ToString("0.00", CultureInfo.InvariantCulture)), Sum(known.SelectMany(one => one.Memory), Size)];
+        var known = instances
+            .Select(instance => _bySubject.GetValueOrDefault($"instance/{instance.Id}"))
+            .OfType<SubjectFigures>()
+            .ToList();
+        return
+        [
+            Sum(known.SelectMany(one => one.Cpu), cores => cores.ToString("0.00", CultureInfo.InvariantCulture)),
+            Sum(known.SelectMany(one => one.Memory), Size),
+        ];
     }
 
     public JsonArray Json() => Json(reply.Figures);
 
-    public JsonArray Json(IEnumerable<Instance> instances) => Json(instances.Select(instance => _bySubject.GetValueOrDefault($"instance/{instance.Id}")).OfType<SubjectFigures>());
+    public JsonArray Json(IEnumerable<Instance> instances) =>
+        Json(instances.Select(instance => _bySubject.GetValueOrDefault($"instance/{instance.Id}")).OfType<SubjectFigures>());
 
     private static JsonArray Json(IEnumerable<SubjectFigures> all) => JsonText.Array(all, metrics => new JsonObject
-    {
-        ["subject"] = metrics.Subject,
-        ["cpu"] = Value(metrics.Cpu),
-        ["memory"] = Value(metrics.Memory),
-        ["disk"] = Value(metrics.Disk),
-        ["network"] = Value(metrics.Network),
-        ["cpu_most"] = Capacity(metrics.CpuMost),
-        ["memory_most"] = Capacity(metrics.MemoryMost),
-        ["disk_most"] = Capacity(metrics.DiskMost),
-    });
+        {
+            ["subject"] = metrics.Subject,
+            ["cpu"] = Value(metrics.Cpu),
+            ["memory"] = Value(metrics.Memory),
+            ["disk"] = Value(metrics.Disk),
+            ["network"] = Value(metrics.Network),
+            ["cpu_most"] = Capacity(metrics.CpuMost),
+            ["memory_most"] = Capacity(metrics.MemoryMost),
+            ["disk_most"] = Capacity(metrics.DiskMost),
+        });
 
     private static string Percent(IReadOnlyList<float> values, float capacity) =>
-        values is [>= 0 and var value, ..] && capacity > 0 ? string.Create(CultureInfo.InvariantCulture, $"{value / capacity * 100:0} %") : "";
+        values is [>= 0 and var value, ..] && capacity > 0
+            ? string.Create(CultureInfo.InvariantCulture, $"{value / capacity * 100:0} %")
+            : "";
 
-    private static string Sum(IEnumerable<float> values, Func<double, string> text) => values.Where(value => value >= 0).ToList() is { Count: > 0 } known ? text(known.Sum(value => (double)value)) : "";
+    private static string Sum(IEnumerable<float> values, Func<double, string> text) =>
+        values.Where(value => value >= 0).ToList() is { Count: > 0 } known ? text(known.Sum(value => (double)value)) : "";
 
     public static string Size(double bytes)
     {
@@ -67,10 +91,14 @@ internal sealed class CurrentMetrics(GetFiguresReply reply)
             bytes /= Kilo;
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"{bytes.ToString(bytes >= 10 || unit == 0 ? "0" : "0.0", CultureInfo.InvariantCulture)} {_units[unit]}");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{bytes.ToString(bytes >= 10 || unit == 0 ? "0" : "0.0", CultureInfo.InvariantCulture)} {_units[unit]}"
+        );
     }
 
-    private static JsonValue? Value(IReadOnlyList<float> values) => values is [>= 0 and var value, ..] ? JsonValue.Create(value) : null;
+    private static JsonValue? Value(IReadOnlyList<float> values) =>
+        values is [>= 0 and var value, ..] ? JsonValue.Create(value) : null;
 
     private static JsonValue? Capacity(float value) => value > 0 ? JsonValue.Create(value) : null;
 }

@@ -27,7 +27,11 @@ internal sealed class FullScreen : IDisposable
         var lines = text.ToString().TrimEnd('\n').Split('\n').ToList();
         if (lines.Count > _terminal.Height)
         {
-            lines = [.. lines.Take(_terminal.Height - 1), $"({lines.Count - _terminal.Height + 1} more lines; enlarge the window to see them)"];
+            lines =
+            [
+                .. lines.Take(_terminal.Height - 1),
+                $"({lines.Count - _terminal.Height + 1} more lines; enlarge the window to see them)",
+            ];
         }
 
         _terminal.Screen.Write(CursorHome + string.Join(ClearRestOfLine + "\n", lines) + ClearRestOfLine + ClearRestOfScreen);

@@ -20,9 +20,14 @@ internal sealed class InstanceLines(Call call)
     /// <param name="instances">All watched instances. One that was shown before and is now missing is shown as removed.</param>
     public void Show(IEnumerable<Instance> instances)
     {
-        var lines = instances.Where(instance => instance.Node != "").ToDictionary(instance => instance.Id, ComponentFormatter.Line, StringComparer.Ordinal);
+        var lines = instances
+            .Where(instance => instance.Node != "")
+            .ToDictionary(instance => instance.Id, ComponentFormatter.Line, StringComparer.Ordinal);
         _lines.Keys.Except(lines.Keys).ToList().ForEach(removed => lines[removed] = $"{removed}  removed");
-        var changed = lines.Where(line => _lines.GetValueOrDefault(line.Key) != line.Value).OrderBy(line => line.Key, StringComparer.Ordinal).ToList();
+        var changed = lines
+            .Where(line => _lines.GetValueOrDefault(line.Key) != line.Value)
+            .OrderBy(line => line.Key, StringComparer.Ordinal)
+            .ToList();
         if (call.Output.IsJson || changed.Count == 0)
         {
             return;
@@ -45,7 +50,9 @@ internal sealed class InstanceLines(Call call)
     private void Redraw()
     {
         var up = _onScreen > 0 ? $"\u001b[{_onScreen}A" : "";
-        var lines = _lines.Values.Select(line => Visible.Sanitize(line)).Select(line => $"{(line.Length < call.Terminal.Width ? line : line[..(call.Terminal.Width - 1)])}{ClearLine}\n");
+        var lines = _lines
+            .Values.Select(line => Visible.Sanitize(line))
+            .Select(line => $"{(line.Length < call.Terminal.Width ? line : line[..(call.Terminal.Width - 1)])}{ClearLine}\n");
         call.Terminal.Screen.Write(up + string.Concat(lines));
         call.Terminal.Screen.Flush();
         _onScreen = _lines.Count;

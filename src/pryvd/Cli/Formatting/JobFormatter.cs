@@ -20,20 +20,21 @@ internal static class JobFormatter
         return job.Message.Length > 0 ? $"{status}: {job.Message}" : status;
     }
 
-    public static JsonObject ToJson(Job job) => new()
-    {
-        ["id"] = job.Id,
-        ["kind"] = job.Kind,
-        ["subjects"] = JsonText.Array(job.Subjects, subject => JsonValue.Create(subject)),
-        ["state"] = job.State,
-        ["step"] = job.Step,
-        ["steps"] = JsonText.Array(job.Steps, step => JsonValue.Create(step)),
-        ["message"] = JsonText.OrNull(job.Message),
-        ["node"] = JsonText.OrNull(job.Node),
-        ["actor"] = JsonText.OrNull(job.Actor),
-        ["cause"] = JsonText.OrNull(job.Cause),
-        ["started"] = Times.Rfc3339(job.StartedMs),
-        ["changed"] = Times.Rfc3339(job.ChangedMs),
-        ["values"] = JsonText.Map(job.Values),
-    };
+    public static JsonObject ToJson(Job job) =>
+        new()
+        {
+            ["id"] = job.Id,
+            ["kind"] = job.Kind,
+            ["subjects"] = JsonText.Array(job.Subjects, subject => JsonValue.Create(subject)),
+            ["state"] = job.State,
+            ["step"] = job.Step,
+            ["steps"] = JsonText.Array(job.Steps, step => JsonValue.Create(step)),
+            ["message"] = JsonText.OrNull(job.Message),
+            ["node"] = JsonText.OrNull(job.Node),
+            ["actor"] = JsonText.OrNull(job.Actor),
+            ["cause"] = JsonText.OrNull(job.Cause),
+            ["started"] = Times.Rfc3339(job.StartedMs),
+            ["changed"] = Times.Rfc3339(job.ChangedMs),
+            ["values"] = JsonText.Map(job.Values),
+        };
 }

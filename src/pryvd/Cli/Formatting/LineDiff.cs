@@ -35,7 +35,8 @@ internal static class LineDiff
     {
         var first = old.Zip(now).TakeWhile(pair => pair.First == pair.Second).Count();
         var last = old.Skip(first).Reverse().Zip(now.Skip(first).Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
-        return old.Take(first).Select(line => (' ', line))
+        return old.Take(first)
+            .Select(line => (' ', line))
             .Concat(Changed(old[first..^last], now[first..^last]))
             .Concat(old.TakeLast(last).Select(line => (' ', line)));
     }
@@ -83,7 +84,12 @@ internal static class LineDiff
         var skipped = 0;
         for (var i = 0; i < lines.Count; i++)
         {
-            if (lines.Skip(Math.Max(0, i - ContextLines)).Take(Math.Min(i, ContextLines) + 1 + ContextLines).All(line => line.Sign == ' '))
+            if (
+                lines
+                    .Skip(Math.Max(0, i - ContextLines))
+                    .Take(Math.Min(i, ContextLines) + 1 + ContextLines)
+                    .All(line => line.Sign == ' ')
+            )
             {
                 skipped++;
                 continue;

@@ -20,15 +20,17 @@ internal static class Lines
     /// Formats a value for a table, truncated so that it does not distort the columns on a screen. Pipes, <c>var get</c> and JSON
     /// output show the full value.
     /// </summary>
-    public static string Value(string json, bool isUntruncated) => JsonText.Bare(json) is var text && text.Length > MaxValueLength && !isUntruncated
-        ? string.Create(CultureInfo.InvariantCulture, $"{Clip.To(text, MaxValueLength)}… ({text.Length:N0} characters)")
-        : text;
+    public static string Value(string json, bool isUntruncated) =>
+        JsonText.Bare(json) is var text && text.Length > MaxValueLength && !isUntruncated
+            ? string.Create(CultureInfo.InvariantCulture, $"{Clip.To(text, MaxValueLength)}… ({text.Length:N0} characters)")
+            : text;
 
     /// <summary>
     /// Formats the actor of a change. Only uid 0 is shown by name, because it is root on every machine and other names are local
     /// to a machine.
     /// </summary>
-    public static string ActorName(string actor) => actor.StartsWith("0@", StringComparison.Ordinal) ? $"root{actor[1..]}" : actor;
+    public static string ActorName(string actor) =>
+        actor.StartsWith("0@", StringComparison.Ordinal) ? $"root{actor[1..]}" : actor;
 
     public static string Tags(IEnumerable<KeyValuePair<string, string>> tags) =>
         string.Join(",", tags.OrderBy(tag => tag.Key, StringComparer.Ordinal).Select(tag => $"{tag.Key}={tag.Value}"));
@@ -37,10 +39,13 @@ internal static class Lines
 
     /// <summary>Formats a node's state with its qualifiers: <c>ready, cordoned</c>; <c>unreachable, then draining</c>.</summary>
     public static string State(Node node) =>
-        (node.Drained ? "drained" : node.State) + (node.ReturnsAs is "" or "ready" ? "" : $", then {node.ReturnsAs}") + (node.Cordoned ? ", cordoned" : "");
+        (node.Drained ? "drained" : node.State)
+        + (node.ReturnsAs is "" or "ready" ? "" : $", then {node.ReturnsAs}")
+        + (node.Cordoned ? ", cordoned" : "");
 
     /// <summary>The state of a machine that has not joined: <c>discovered, commissioned</c>; <c>discovered, missing in hosts</c>.</summary>
-    public static string State(Machine machine) => "discovered" + (machine.Commissioned ? ", commissioned" : "") + Missing(machine);
+    public static string State(Machine machine) =>
+        "discovered" + (machine.Commissioned ? ", commissioned" : "") + Missing(machine);
 
     /// <summary>Returns a suffix if the machine's source no longer lists it, otherwise an empty string.</summary>
     public static string Missing(Machine? machine) => machine is { MissingSinceMs: > 0 } ? $", missing in {machine.Source}" : "";

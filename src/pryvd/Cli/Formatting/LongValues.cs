@@ -11,8 +11,10 @@ internal static class LongValues
     /// <summary>Number of characters shown on each side of a difference.</summary>
     private const int ContextLength = 40;
 
-    public static string Truncate(string text) => text.Length <= MaxLength ? text
-        : string.Create(CultureInfo.InvariantCulture, $"{Clip.To(text, MaxLength)}… ({text.Length} characters)");
+    public static string Truncate(string text) =>
+        text.Length <= MaxLength
+            ? text
+            : string.Create(CultureInfo.InvariantCulture, $"{Clip.To(text, MaxLength)}… ({text.Length} characters)");
 
     /// <summary>Formats a change. For long values, only the differing part is shown.</summary>
     public static string Change(string old, string now)

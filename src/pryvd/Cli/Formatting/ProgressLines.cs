@@ -75,11 +75,12 @@ internal sealed class ProgressLines(Call call)
         _isOpen = false;
     }
 
-    private static JsonObject ToJson(Progress progress) => new()
-    {
-        ["step"] = progress.Step,
-        ["message"] = progress.Message,
-        ["percent"] = JsonText.OrNull(progress.Percent),
-        ["done"] = progress.Done,
-    };
+    private static JsonObject ToJson(Progress progress) =>
+        new()
+        {
+            ["step"] = progress.Step,
+            ["message"] = progress.Message,
+            ["percent"] = JsonText.OrNull(progress.Percent),
+            ["done"] = progress.Done,
+        };
 }

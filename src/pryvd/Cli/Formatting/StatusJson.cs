@@ -6,50 +6,55 @@ namespace Pryvd.Cli.Formatting;
 /// <summary>Converts the status to JSON. Unknown values are null.</summary>
 internal static class StatusJson
 {
-    public static JsonObject Create(StatusReply status) => new()
-    {
-        ["state"] = status.State,
-        ["cluster"] = JsonText.OrNull(status.Cluster),
-        ["cluster_id"] = JsonText.OrNull(status.ClusterId),
-        ["node"] = JsonText.OrNull(status.Node),
-        ["node_id"] = JsonText.OrNull(status.NodeId),
-        ["role"] = JsonText.OrNull(status.Role),
-        ["leader"] = JsonText.OrNull(status.Leader),
-        ["term"] = status.Term,
-        ["quorum"] = status.Quorum,
-        ["commit_index"] = status.CommitIndex,
-        ["applied_index"] = status.AppliedIndex,
-        ["epoch"] = status.Epoch,
-        ["cluster_version"] = status.ClusterVersion,
-        ["version"] = status.Version,
-        ["members"] = JsonText.Array(status.Members, JsonViews.Member),
-        ["notices"] = JsonText.Array(status.Notices, notice => JsonValue.Create(notice)),
-        ["problem"] = JsonText.OrNull(status.Problem),
-        ["denial"] = JsonText.OrNull(status.Denial),
-        ["info"] = JsonViews.Info(status.Info),
-        ["timing"] = Timing(status.Timing),
-        ["backups"] = JsonText.OrNull(status.Backups),
-        ["outages"] = JsonText.Array(status.Outages, outage => JsonValue.Create(outage)),
-        ["alerts"] = JsonText.Array(status.Needs, Alert),
-    };
+    public static JsonObject Create(StatusReply status) =>
+        new()
+        {
+            ["state"] = status.State,
+            ["cluster"] = JsonText.OrNull(status.Cluster),
+            ["cluster_id"] = JsonText.OrNull(status.ClusterId),
+            ["node"] = JsonText.OrNull(status.Node),
+            ["node_id"] = JsonText.OrNull(status.NodeId),
+            ["role"] = JsonText.OrNull(status.Role),
+            ["leader"] = JsonText.OrNull(status.Leader),
+            ["term"] = status.Term,
+            ["quorum"] = status.Quorum,
+            ["commit_index"] = status.CommitIndex,
+            ["applied_index"] = status.AppliedIndex,
+            ["epoch"] = status.Epoch,
+            ["cluster_version"] = status.ClusterVersion,
+            ["version"] = status.Version,
+            ["members"] = JsonText.Array(status.Members, JsonViews.Member),
+            ["notices"] = JsonText.Array(status.Notices, notice => JsonValue.Create(notice)),
+            ["problem"] = JsonText.OrNull(status.Problem),
+            ["denial"] = JsonText.OrNull(status.Denial),
+            ["info"] = JsonViews.Info(status.Info),
+            ["timing"] = Timing(status.Timing),
+            ["backups"] = JsonText.OrNull(status.Backups),
+            ["outages"] = JsonText.Array(status.Outages, outage => JsonValue.Create(outage)),
+            ["alerts"] = JsonText.Array(status.Needs, Alert),
+        };
 
-    private static JsonObject Alert(Need alert) => new()
-    {
-        ["code"] = JsonText.OrNull(alert.Code),
-        ["kind"] = alert.Kind,
-        ["subject"] = JsonText.OrNull(alert.Subject),
-        ["text"] = alert.Text,
-        ["outage"] = alert.Outage,
-        ["transient"] = alert.Passing,
-    };
+    private static JsonObject Alert(Need alert) =>
+        new()
+        {
+            ["code"] = JsonText.OrNull(alert.Code),
+            ["kind"] = alert.Kind,
+            ["subject"] = JsonText.OrNull(alert.Subject),
+            ["text"] = alert.Text,
+            ["outage"] = alert.Outage,
+            ["transient"] = alert.Passing,
+        };
 
-    private static JsonObject? Timing(Timing? timing) => timing is null ? null : new JsonObject
-    {
-        ["heartbeat_ms"] = timing.HeartbeatMs,
-        ["election_min_ms"] = timing.ElectionMinMs,
-        ["election_max_ms"] = timing.ElectionMaxMs,
-        ["measured_round_trip_p99_ms"] = timing.MeasuredRoundTripP99Ms,
-        ["measured_flush_p99_ms"] = timing.MeasuredFlushP99Ms,
-        ["recommended_election_min_ms"] = timing.RecommendedElectionMinMs,
-    };
+    private static JsonObject? Timing(Timing? timing) =>
+        timing is null
+            ? null
+            : new JsonObject
+            {
+                ["heartbeat_ms"] = timing.HeartbeatMs,
+                ["election_min_ms"] = timing.ElectionMinMs,
+                ["election_max_ms"] = timing.ElectionMaxMs,
+                ["measured_round_trip_p99_ms"] = timing.MeasuredRoundTripP99Ms,
+                ["measured_flush_p99_ms"] = timing.MeasuredFlushP99Ms,
+                ["recommended_election_min_ms"] = timing.RecommendedElectionMinMs,
+            };
 }

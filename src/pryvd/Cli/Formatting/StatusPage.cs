@@ -29,11 +29,15 @@ internal sealed class StatusPage(Terminal terminal)
     {
         if (status.State == "stopped" || (status.Problem != "" && status.State != "joining"))
         {
-            Alarm($"STOPPED  {(status.Problem == "" ? "this node has stopped taking part; see 'journalctl -u pryvd'" : status.Problem)}");
+            Alarm(
+                $"STOPPED  {(status.Problem == "" ? "this node has stopped taking part; see 'journalctl -u pryvd'" : status.Problem)}"
+            );
         }
         else if (status.State == "joining")
         {
-            Line($"JOINING  this node is not a full member yet; it does not count for the quorum. {Visible.Sanitize(status.Problem)}");
+            Line(
+                $"JOINING  this node is not a full member yet; it does not count for the quorum. {Visible.Sanitize(status.Problem)}"
+            );
         }
         else if (status.Denial != "")
         {
@@ -41,7 +45,9 @@ internal sealed class StatusPage(Terminal terminal)
         }
         else if (status.State != "new" && !status.Quorum)
         {
-            Alarm("NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. Running instances continue, except those with automatic failover, which stop.");
+            Alarm(
+                "NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. Running instances continue, except those with automatic failover, which stop."
+            );
             foreach (var member in status.Members.Where(member => member.Problem != ""))
             {
                 Line($"  {member.Name} cannot be reached: {Visible.Sanitize(member.Problem)}");
@@ -91,7 +97,12 @@ internal sealed class StatusPage(Terminal terminal)
         Field("index", Index(status));
         if (status.Upstream is { } upstream)
         {
-            Field("upstream", upstream.Name == "" ? "NONE" : $"{upstream.Name} at {upstream.Address}, {(upstream.Depth == 1 ? "a member" : $"{upstream.Depth} steps to a member")}");
+            Field(
+                "upstream",
+                upstream.Name == ""
+                    ? "NONE"
+                    : $"{upstream.Name} at {upstream.Address}, {(upstream.Depth == 1 ? "a member" : $"{upstream.Depth} steps to a member")}"
+            );
         }
 
         if (status.Backups.Length > 0)
@@ -127,20 +138,28 @@ internal sealed class StatusPage(Terminal terminal)
             // Without a quorum, the last recorded state of an unreachable member is outdated.
             var state = status.Quorum || member.Problem == "" ? member.State : "unknown";
             table.Row(
-                member.Leader ? "*" : "", member.Name, member.Role, state, member.Address,
-                LastContact(member), Behind(member, status.CommitIndex), Or(member.Datacenter, "-"));
+                member.Leader ? "*" : "",
+                member.Name,
+                member.Role,
+                state,
+                member.Address,
+                LastContact(member),
+                Behind(member, status.CommitIndex),
+                Or(member.Datacenter, "-")
+            );
         }
 
         table.Print(terminal);
         Line("* leader; only the leader knows HEARD and BEHIND");
     }
 
-    private static string LastContact(Member member) => member.LastContactMs switch
-    {
-        _ when member.Leader => "-",
-        < 0 => "?",
-        var milliseconds => $"{DurationText.Format(TimeSpan.FromMilliseconds(milliseconds))} ago",
-    };
+    private static string LastContact(Member member) =>
+        member.LastContactMs switch
+        {
+            _ when member.Leader => "-",
+            < 0 => "?",
+            var milliseconds => $"{DurationText.Format(TimeSpan.FromMilliseconds(milliseconds))} ago",
+        };
 
     private static string Behind(Member member, long commitIndex) =>
         member.MatchIndex < 0 ? "?" : $"{Math.Max(0, commitIndex - member.MatchIndex)}";
@@ -173,7 +192,7 @@ internal sealed class StatusPage(Terminal terminal)
         }
     }
 
-    private void Field(string name, string value) => Line($"{name,-10}{Visible.Sanitize(value)}");
+    private void Field(string name, string value) => Line($"{name, -10}{Visible.Sanitize(value)}");
 
     private void Alarm(string text)
     {

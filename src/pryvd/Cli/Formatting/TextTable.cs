@@ -38,7 +38,8 @@ internal sealed class TextTable(params string[] headings)
 
         if (headings.Length == 2 && Width([0, 1], WideGap) > terminal.Width && Width(0) <= terminal.Width / 2)
         {
-            Rendered(terminal, Unbounded, Wrapped(terminal.Width - Width(0) - WideGap).Beside([0, 1], WideGap)).ForEach(terminal.Screen.WriteLine);
+            Rendered(terminal, Unbounded, Wrapped(terminal.Width - Width(0) - WideGap).Beside([0, 1], WideGap))
+                .ForEach(terminal.Screen.WriteLine);
             return;
         }
 
@@ -50,7 +51,12 @@ internal sealed class TextTable(params string[] headings)
             terminal.Screen.WriteLine(line);
             if (row >= 0)
             {
-                PrintBelow(terminal, below.Where(column => _rows[row][column].Length > 0).Select(column => $"{headings[column]}: {_rows[row][column]}"));
+                PrintBelow(
+                    terminal,
+                    below
+                        .Where(column => _rows[row][column].Length > 0)
+                        .Select(column => $"{headings[column]}: {_rows[row][column]}")
+                );
             }
         }
     }
@@ -60,7 +66,12 @@ internal sealed class TextTable(params string[] headings)
         var widths = Enumerable.Range(0, headings.Length).Select(column => AlignedWidth(column) + WideGap).ToList();
         foreach (var row in _rows.Prepend(headings))
         {
-            to.WriteLine(string.Concat(row.Zip(widths, (cell, width) => cell + new string(' ', Math.Max(WideGap, width - cell.GetCellWidth())))).TrimEnd());
+            to.WriteLine(
+                string.Concat(
+                        row.Zip(widths, (cell, width) => cell + new string(' ', Math.Max(WideGap, width - cell.GetCellWidth())))
+                    )
+                    .TrimEnd()
+            );
         }
     }
 
@@ -89,14 +100,21 @@ internal sealed class TextTable(params string[] headings)
     private int Width(int column) => _rows.Select(row => row[column]).Append(headings[column]).Max(cell => cell.GetCellWidth());
 
     private int AlignedWidth(int column) =>
-        _rows.Prepend(headings).Select(row => row[column].GetCellWidth()).Where(width => width <= MaxAlignedCellWidth).DefaultIfEmpty().Max();
+        _rows
+            .Prepend(headings)
+            .Select(row => row[column].GetCellWidth())
+            .Where(width => width <= MaxAlignedCellWidth)
+            .DefaultIfEmpty()
+            .Max();
 
     private Table Beside(IReadOnlyList<int> columns, int gap)
     {
         var table = new Table().NoBorder();
         foreach (var column in columns)
         {
-            table.AddColumn(new TableColumn(new Text(headings[column], new Style(decoration: Decoration.Bold))).PadLeft(0).PadRight(gap));
+            table.AddColumn(
+                new TableColumn(new Text(headings[column], new Style(decoration: Decoration.Bold))).PadLeft(0).PadRight(gap)
+            );
         }
 
         _rows.ForEach(row => table.AddRow(columns.Select(column => new Text(row[column], StyleOf(row[column])))));
@@ -146,30 +164,55 @@ internal sealed class TextTable(params string[] headings)
             }
         }
 
-        lines.SelectMany(line => Rendered(terminal, terminal.Width, new Padder(new Text(line), new Padding(Indent, 0, 0, 0))))
-            .ToList().ForEach(line => terminal.Screen.WriteLine(line));
+        lines
+            .SelectMany(line => Rendered(terminal, terminal.Width, new Padder(new Text(line), new Padding(Indent, 0, 0, 0))))
+            .ToList()
+            .ForEach(line => terminal.Screen.WriteLine(line));
     }
 
     private static List<string> Rendered(Terminal terminal, int width, IRenderable what)
     {
         var text = new StringWriter();
-        var console = AnsiConsole.Create(new AnsiConsoleSettings
-        {
-            Ansi = terminal.Colours ? AnsiSupport.Yes : AnsiSupport.No,
-            ColorSystem = terminal.Colours ? ColorSystemSupport.Standard : ColorSystemSupport.NoColors,
-            Interactive = InteractionSupport.No,
-            Out = new AnsiConsoleOutput(text),
-        });
+        var console = AnsiConsole.Create(
+            new AnsiConsoleSettings
+            {
+                Ansi = terminal.Colours ? AnsiSupport.Yes : AnsiSupport.No,
+                ColorSystem = terminal.Colours ? ColorSystemSupport.Standard : ColorSystemSupport.NoColors,
+                Interactive = InteractionSupport.No,
+                Out = new AnsiConsoleOutput(text),
+            }
+        );
         console.Profile.Width = width;
         console.Write(what);
         return [.. text.ToString().TrimEnd('\n').Split('\n').Select(line => line.TrimEnd())];
     }
 
-    private static Style StyleOf(string cell) => cell switch
-    {
-        "ready" or "usable" or "running" or "healthy" => new Style(Color.Green),
-        "unreachable" or "dead" or "expired" or "stopped" or "unhealthy" or "failed" or "crash_loop" or "gave_up" or "data_lost" or "fenced" or "unknown" => new Style(Color.Red),
-        "commissioning" or "draining" or "maintenance" or "decommissioning" or "joining" or "deleting" or "pending" or "fetching" or "preparing" or "starting" or "backoff" => new Style(Color.Yellow),
-        _ => Style.Plain,
-    };
+    private static Style StyleOf(string cell) =>
+        cell switch
+        {
+            "ready" or "usable" or "running" or "healthy" => new Style(Color.Green),
+            "unreachable"
+            or "dead"
+            or "expired"
+            or "stopped"
+            or "unhealthy"
+            or "failed"
+            or "crash_loop"
+            or "gave_up"
+            or "data_lost"
+            or "fenced"
+            or "unknown" => new Style(Color.Red),
+            "commissioning"
+            or "draining"
+            or "maintenance"
+            or "decommissioning"
+            or "joining"
+            or "deleting"
+            or "pending"
+            or "fetching"
+            or "preparing"
+            or "starting"
+            or "backoff" => new Style(Color.Yellow),
+            _ => Style.Plain,
+        };
 }

@@ -9,37 +9,89 @@ internal sealed class TopPage(Terminal terminal)
     private const int MaxAlerts = 12;
 
     /// <param name="jobs">All jobs, including finished ones.</param>
-    public void Print(StatusReply status, IReadOnlyList<Node> nodes, IReadOnlyList<Component> components, IReadOnlyList<Job> jobs, CurrentMetrics metrics)
+    public void Print(
+        StatusReply status,
+        IReadOnlyList<Node> nodes,
+        IReadOnlyList<Component> components,
+        IReadOnlyList<Job> jobs,
+        CurrentMetrics metrics
+    )
     {
-        var instances = components.SelectMany(component => component.Instances).Where(instance => instance.State != "stopped").ToList();
-        Line($"{status.Cluster}  {(status.Quorum ? $"{status.Leader} leads" : "NO LEADER")}  nodes: {nodes.Count}  instances: {instances.Count(ComponentFormatter.IsHealthy)} of {instances.Count} healthy");
+        var instances = components
+            .SelectMany(component => component.Instances)
+            .Where(instance => instance.State != "stopped")
+            .ToList();
+        Line(
+            $"{status.Cluster}  {(status.Quorum ? $"{status.Leader} leads" : "NO LEADER")}  nodes: {nodes.Count}  instances: {instances.Count(ComponentFormatter.IsHealthy)} of {instances.Count} healthy"
+        );
         if (!status.Quorum)
         {
-            var age = status.Info is { AgeMs: >= 0 } info ? $"{DurationText.Format(TimeSpan.FromMilliseconds(info.AgeMs))} ago" : "last";
-            Line($"Nothing can be changed. Running instances continue, except those with automatic failover, which stop. This is what {status.Node} knew {age}.");
+            var age = status.Info is { AgeMs: >= 0 } info
+                ? $"{DurationText.Format(TimeSpan.FromMilliseconds(info.AgeMs))} ago"
+                : "last";
+            Line(
+                $"Nothing can be changed. Running instances continue, except those with automatic failover, which stop. This is what {status.Node} knew {age}."
+            );
         }
 
         Alerts(nodes, components, instances, jobs);
-        Section("NODES", new TextTable("NAME", "STATE", "DATACENTER", "HEALTHY", "CPU", "MEMORY", "DISK", "NETWORK"), nodes, (table, node) =>
-        {
-            var here = instances.Where(instance => instance.Node == node.Name).ToList();
-            table.Row([node.Name, Lines.State(node), node.Datacenter, $"{here.Count(ComponentFormatter.IsHealthy)}/{here.Count}", .. metrics.ForNode(node.Name)]);
-        });
-        Section("COMPONENTS", new TextTable("NAME", "STATE", "HEALTHY", "VERSION", "CORES", "MEMORY"), components, (table, component) =>
-            table.Row([component.Name, ComponentFormatter.StateWithUpdate(component), ComponentFormatter.Healthy(component), $"{component.Version}", .. metrics.ForInstances(component.Instances)]));
+        Section(
+            "NODES",
+            new TextTable("NAME", "STATE", "DATACENTER", "HEALTHY", "CPU", "MEMORY", "DISK", "NETWORK"),
+            nodes,
+            (table, node) =>
+            {
+                var here = instances.Where(instance => instance.Node == node.Name).ToList();
+                table.Row([
+                    node.Name,
+                    Lines.State(node),
+                    node.Datacenter,
+                    $"{here.Count(ComponentFormatter.IsHealthy)}/{here.Count}",
+                    .. metrics.ForNode(node.Name),
+                ]);
+            }
+        );
+        Section(
+            "COMPONENTS",
+            new TextTable("NAME", "STATE", "HEALTHY", "VERSION", "CORES", "MEMORY"),
+            components,
+            (table, component) =>
+                table.Row([
+                    component.Name,
+                    ComponentFormatter.StateWithUpdate(component),
+                    ComponentFormatter.Healthy(component),
+                    $"{component.Version}",
+                    .. metrics.ForInstances(component.Instances),
+                ])
+        );
     }
 
-    private void Alerts(IReadOnlyList<Node> nodes, IReadOnlyList<Component> components, List<Instance> instances, IReadOnlyList<Job> jobs)
+    private void Alerts(
+        IReadOnlyList<Node> nodes,
+        IReadOnlyList<Component> components,
+        List<Instance> instances,
+        IReadOnlyList<Job> jobs
+    )
     {
         List<string[]> rows =
         [
             .. nodes.Where(node => node.State is "dead" or "unreachable").Select(node => new[] { node.Name, node.State, "" }),
-            .. jobs.Where(job => job.State is "halted" or "waiting").Select(job => new[] { $"job {job.Id}", job.State, job.Message }),
-            .. components.Where(component => component.Update is { State: "halted" or "waiting" or "paused" }).Select(component => new[] { component.Name, component.Update.State, component.Update.Detail }),
-            .. instances.Where(instance => !ComponentFormatter.IsHealthy(instance)).OrderByDescending(ComponentFormatter.NeedsOperator)
+            .. jobs.Where(job => job.State is "halted" or "waiting")
+                .Select(job => new[] { $"job {job.Id}", job.State, job.Message }),
+            .. components
+                .Where(component => component.Update is { State: "halted" or "waiting" or "paused" })
+                .Select(component => new[] { component.Name, component.Update.State, component.Update.Detail }),
+            .. instances
+                .Where(instance => !ComponentFormatter.IsHealthy(instance))
+                .OrderByDescending(ComponentFormatter.NeedsOperator)
                 .Select(instance => new[] { instance.Id, instance.State, instance.Detail }),
         ];
-        Section(rows.Count > MaxAlerts ? $"ALERTS, {MaxAlerts} of {rows.Count}" : "ALERTS", new TextTable("WHAT", "STATE", "WHY"), [.. rows.Take(MaxAlerts)], (table, row) => table.Row(row));
+        Section(
+            rows.Count > MaxAlerts ? $"ALERTS, {MaxAlerts} of {rows.Count}" : "ALERTS",
+            new TextTable("WHAT", "STATE", "WHY"),
+            [.. rows.Take(MaxAlerts)],
+            (table, row) => table.Row(row)
+        );
     }
 
     private void Section<T>(string title, TextTable table, IReadOnlyList<T> items, Action<TextTable, T> add)

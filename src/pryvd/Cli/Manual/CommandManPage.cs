@@ -9,13 +9,16 @@ internal static class CommandManPage
     public static string Render(RootCommand root)
     {
         var page = new ManText("pryvd", 1)
-            .Heading("NAME").Paragraph("pryvd - a cluster daemon for services that keep state, and its command line")
-            .Heading("SYNOPSIS").Paragraph("pryvd NOUN [VERB] [ARGUMENTS] [OPTIONS]")
+            .Heading("NAME")
+            .Paragraph("pryvd - a cluster daemon for services that keep state, and its command line")
+            .Heading("SYNOPSIS")
+            .Paragraph("pryvd NOUN [VERB] [ARGUMENTS] [OPTIONS]")
             .Heading("DESCRIPTION")
             .Paragraph(
                 "Every machine runs the same program. The cluster remembers its members, variables and events in a replicated log, so that a node that is "
-                + "restarted, replaced or wiped gets everything back from its peers. The command line talks to the daemon of its own machine over a local socket, "
-                + "which root and the members of the group pryvd may use.")
+                    + "restarted, replaced or wiped gets everything back from its peers. The command line talks to the daemon of its own machine over a local socket, "
+                    + "which root and the members of the group pryvd may use."
+            )
             .Heading("COMMANDS");
         Describe(page, root, "pryvd");
         Options(page.Heading("OPTIONS FOR ALL COMMANDS"), root.Options.Where(option => option.Recursive));
@@ -25,12 +28,12 @@ internal static class CommandManPage
             page.Term(code, "", meaning);
         }
 
-        return page
-            .Heading("FILES")
+        return page.Heading("FILES")
             .Term("/etc/pryvd/pryvd.yaml", "", "Settings of this node, see pryvd.yaml(5).")
             .Term("/var/lib/pryvd", "", "State of this node: identity, log and databases.")
             .Term("/run/pryvd/pryvd.sock", "", "The local socket.")
-            .Heading("SEE ALSO").Paragraph("pryvd.yaml(5), systemctl(1), journalctl(1)")
+            .Heading("SEE ALSO")
+            .Paragraph("pryvd.yaml(5), systemctl(1), journalctl(1)")
             .ToString();
     }
 
@@ -49,7 +52,8 @@ internal static class CommandManPage
 
     private static void DescribeVerb(ManText page, Command verb, string path)
     {
-        page.SubHeading(string.Join(' ', [path, .. verb.Arguments.Where(a => !a.Hidden).Select(Usage)])).Paragraph(Sentence(verb.Description));
+        page.SubHeading(string.Join(' ', [path, .. verb.Arguments.Where(a => !a.Hidden).Select(Usage)]))
+            .Paragraph(Sentence(verb.Description));
         foreach (var argument in verb.Arguments.Where(a => !a.Hidden))
         {
             page.Term(argument.Name, "", Sentence(argument.Description));
@@ -71,12 +75,13 @@ internal static class CommandManPage
         }
     }
 
-    private static string Usage(Argument argument) => argument.Arity switch
-    {
-        { MinimumNumberOfValues: 0 } => $"[{argument.Name}]",
-        { MaximumNumberOfValues: > 1 } => $"{argument.Name}...",
-        _ => argument.Name,
-    };
+    private static string Usage(Argument argument) =>
+        argument.Arity switch
+        {
+            { MinimumNumberOfValues: 0 } => $"[{argument.Name}]",
+            { MaximumNumberOfValues: > 1 } => $"{argument.Name}...",
+            _ => argument.Name,
+        };
 
     private static string Sentence(string? text)
     {

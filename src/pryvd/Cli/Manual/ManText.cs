@@ -9,7 +9,8 @@ internal sealed class ManText
 
     /// <param name="name">The name in `man NAME`.</param>
     /// <param name="section">1 for programs, 5 for files.</param>
-    public ManText(string name, int section) => Line($".TH \"{Escape(name.ToUpperInvariant())}\" {section} \"\" pryvd \"pryvd manual\"");
+    public ManText(string name, int section) =>
+        Line($".TH \"{Escape(name.ToUpperInvariant())}\" {section} \"\" pryvd \"pryvd manual\"");
 
     public ManText Heading(string title) => Line($".SH {Escape(title)}");
 
@@ -49,5 +50,7 @@ internal sealed class ManText
     }
 
     private static string Escape(string text) =>
-        text.Replace(@"\", @"\e", StringComparison.Ordinal).Replace("-", @"\-", StringComparison.Ordinal).Replace("'", @"\(aq", StringComparison.Ordinal);
+        text.Replace(@"\", @"\e", StringComparison.Ordinal)
+            .Replace("-", @"\-", StringComparison.Ordinal)
+            .Replace("'", @"\(aq", StringComparison.Ordinal);
 }

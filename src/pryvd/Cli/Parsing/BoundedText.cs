@@ -59,7 +59,7 @@ internal static class BoundedText
     {
         using var read = new MemoryStream();
         var buffer = new byte[Math.Min(maxBytes + 1, 1 << 20)];
-        for (int length; read.Length <= maxBytes && (length = await stream.ReadAsync(buffer, stop)) > 0;)
+        for (int length; read.Length <= maxBytes && (length = await stream.ReadAsync(buffer, stop)) > 0; )
         {
             read.Write(buffer, 0, length);
         }
@@ -85,9 +85,10 @@ internal static class BoundedText
     /// <summary>Reads a token or key and trims white space.</summary>
     public static async Task<string> Secret(string path, string what, Terminal terminal, CancellationToken stop)
     {
-        var text = path == "-"
-            ? await FromStream(terminal.In, "standard input", MaxSecret, stop)
-            : await FromFile(path, MaxSecret, stop);
+        var text =
+            path == "-"
+                ? await FromStream(terminal.In, "standard input", MaxSecret, stop)
+                : await FromFile(path, MaxSecret, stop);
         return text.Trim() is { Length: > 0 } secret
             ? secret
             : throw CliException.Failed($"There is no {what} in {(path == "-" ? "standard input" : path)}: it is empty.");

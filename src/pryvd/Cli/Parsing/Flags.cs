@@ -7,10 +7,8 @@ namespace Pryvd.Cli.Parsing;
 /// <summary>Creates options that several verbs share. Each verb gets its own instance.</summary>
 internal static class Flags
 {
-    public static Option<bool> Stale() => new("--stale")
-    {
-        Description = "Read this node's own copy, without a leader; the answer shows its age",
-    };
+    public static Option<bool> Stale() =>
+        new("--stale") { Description = "Read this node's own copy, without a leader; the answer shows its age" };
 
     public static Option<bool> Yes() => new("--yes", "-y") { Description = "Do not ask" };
 
@@ -25,30 +23,34 @@ internal static class Flags
         return option;
     }
 
-    public static Option<long?> IfVersion() => new("--if-version")
-    {
-        Description = "Only if the variable has this version; 0: only if it does not exist",
-        HelpName = "V",
-        Validators = { result => Check(result, ValidateVersion) },
-    };
+    public static Option<long?> IfVersion() =>
+        new("--if-version")
+        {
+            Description = "Only if the variable has this version; 0: only if it does not exist",
+            HelpName = "V",
+            Validators = { result => Check(result, ValidateVersion) },
+        };
 
-    public static Option<string> Group() => new("--group") { Description = "The node's host-group, stored permanently", HelpName = "G" };
+    public static Option<string> Group() =>
+        new("--group") { Description = "The node's host-group, stored permanently", HelpName = "G" };
 
-    public static Option<string[]> Vars() => new("--var")
-    {
-        Description = "KEY=VALUE, stored permanently in scope node/NAME; may be repeated",
-        HelpName = "KEY=VALUE",
-        Arity = ArgumentArity.ZeroOrMore,
-        Validators = { result => CheckPairs(result) },
-    };
+    public static Option<string[]> Vars() =>
+        new("--var")
+        {
+            Description = "KEY=VALUE, stored permanently in scope node/NAME; may be repeated",
+            HelpName = "KEY=VALUE",
+            Arity = ArgumentArity.ZeroOrMore,
+            Validators = { result => CheckPairs(result) },
+        };
 
-    public static Option<string[]> Tags() => new("--tag")
-    {
-        Description = "KEY=VALUE; may be repeated",
-        HelpName = "KEY=VALUE",
-        Arity = ArgumentArity.ZeroOrMore,
-        Validators = { result => CheckPairs(result) },
-    };
+    public static Option<string[]> Tags() =>
+        new("--tag")
+        {
+            Description = "KEY=VALUE; may be repeated",
+            HelpName = "KEY=VALUE",
+            Arity = ArgumentArity.ZeroOrMore,
+            Validators = { result => CheckPairs(result) },
+        };
 
     public static Option<string> OneOf(string name, string description, params string[] choices)
     {
@@ -59,43 +61,50 @@ internal static class Flags
     }
 
     public static string? NotOneOf(string name, string text, string[] choices) =>
-        choices.Contains(text) ? null : $"'{text}' is not valid for {name}; it takes {string.Join(", ", choices[..^1])} or {choices[^1]}.";
+        choices.Contains(text)
+            ? null
+            : $"'{text}' is not valid for {name}; it takes {string.Join(", ", choices[..^1])} or {choices[^1]}.";
 
     /// <param name="isOptional">Whether 0s is accepted.</param>
-    public static Option<TimeSpan?> Duration(string name, string description, bool recursive = false, bool isOptional = false) => new(name)
-    {
-        Description = description,
-        HelpName = "DURATION",
-        Recursive = recursive,
-        CustomParser = result =>
+    public static Option<TimeSpan?> Duration(string name, string description, bool recursive = false, bool isOptional = false) =>
+        new(name)
         {
-            var text = result.Tokens[0].Value;
-            if (DurationText.TryParse(text, out var duration) || (isOptional && text is "0" or "0s"))
+            Description = description,
+            HelpName = "DURATION",
+            Recursive = recursive,
+            CustomParser = result =>
             {
-                return duration;
-            }
+                var text = result.Tokens[0].Value;
+                if (DurationText.TryParse(text, out var duration) || (isOptional && text is "0" or "0s"))
+                {
+                    return duration;
+                }
 
-            result.AddError($"'{text}' is not a valid duration for {name}; write 500ms, 10s, 5m, 24h or 7d.");
-            return null;
-        },
-    };
+                result.AddError($"'{text}' is not a valid duration for {name}; write 500ms, 10s, 5m, 24h or 7d.");
+                return null;
+            },
+        };
 
-    public static Option<long?> Rate(string name, string description) => new(name)
-    {
-        Description = description,
-        HelpName = "RATE",
-        CustomParser = result =>
+    public static Option<long?> Rate(string name, string description) =>
+        new(name)
         {
-            var text = result.Tokens[0].Value;
-            if (Quantities.TryBytes(text.EndsWith("/s", StringComparison.Ordinal) ? text[..^2] : text, out var bytes) && bytes > 0)
+            Description = description,
+            HelpName = "RATE",
+            CustomParser = result =>
             {
-                return bytes;
-            }
+                var text = result.Tokens[0].Value;
+                if (
+                    Quantities.TryBytes(text.EndsWith("/s", StringComparison.Ordinal) ? text[..^2] : text, out var bytes)
+                    && bytes > 0
+                )
+                {
+                    return bytes;
+                }
 
-            result.AddError($"'{text}' is not a valid rate for {name}; write bytes per second, such as 500KiB/s or 50MiB/s.");
-            return null;
-        },
-    };
+                result.AddError($"'{text}' is not a valid rate for {name}; write bytes per second, such as 500KiB/s or 50MiB/s.");
+                return null;
+            },
+        };
 
     public static void CheckPairs(SymbolResult result)
     {
@@ -103,7 +112,9 @@ internal static class Flags
         {
             if (token.Value.IndexOf('=') <= 0)
             {
-                result.AddError($"'{token.Value}' is not KEY=VALUE.{(result.Tokens.Count > 1 && ScopeText.Hint(token.Value) == "" ? " Write it as one word, without spaces." : ScopeText.Hint(token.Value))}");
+                result.AddError(
+                    $"'{token.Value}' is not KEY=VALUE.{(result.Tokens.Count > 1 && ScopeText.Hint(token.Value) == "" ? " Write it as one word, without spaces." : ScopeText.Hint(token.Value))}"
+                );
             }
         }
     }
@@ -120,5 +131,7 @@ internal static class Flags
     }
 
     private static string? ValidateVersion(string text) =>
-        long.TryParse(text, out var version) && version >= 0 ? null : $"'{text}' is not a valid version; write a number of 0 or more.";
+        long.TryParse(text, out var version) && version >= 0
+            ? null
+            : $"'{text}' is not a valid version; write a number of 0 or more.";
 }

@@ -16,22 +16,28 @@ internal sealed class GlobalOptions(Terminal terminal, DaemonEntryPoints? entryP
 
     public Option<string?> Output { get; } = OutputOption();
 
-    public Option<string?> Socket { get; } = new("--socket")
-    {
-        Description = "The daemon's socket (PRYVD_SOCKET) [default: /run/pryvd/pryvd.sock]",
-        HelpName = "PATH",
-        Recursive = true,
-    };
+    public Option<string?> Socket { get; } =
+        new("--socket")
+        {
+            Description = "The daemon's socket (PRYVD_SOCKET) [default: /run/pryvd/pryvd.sock]",
+            HelpName = "PATH",
+            Recursive = true,
+        };
 
-    public Option<string?> Context { get; } = new("--context")
-    {
-        Description = "The cluster to use, by its name in 'context list' (PRYVD_CONTEXT); --socket overrides it",
-        HelpName = "NAME",
-        Recursive = true,
-    };
+    public Option<string?> Context { get; } =
+        new("--context")
+        {
+            Description = "The cluster to use, by its name in 'context list' (PRYVD_CONTEXT); --socket overrides it",
+            HelpName = "NAME",
+            Recursive = true,
+        };
 
-    public Option<TimeSpan?> Timeout { get; } = Flags.Duration(
-        "--timeout", "How long to try, for example 500ms, 10s or 2m (PRYVD_TIMEOUT) [default: 10s; no limit for watches]", recursive: true);
+    public Option<TimeSpan?> Timeout { get; } =
+        Flags.Duration(
+            "--timeout",
+            "How long to try, for example 500ms, 10s or 2m (PRYVD_TIMEOUT) [default: 10s; no limit for watches]",
+            recursive: true
+        );
 
     private static Option<string?> OutputOption()
     {

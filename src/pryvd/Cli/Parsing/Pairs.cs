@@ -17,7 +17,9 @@ internal static class Pairs
         {
             yield return seen.Add(pair.Key)
                 ? pair
-                : throw CliException.Usage($"'{pair.Key}' is given twice{(option == "" ? "" : " with " + option)}; give it once.");
+                : throw CliException.Usage(
+                    $"'{pair.Key}' is given twice{(option == "" ? "" : " with " + option)}; give it once."
+                );
         }
     }
 }

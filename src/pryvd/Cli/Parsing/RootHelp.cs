@@ -26,14 +26,14 @@ internal static class RootHelp
             output.WriteLine($"\n{title}:");
             foreach (var command in root.Subcommands.Where(command => names.Contains(command.Name)))
             {
-                output.WriteLine($"  {command.Name,-14}{command.Description}");
+                output.WriteLine($"  {command.Name, -14}{command.Description}");
             }
         }
 
         output.WriteLine("\nOptions for all:");
         foreach (var option in root.Options.Where(option => option is { Recursive: true, Description.Length: > 0 }))
         {
-            output.WriteLine($"  {option.Name,-14}{option.Description}");
+            output.WriteLine($"  {option.Name, -14}{option.Description}");
         }
 
         output.WriteLine(ExitCodes);

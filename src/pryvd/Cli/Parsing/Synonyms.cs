@@ -55,7 +55,11 @@ internal static class Synonyms
         ("approve", "job approve", null),
         ("info|health", "status", null),
         ("get|describe node|nodes|no", "node list", "node show"),
-        ("get|describe component|components|service|services|svc|pod|pods|po|deployment|deployments|deploy", "component list", "component show"),
+        (
+            "get|describe component|components|service|services|svc|pod|pods|po|deployment|deployments|deploy",
+            "component list",
+            "component show"
+        ),
         ("inspect|describe|show", "inspect", "component show"),
         ("cluster info|status|show", "status", null),
         ("cluster ls|list|members|nodes", "node list", null),
@@ -112,20 +116,41 @@ internal static class Synonyms
     /// <summary>Commands without an equivalent, and what to do instead.</summary>
     private static readonly (string Words, string Instead)[] Unsupported =
     [
-        ("start|stop|restart", "'pryvd component start core' starts a component; 'systemctl start pryvd' starts this node's daemon under systemd; stop and restart work the same way"),
+        (
+            "start|stop|restart",
+            "'pryvd component start core' starts a component; 'systemctl start pryvd' starts this node's daemon under systemd; stop and restart work the same way"
+        ),
         ("get|describe|inspect|show|list", "the noun comes first: 'pryvd node show n1', 'pryvd component list'"),
-        ("top|stats", "'pryvd top' shows the whole cluster; 'systemd-cgtop' and 'top' on a node show the resource use of its instances"),
-        ("cp|copy", "'pryvd exec core/0 cat FILE > FILE' copies a file out of an instance, 'pryvd exec core/0 tar -c FOLDER > FILE' a folder"),
-        ("volume|volumes", "an instance keeps its data on its node; 'pryvd component show COMPONENT' names the node, 'pryvd component move core/0' moves the data to another"),
+        (
+            "top|stats",
+            "'pryvd top' shows the whole cluster; 'systemd-cgtop' and 'top' on a node show the resource use of its instances"
+        ),
+        (
+            "cp|copy",
+            "'pryvd exec core/0 cat FILE > FILE' copies a file out of an instance, 'pryvd exec core/0 tar -c FOLDER > FILE' a folder"
+        ),
+        (
+            "volume|volumes",
+            "an instance keeps its data on its node; 'pryvd component show COMPONENT' names the node, 'pryvd component move core/0' moves the data to another"
+        ),
         ("port-forward|proxy|expose|port", "'pryvd route list' shows the addresses of healthy instances"),
         ("edit|patch", "change the component's file, then 'pryvd component apply FILE'"),
-        ("build|pull|push|images|image", "a component's file names its 'image:' or 'artifact:', which 'pryvd component apply FILE' uploads to the cluster"),
+        (
+            "build|pull|push|images|image",
+            "a component's file names its 'image:' or 'artifact:', which 'pryvd component apply FILE' uploads to the cluster"
+        ),
         ("compose|stack|convert", "'pryvd component import compose.yaml' converts a compose file to component files"),
         ("up|down", "'pryvd component apply FILE' starts the components in a file, 'pryvd component delete core' removes one"),
         ("operator", "'pryvd raft peers' shows who votes, 'pryvd snapshot save' keeps a copy of the cluster's state"),
-        ("snapshots", "a snapshot is the file that 'pryvd snapshot save FILE' wrote; 'pryvd backup list' shows the backups of instances and of the cluster"),
+        (
+            "snapshots",
+            "a snapshot is the file that 'pryvd snapshot save FILE' wrote; 'pryvd backup list' shows the backups of instances and of the cluster"
+        ),
         ("kill", "'pryvd component restart core/0' restarts an instance, 'pryvd component stop core' stops a component"),
-        ("config|configure|settings", "the settings of a node are in /etc/pryvd/pryvd.yaml; 'pryvd check-config FILE' checks them"),
+        (
+            "config|configure|settings",
+            "the settings of a node are in /etc/pryvd/pryvd.yaml; 'pryvd check-config FILE' checks them"
+        ),
         ("login|logout|auth", "there is no login: access to the daemon's socket grants full control"),
         ("update|upgrade", "install the new package on one node after the other; the daemon restarts by itself"),
         ("secret|secrets", "secrets are variables: 'pryvd var set --secret KEY=@FILE'"),
@@ -139,7 +164,8 @@ internal static class Synonyms
     private static readonly string[] GlobalFlags = ["-o", "--output", "--socket", "--context", "--timeout"];
 
     /// <summary>All translations.</summary>
-    public static IEnumerable<string> Meanings => Translations.SelectMany(line => new[] { line.Meant, line.WithArgument }).OfType<string>();
+    public static IEnumerable<string> Meanings =>
+        Translations.SelectMany(line => new[] { line.Meant, line.WithArgument }).OfType<string>();
 
     /// <summary>Translates a command line.</summary>
     public static IReadOnlyList<string> Translate(IReadOnlyList<string> args)
@@ -167,7 +193,11 @@ internal static class Synonyms
             }
         }
 
-        if (words is ["component", "scale", [not '-', ..] name, var count, ..] && !name.Contains('=', StringComparison.Ordinal) && count.All(char.IsAsciiDigit))
+        if (
+            words is ["component", "scale", [not '-', ..] name, var count, ..]
+            && !name.Contains('=', StringComparison.Ordinal)
+            && count.All(char.IsAsciiDigit)
+        )
         {
             words = ["component", "scale", $"{name}={count}", .. words[4..]];
         }
@@ -207,5 +237,6 @@ internal static class Synonyms
     }
 
     /// <summary>Returns advice for an unsupported command, or null if there is none.</summary>
-    public static string? Instead(string word) => Unsupported.FirstOrDefault(other => other.Words.Split('|').Contains(word)).Instead;
+    public static string? Instead(string word) =>
+        Unsupported.FirstOrDefault(other => other.Words.Split('|').Contains(word)).Instead;
 }

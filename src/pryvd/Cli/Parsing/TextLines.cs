@@ -9,9 +9,17 @@ internal static class TextLines
     private const int BufferLength = 64 * 1024;
 
     /// <exception cref="CliException">A line is too long, or the input is not UTF-8 text.</exception>
-    public static async IAsyncEnumerable<string> ReadAsync(Stream stream, string name, int maxLine, [EnumeratorCancellation] CancellationToken stop)
+    public static async IAsyncEnumerable<string> ReadAsync(
+        Stream stream,
+        string name,
+        int maxLine,
+        [EnumeratorCancellation] CancellationToken stop
+    )
     {
-        using var reader = new StreamReader(stream, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true));
+        using var reader = new StreamReader(
+            stream,
+            new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true)
+        );
         var buffer = new char[BufferLength];
         var (rest, number) = ("", 0);
         while (await Read(reader, name, buffer, number, stop) is > 0 and var count)
@@ -23,7 +31,9 @@ internal static class TextLines
                 number++;
                 if (line.Length > maxLine)
                 {
-                    throw CliException.Failed($"{name} has more than {maxLine} characters in line {number}; expected one item per line.");
+                    throw CliException.Failed(
+                        $"{name} has more than {maxLine} characters in line {number}; expected one item per line."
+                    );
                 }
 
                 if (!ReferenceEquals(line, rest))

@@ -10,10 +10,21 @@ internal static class TimestampText
 {
     private static readonly string[] Formats =
     [
-        "yyyy-MM-dd HH:mm:ss.FFFFFF", "yyyy-MM-dd HH:mm", "yyyy-MM-dd", "yyyy-MM-dd'T'HH:mm:ss.FFFFFF", "yyyy-MM-dd'T'HH:mm", "HH:mm:ss", "HH:mm",
+        "yyyy-MM-dd HH:mm:ss.FFFFFF",
+        "yyyy-MM-dd HH:mm",
+        "yyyy-MM-dd",
+        "yyyy-MM-dd'T'HH:mm:ss.FFFFFF",
+        "yyyy-MM-dd'T'HH:mm",
+        "HH:mm:ss",
+        "HH:mm",
     ];
 
-    private static readonly string[] FormatsWithZone = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFK", "yyyy-MM-dd HH:mm:ss.FFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
+    private static readonly string[] FormatsWithZone =
+    [
+        "yyyy-MM-dd'T'HH:mm:ss.FFFFFFK",
+        "yyyy-MM-dd HH:mm:ss.FFFFFFK",
+        "yyyy-MM-dd'T'HH:mmK",
+    ];
 
     /// <param name="zone">The user's time zone, which applies to times without an offset.</param>
     public static bool TryParse(string text, DateTimeOffset now, TimeZoneInfo zone, out DateTimeOffset time)
@@ -26,14 +37,26 @@ internal static class TimestampText
             return true;
         }
 
-        if (text is ['@', .. var seconds] && long.TryParse(seconds, NumberStyles.None, CultureInfo.InvariantCulture, out var epoch) && epoch <= 253_402_300_799)
+        if (
+            text is ['@', .. var seconds]
+            && long.TryParse(seconds, NumberStyles.None, CultureInfo.InvariantCulture, out var epoch)
+            && epoch <= 253_402_300_799
+        )
         {
             time = DateTimeOffset.FromUnixTimeSeconds(epoch);
             return true;
         }
 
-        if ((text.EndsWith('Z') || text.LastIndexOfAny(['+', '-']) > "yyyy-MM-dd".Length)
-            && DateTimeOffset.TryParseExact(text, FormatsWithZone, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out time))
+        if (
+            (text.EndsWith('Z') || text.LastIndexOfAny(['+', '-']) > "yyyy-MM-dd".Length)
+            && DateTimeOffset.TryParseExact(
+                text,
+                FormatsWithZone,
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.AssumeUniversal,
+                out time
+            )
+        )
         {
             return true;
         }
@@ -43,7 +66,13 @@ internal static class TimestampText
             "now" => TimeZoneInfo.ConvertTime(now, zone).DateTime,
             "today" => today,
             "yesterday" => today.AddDays(-1),
-            _ when DateTime.TryParseExact(text, Formats, CultureInfo.InvariantCulture, DateTimeStyles.NoCurrentDateDefault, out var parsed) => parsed.Year == 1 ? today + parsed.TimeOfDay : parsed,
+            _ when DateTime.TryParseExact(
+                    text,
+                    Formats,
+                    CultureInfo.InvariantCulture,
+                    DateTimeStyles.NoCurrentDateDefault,
+                    out var parsed
+                ) => parsed.Year == 1 ? today + parsed.TimeOfDay : parsed,
             _ => (DateTime?)null,
         };
         time = local is { } known ? new DateTimeOffset(known, zone.GetUtcOffset(known)) : now;

@@ -15,7 +15,10 @@ internal static class UsageError
     {
         if (parsed.CommandResult.Command is Verb { IsLinuxOnly: true })
         {
-            return CliException.Failed($"'{PathOf(parsed)}' needs Linux; this build is only the client.", "run the command on a node, or connect to one from here: 'pryvd context add --help'");
+            return CliException.Failed(
+                $"'{PathOf(parsed)}' needs Linux; this build is only the client.",
+                "run the command on a node, or connect to one from here: 'pryvd context add --help'"
+            );
         }
 
         var isError = parsed.Action is ParseErrorAction;
@@ -30,13 +33,18 @@ internal static class UsageError
 
     /// <summary>Detects --help for an unknown command, which would otherwise print the help of its parent.</summary>
     private static string? UnknownCommand(ParseResult parsed) =>
-        parsed.CommandResult.Command.Subcommands.Count > 0 ? parsed.UnmatchedTokens.FirstOrDefault(token => !token.StartsWith('-')) : null;
+        parsed.CommandResult.Command.Subcommands.Count > 0
+            ? parsed.UnmatchedTokens.FirstOrDefault(token => !token.StartsWith('-'))
+            : null;
 
     // The parser accepts an unknown option as a positional argument where one is allowed. That is almost always a typo.
     private static string? UnknownWord(ParseResult parsed, IReadOnlyList<string> args)
     {
-        var beforeDashes = args.TakeWhile(arg => arg != "--").Except(args.SkipWhile(arg => arg != "--")).ToHashSet(StringComparer.Ordinal);
-        return parsed.CommandResult.Children.OfType<ArgumentResult>()
+        var beforeDashes = args.TakeWhile(arg => arg != "--")
+            .Except(args.SkipWhile(arg => arg != "--"))
+            .ToHashSet(StringComparer.Ordinal);
+        return parsed
+            .CommandResult.Children.OfType<ArgumentResult>()
             .SelectMany(argument => argument.Tokens)
             .Select(token => token.Value)
             .FirstOrDefault(value => value.Length > 1 && value[0] == '-' && beforeDashes.Contains(value))
@@ -53,20 +61,26 @@ internal static class UsageError
         var known = Candidates(parsed.CommandResult.Command, word.StartsWith('-')).ToList();
         return kind == "command" && Synonyms.Instead(word) is { } instead
             ? CliException.Usage($"'{PathOf(parsed)}' has no command '{shown}'.", instead)
-            : CliException.Usage($"'{PathOf(parsed)}' has no {kind} '{shown}'.{Suggestion(shown, known)}", kind == "argument" ? SeeExample(parsed) : SeeHelp(parsed));
+            : CliException.Usage(
+                $"'{PathOf(parsed)}' has no {kind} '{shown}'.{Suggestion(shown, known)}",
+                kind == "argument" ? SeeExample(parsed) : SeeHelp(parsed)
+            );
     }
 
-    private static string Suggestion(string word, List<string> known) => known.Find(candidate => candidate.StartsWith(word, StringComparison.Ordinal)) switch
-    {
-        { } longer when word.Trim('-') != "" => $" Did you mean '{longer}'?",
-        _ => known.Count == 0 ? "" : SpellingSuggestion.Hint(word, known),
-    };
+    private static string Suggestion(string word, List<string> known) =>
+        known.Find(candidate => candidate.StartsWith(word, StringComparison.Ordinal)) switch
+        {
+            { } longer when word.Trim('-') != "" => $" Did you mean '{longer}'?",
+            _ => known.Count == 0 ? "" : SpellingSuggestion.Hint(word, known),
+        };
 
     private static string Message(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
         var isIncomplete = command.Subcommands.Count > 0 && command.Action is null;
-        var missing = command.Arguments.FirstOrDefault(argument => argument.Arity.MinimumNumberOfValues > (parsed.GetResult(argument)?.Tokens.Count ?? 0));
+        var missing = command.Arguments.FirstOrDefault(argument =>
+            argument.Arity.MinimumNumberOfValues > (parsed.GetResult(argument)?.Tokens.Count ?? 0)
+        );
         if (isIncomplete)
         {
             return $"'{PathOf(parsed)}' needs one of {string.Join(", ", command.Subcommands.Select(verb => verb.Name))}.";
@@ -77,30 +91,39 @@ internal static class UsageError
             return $"'{PathOf(parsed)}' needs {missing.Name}: {missing.Description}.";
         }
 
-        return NumberError(parsed) ?? Clipped(parsed.Errors.Count > 0 ? parsed.Errors[0].Message : "The command line cannot be read.");
+        return NumberError(parsed)
+            ?? Clipped(parsed.Errors.Count > 0 ? parsed.Errors[0].Message : "The command line cannot be read.");
     }
 
     /// <summary>Replaces the parser's message about an invalid integer, which would name a .NET type.</summary>
     private static string? NumberError(ParseResult parsed)
     {
-        if (parsed.Errors is not [{ SymbolResult: { Tokens.Count: > 0 } result, Message: var message }, ..] || !message.Contains("System.Int", StringComparison.Ordinal))
+        if (
+            parsed.Errors is not [{ SymbolResult: { Tokens.Count: > 0 } result, Message: var message }, ..]
+            || !message.Contains("System.Int", StringComparison.Ordinal)
+        )
         {
             return null;
         }
 
-        var name = (result as OptionResult ?? result.Parent as OptionResult)?.Option.Name ?? (result as ArgumentResult)?.Argument.Name;
+        var name = (result as OptionResult ?? result.Parent as OptionResult)?.Option.Name
+            ?? (result as ArgumentResult)?.Argument.Name;
         return $"{name} must be a whole number, not '{Clipped(result.Tokens[0].Value, MaxWord)}'.";
     }
 
     private static IEnumerable<string> Candidates(Command command, bool options)
     {
-        var own = options ? command.Options.Select(option => option.Name) : command.Subcommands.Where(verb => !verb.Hidden).Select(verb => verb.Name);
+        var own = options
+            ? command.Options.Select(option => option.Name)
+            : command.Subcommands.Where(verb => !verb.Hidden).Select(verb => verb.Name);
         var parents = options ? command.Parents.OfType<Command>().SelectMany(parent => Candidates(parent, options)) : [];
         return own.Concat(parents);
     }
 
     private static string SeeExample(ParseResult parsed) =>
-        parsed.CommandResult.Command is Verb { Examples: [var example, ..] } ? $"write it as in '{example}'; {SeeHelp(parsed)}" : SeeHelp(parsed);
+        parsed.CommandResult.Command is Verb { Examples: [var example, ..] }
+            ? $"write it as in '{example}'; {SeeHelp(parsed)}"
+            : SeeHelp(parsed);
 
     public static string SeeHelp(ParseResult parsed) => $"see '{PathOf(parsed)} --help'";
 
@@ -115,5 +138,6 @@ internal static class UsageError
         return string.Join(' ', names);
     }
 
-    private static string Clipped(string text, int maxLength = MaxMessage) => text.Length <= maxLength ? text : text[..maxLength] + "…";
+    private static string Clipped(string text, int maxLength = MaxMessage) =>
+        text.Length <= maxLength ? text : text[..maxLength] + "…";
 }

@@ -26,7 +26,11 @@ internal static class VarText
 
     /// <summary>Parses KEY=VALUE arguments. The values @FILE and - (standard input) are replaced by their content.</summary>
     public static async Task<IReadOnlyList<VarAssignment>> Read(
-        IReadOnlyList<string> pairs, ValueMode mode, Terminal terminal, CancellationToken stop)
+        IReadOnlyList<string> pairs,
+        ValueMode mode,
+        Terminal terminal,
+        CancellationToken stop
+    )
     {
         var split = Pairs.Distinct(pairs, "").ToList();
         if (split.Count(pair => pair.Value == "-") > 1)
@@ -45,8 +49,15 @@ internal static class VarText
     }
 
     /// <summary>Parses the variables of init, join and commission into a map from key to JSON text.</summary>
-    public static async Task<IReadOnlyDictionary<string, string>> ReadMap(string[]? pairs, Terminal terminal, CancellationToken stop) =>
-        (await Read(pairs ?? [], ValueMode.Guess, terminal, stop)).ToDictionary(assignment => assignment.Key, assignment => assignment.Json);
+    public static async Task<IReadOnlyDictionary<string, string>> ReadMap(
+        string[]? pairs,
+        Terminal terminal,
+        CancellationToken stop
+    ) =>
+        (await Read(pairs ?? [], ValueMode.Guess, terminal, stop)).ToDictionary(
+            assignment => assignment.Key,
+            assignment => assignment.Json
+        );
 
     /// <summary>Converts a value to JSON text.</summary>
     public static string ToJson(string key, string text, ValueMode mode)
@@ -65,7 +76,8 @@ internal static class VarText
         {
             throw CliException.Usage(
                 $"The value of '{key}' is not valid JSON (line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}).",
-                "omit --json to set a string, and check the shell's quoting: 'key={\"a\": 1}'");
+                "omit --json to set a string, and check the shell's quoting: 'key={\"a\": 1}'"
+            );
         }
         catch (JsonException)
         {

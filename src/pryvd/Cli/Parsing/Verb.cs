@@ -15,25 +15,27 @@ internal sealed class Verb(string name, string description, params string[] exam
     public static Verb LinuxOnly(string name) => new(name, "Only on Linux") { Hidden = true, IsLinuxOnly = true };
 
     public Verb WithAction(GlobalOptions globals, Func<Call, Task> action) => WithAction(globals, async call =>
-    {
-        await action(call);
-        return ExitCode.Done;
-    });
+        {
+            await action(call);
+            return ExitCode.Done;
+        });
 
     public Verb WithAction(GlobalOptions globals, Func<Call, Task<int>> action)
     {
-        SetAction(async (parsed, stop) =>
-        {
-            using var call = new Call(globals, parsed, stop);
-            try
+        SetAction(
+            async (parsed, stop) =>
             {
-                return await action(call);
+                using var call = new Call(globals, parsed, stop);
+                try
+                {
+                    return await action(call);
+                }
+                catch (Exception e)
+                {
+                    return Report.Failure(globals.Terminal, await call.Explain(e), call.WantsJsonErrors);
+                }
             }
-            catch (Exception e)
-            {
-                return Report.Failure(globals.Terminal, await call.Explain(e), call.WantsJsonErrors);
-            }
-        });
+        );
         return this;
     }
 }

@@ -29,5 +29,6 @@ internal static class VarFile
     public static string Write(IEnumerable<Var> vars) => VarFileWriter.Write(vars);
 
     /// <summary>Whether a value is the mask of a secret and not a real value.</summary>
-    public static bool IsMask(JsonNode? value) => value is JsonValue text && text.TryGetValue<string>(out var shown) && shown == Mask;
+    public static bool IsMask(JsonNode? value) =>
+        value is JsonValue text && text.TryGetValue<string>(out var shown) && shown == Mask;
 }

@@ -93,16 +93,29 @@ internal sealed class VarFileReader(string yaml)
         if (isSecret && VarFile.IsMask(value))
         {
             throw ErrorAt(
-                key.Start, $"'{key.Value}' is a masked secret: {VarFile.Mask} is not its value. Export with --reveal, write the value, or leave the line out (the secret stays as it is).");
+                key.Start,
+                $"'{key.Value}' is a masked secret: {VarFile.Mask} is not its value. Export with --reveal, write the value, or leave the line out (the secret stays as it is)."
+            );
         }
 
         var json = value?.ToJsonString() ?? "null";
         if (Encoding.UTF8.GetByteCount(json) > VarText.MaxValueBytes)
         {
-            throw ErrorAt(key.Start, $"the value of '{key.Value}' has more than {VarText.MaxValueBytes} bytes, the maximum for a variable.");
+            throw ErrorAt(
+                key.Start,
+                $"the value of '{key.Value}' has more than {VarText.MaxValueBytes} bytes, the maximum for a variable."
+            );
         }
 
-        _assignments.Add(new VarAssignment { Scope = scope, Key = key.Value, Json = json, Secret = isSecret });
+        _assignments.Add(
+            new VarAssignment
+            {
+                Scope = scope,
+                Key = key.Value,
+                Json = json,
+                Secret = isSecret,
+            }
+        );
     }
 
     private void ReadMap(Action<Scalar> readValue)
@@ -119,5 +132,6 @@ internal sealed class VarFileReader(string yaml)
         }
     }
 
-    private static CliException ErrorAt(Mark at, string message) => CliException.Failed($"line {at.Line}, column {at.Column}: {message}");
+    private static CliException ErrorAt(Mark at, string message) =>
+        CliException.Failed($"line {at.Line}, column {at.Column}: {message}");
 }

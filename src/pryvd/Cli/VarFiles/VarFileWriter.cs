@@ -12,14 +12,19 @@ internal static class VarFileWriter
 {
     public static string Write(IEnumerable<Var> vars)
     {
-        var scopes = vars.GroupBy(var => var.Scope, StringComparer.Ordinal).OrderBy(scope => scope.Key, StringComparer.Ordinal).ToList();
+        var scopes = vars.GroupBy(var => var.Scope, StringComparer.Ordinal)
+            .OrderBy(scope => scope.Key, StringComparer.Ordinal)
+            .ToList();
         if (scopes.Count == 0)
         {
             return "{}\n";
         }
 
         var text = new StringWriter { NewLine = "\n" };
-        var emitter = new Emitter(text, new EmitterSettings(bestIndent: 2, bestWidth: int.MaxValue, isCanonical: false, maxSimpleKeyLength: 1024));
+        var emitter = new Emitter(
+            text,
+            new EmitterSettings(bestIndent: 2, bestWidth: int.MaxValue, isCanonical: false, maxSimpleKeyLength: 1024)
+        );
         emitter.Emit(new StreamStart());
         emitter.Emit(new DocumentStart(null, null, isImplicit: true));
         Map(emitter, TagName.Empty, scopes, scope => scope.Key, scope => Scope(emitter, scope));
@@ -34,10 +39,16 @@ internal static class VarFileWriter
     /// </summary>
     private static void Scope(IEmitter emitter, IEnumerable<Var> vars)
     {
-        var masked = vars.Where(var => var.Secret && VarFile.IsMask(JsonText.Value(var.Json))).OrderBy(var => var.Key, StringComparer.Ordinal).ToList();
+        var masked = vars.Where(var => var.Secret && VarFile.IsMask(JsonText.Value(var.Json)))
+            .OrderBy(var => var.Key, StringComparer.Ordinal)
+            .ToList();
         Map(
-            emitter, TagName.Empty, vars.Except(masked).OrderBy(var => var.Key, StringComparer.Ordinal), var => var.Key,
-            var => Value(emitter, JsonText.Value(var.Json), var.Secret ? new TagName(VarFile.SecretTag) : TagName.Empty));
+            emitter,
+            TagName.Empty,
+            vars.Except(masked).OrderBy(var => var.Key, StringComparer.Ordinal),
+            var => var.Key,
+            var => Value(emitter, JsonText.Value(var.Json), var.Secret ? new TagName(VarFile.SecretTag) : TagName.Empty)
+        );
         masked.ForEach(var => emitter.Emit(new Comment($"{var.Key}: !secret \"{VarFile.Mask}\"", isInline: false)));
     }
 
@@ -94,9 +105,20 @@ internal static class VarFileWriter
             return;
         }
 
-        emitter.Emit(new Scalar(AnchorName.Empty, tag, text, ScalarStyle.DoubleQuoted, isPlainImplicit: false, isQuotedImplicit: tag.IsEmpty));
+        emitter.Emit(
+            new Scalar(
+                AnchorName.Empty,
+                tag,
+                text,
+                ScalarStyle.DoubleQuoted,
+                isPlainImplicit: false,
+                isQuotedImplicit: tag.IsEmpty
+            )
+        );
     }
 
     private static void Plain(IEmitter emitter, string text, TagName tag) =>
-        emitter.Emit(new Scalar(AnchorName.Empty, tag, text, ScalarStyle.Plain, isPlainImplicit: tag.IsEmpty, isQuotedImplicit: false));
+        emitter.Emit(
+            new Scalar(AnchorName.Empty, tag, text, ScalarStyle.Plain, isPlainImplicit: tag.IsEmpty, isQuotedImplicit: false)
+        );
 }

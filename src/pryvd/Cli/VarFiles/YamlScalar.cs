@@ -15,7 +15,8 @@ internal static partial class YamlScalar
 {
     public const string TextTag = "tag:yaml.org,2002:str";
 
-    public static bool IsNull(Scalar scalar) => IsPlain(scalar) && scalar.Value is "" or "~" or "null" or "Null" or "NULL" && IsPlain(scalar);
+    public static bool IsNull(Scalar scalar) =>
+        IsPlain(scalar) && scalar.Value is "" or "~" or "null" or "Null" or "NULL" && IsPlain(scalar);
 
     /// <summary>Returns false for infinity and NaN, which JSON cannot represent.</summary>
     public static bool TryRead(Scalar scalar, out JsonNode? value)
@@ -46,15 +47,17 @@ internal static partial class YamlScalar
             : $"{json[..exponent]}{(json.Contains('.', StringComparison.Ordinal) ? "" : ".0")}e{(char.IsAsciiDigit(json[exponent + 1]) ? "+" : "")}{json[(exponent + 1)..]}";
     }
 
-    private static bool IsPlain(Scalar scalar) => scalar.Style == ScalarStyle.Plain && (scalar.Tag.IsEmpty || scalar.Tag.Value == VarFile.SecretTag);
+    private static bool IsPlain(Scalar scalar) =>
+        scalar.Style == ScalarStyle.Plain && (scalar.Tag.IsEmpty || scalar.Tag.Value == VarFile.SecretTag);
 
-    private static JsonNode? ParsePlain(string text) => text switch
-    {
-        "true" or "True" or "TRUE" => JsonValue.Create(true),
-        "false" or "False" or "FALSE" => JsonValue.Create(false),
-        _ when Number().IsMatch(text) => JsonNode.Parse(text.Replace(".e", ".0e", StringComparison.OrdinalIgnoreCase)),
-        _ => JsonValue.Create(text),
-    };
+    private static JsonNode? ParsePlain(string text) =>
+        text switch
+        {
+            "true" or "True" or "TRUE" => JsonValue.Create(true),
+            "false" or "False" or "FALSE" => JsonValue.Create(false),
+            _ when Number().IsMatch(text) => JsonNode.Parse(text.Replace(".e", ".0e", StringComparison.OrdinalIgnoreCase)),
+            _ => JsonValue.Create(text),
+        };
 
     [GeneratedRegex(@"^([-+]?\.(inf|Inf|INF)|\.(nan|NaN|NAN))\z", RegexOptions.CultureInvariant)]
     private static partial Regex Infinite();

@@ -38,9 +38,12 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
             return;
         }
 
-        throw errorAt(node.Start, node.Tag.Value == VarFile.SecretTag
-            ? "!secret must precede the whole value of a key: a secret is encrypted as a whole."
-            : $"the tag {node.Tag.Value} is unknown; only !secret and !!str are supported.");
+        throw errorAt(
+            node.Start,
+            node.Tag.Value == VarFile.SecretTag
+                ? "!secret must precede the whole value of a key: a secret is encrypted as a whole."
+                : $"the tag {node.Tag.Value} is unknown; only !secret and !!str are supported."
+        );
     }
 
     private JsonNode? ReadScalar()
@@ -48,7 +51,10 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
         var scalar = parser.Consume<Scalar>();
         return YamlScalar.TryRead(scalar, out var value)
             ? value
-            : throw errorAt(scalar.Start, $"'{scalar.Value}' cannot be represented in JSON; put it in quotes to make it a string.");
+            : throw errorAt(
+                scalar.Start,
+                $"'{scalar.Value}' cannot be represented in JSON; put it in quotes to make it a string."
+            );
     }
 
     private JsonArray ReadList(int depth)

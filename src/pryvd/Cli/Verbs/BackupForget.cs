@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryvd.Backup;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -11,21 +11,54 @@ internal static class BackupForget
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var what = new Argument<string?>("WHAT") { Description = "An instance, a component or 'cluster'", Arity = ArgumentArity.ZeroOrOne };
+        var what = new Argument<string?>("WHAT")
+        {
+            Description = "An instance, a component or 'cluster'",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var (user, location) = (new BackupUser(), new BackupLocationOptions());
         var from = new Option<string>("--from") { Description = "Only the backup with this id", HelpName = "BACKUP" };
-        var before = new Option<string>("--before") { Description = "Only those that were made before: a time such as '2026-05-01 12:00', or a time ago such as 90d", HelpName = "TIME" };
-        var cluster = new Option<string>("--cluster") { Description = "Backups of another cluster in the same location, as 'pryvd backup list' names it [default: this cluster]", HelpName = "CLUSTER" };
+        var before = new Option<string>("--before")
+        {
+            Description = "Only those that were made before: a time such as '2026-05-01 12:00', or a time ago such as 90d",
+            HelpName = "TIME",
+        };
+        var cluster = new Option<string>("--cluster")
+        {
+            Description =
+                "Backups of another cluster in the same location, as 'pryvd backup list' names it [default: this cluster]",
+            HelpName = "CLUSTER",
+        };
         var yes = Flags.Yes();
         return new Verb(
-            "forget", "Delete backups permanently: of a user, of an instance or component, or those from before a time",
-            "pryvd backup forget --user ana", "pryvd backup forget core/1 --before 90d", "pryvd backup forget --before 2026-05-01") { what, user.Name, user.Component, from, before, cluster, location.Location, location.KeyFile, yes }
-        .WithAction(globals, async call =>
+            "forget",
+            "Delete backups permanently: of a user, of an instance or component, or those from before a time",
+            "pryvd backup forget --user ana",
+            "pryvd backup forget core/1 --before 90d",
+            "pryvd backup forget --before 2026-05-01"
+        )
         {
-            var (subject, id, until) = (call.Optional(what), call.Value(from), call.Value(before) is { } text ? BackupChoice.ParseTime(call, text) : (DateTimeOffset?)null);
+            what,
+            user.Name,
+            user.Component,
+            from,
+            before,
+            cluster,
+            location.Location,
+            location.KeyFile,
+            yes,
+        }.WithAction(globals, async call =>
+        {
+            var (subject, id, until) = (
+                call.Optional(what),
+                call.Value(from),
+                call.Value(before) is { } text ? BackupChoice.ParseTime(call, text) : (DateTimeOffset?)null
+            );
             if (subject is null && id is null && until is null && call.Value(user.Name) is null)
             {
-                throw CliException.Usage("Specify which backups to delete: by instance or component, by user with --user, or by time with --before.");
+                throw CliException.Usage(
+                    "Specify which backups to delete: by instance or component, by user with --user, or by time with --before."
+                );
             }
 
             var copies = BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call));
@@ -34,40 +67,72 @@ internal static class BackupForget
             var all = stored.Where(copy => copy.Cluster == own).ToList();
             if (stored.Count > all.Count)
             {
-                Report.Note(call.Terminal, $"other clusters also have backups in this location, which are not deleted: {string.Join(", ", stored.Where(copy => copy.Cluster != own).GroupBy(copy => copy.Cluster).Select(group => $"{group.Key} has {group.Count()}"))}.");
+                Report.Note(
+                    call.Terminal,
+                    $"other clusters also have backups in this location, which are not deleted: {string.Join(", ", stored.Where(copy => copy.Cluster != own).GroupBy(copy => copy.Cluster).Select(group => $"{group.Key} has {group.Count()}"))}."
+                );
             }
 
-            var chosen = user.Filter(call, all).Where(copy => (subject is null || copy.Subject == subject || copy.Subject.StartsWith($"{subject}/", StringComparison.Ordinal))
-                && (id is null || copy.Id.StartsWith(id, StringComparison.Ordinal)) && (until is null || copy.Time < until)).ToList();
+            var chosen = user.Filter(call, all)
+                .Where(copy =>
+                    (
+                        subject is null
+                        || copy.Subject == subject
+                        || copy.Subject.StartsWith($"{subject}/", StringComparison.Ordinal)
+                    )
+                    && (id is null || copy.Id.StartsWith(id, StringComparison.Ordinal))
+                    && (until is null || copy.Time < until)
+                )
+                .ToList();
             if (chosen.Count == 0)
             {
-                throw new CliException(ExitCode.NotFound, $"There are no such backups{(stored.Count > all.Count ? $" of cluster {own}" : "")}; nothing was deleted.", "'pryvd backup list' shows the existing backups");
+                throw new CliException(
+                    ExitCode.NotFound,
+                    $"There are no such backups{(stored.Count > all.Count ? $" of cluster {own}" : "")}; nothing was deleted.",
+                    "'pryvd backup list' shows the existing backups"
+                );
             }
 
             if (id is "" || (id is not null && chosen.Count > 1))
             {
-                throw CliException.Usage($"--from '{id}' matches {Count(chosen.Count)}, but must be the id of exactly one; nothing was deleted.", "'pryvd backup list' shows the ids");
+                throw CliException.Usage(
+                    $"--from '{id}' matches {Count(chosen.Count)}, but must be the id of exactly one; nothing was deleted.",
+                    "'pryvd backup list' shows the ids"
+                );
             }
 
             await Question.Confirm(call, call.Value(yes), ConfirmationText(call, chosen, all));
             await copies.DeleteAsync(chosen, line => Report.Note(call.Terminal, line), call.Stop);
-            call.Output.Print(new JsonObject { ["deleted"] = JsonText.Array(chosen, copy => new JsonObject { ["id"] = copy.Id, ["subject"] = copy.Subject }) }, $"{Count(chosen.Count)} deleted.");
+            call.Output.Print(
+                new JsonObject
+                {
+                    ["deleted"] = JsonText.Array(chosen, copy => new JsonObject { ["id"] = copy.Id, ["subject"] = copy.Subject }),
+                },
+                $"{Count(chosen.Count)} deleted."
+            );
         });
     }
 
     /// <summary>
     /// With an explicit location no cluster is contacted, so the repository must contain backups of only one cluster.
     /// </summary>
-    private static string? SingleCluster(IReadOnlyList<StoredBackup> stored) => stored.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal).ToList() is { Count: > 1 } several
-        ? throw CliException.Usage($"Several clusters have backups there: {string.Join(", ", several)}. Nothing was deleted.", "choose one with --cluster")
-        : stored.FirstOrDefault()?.Cluster;
+    private static string? SingleCluster(IReadOnlyList<StoredBackup> stored) =>
+        stored.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal).ToList() is { Count: > 1 } several
+            ? throw CliException.Usage(
+                $"Several clusters have backups there: {string.Join(", ", several)}. Nothing was deleted.",
+                "choose one with --cluster"
+            )
+            : stored.FirstOrDefault()?.Cluster;
 
     /// <summary>Builds the confirmation prompt, which warns if all backups of a subject would be deleted.</summary>
     private static string ConfirmationText(Call call, List<StoredBackup> chosen, IReadOnlyList<StoredBackup> all)
     {
-        var lines = chosen.GroupBy(copy => copy.Subject).Select(group =>
-            $"  {group.Key}: {group.Count()}, from {call.Output.Time(group.Min(copy => copy.Time).ToUnixTimeMilliseconds())} to {call.Output.Time(group.Max(copy => copy.Time).ToUnixTimeMilliseconds())}"
-            + (all.Count(copy => copy.Subject == group.Key) == group.Count() ? "; no other backup remains" : ""));
+        var lines = chosen
+            .GroupBy(copy => copy.Subject)
+            .Select(group =>
+                $"  {group.Key}: {group.Count()}, from {call.Output.Time(group.Min(copy => copy.Time).ToUnixTimeMilliseconds())} to {call.Output.Time(group.Max(copy => copy.Time).ToUnixTimeMilliseconds())}"
+                + (all.Count(copy => copy.Subject == group.Key) == group.Count() ? "; no other backup remains" : "")
+            );
         return $"{Count(chosen.Count)} will be deleted permanently:\n{string.Join('\n', lines)}";
     }
 

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryvd.Backup;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model;
 
 namespace Pryvd.Cli.Verbs;
@@ -12,34 +12,67 @@ internal static class BackupList
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var what = new Argument<string?>("WHAT") { Description = "An instance, a component or 'cluster' [default: all]", Arity = ArgumentArity.ZeroOrOne };
+        var what = new Argument<string?>("WHAT")
+        {
+            Description = "An instance, a component or 'cluster' [default: all]",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var (user, location) = (new BackupUser(), new BackupLocationOptions());
         return new Verb(
-            "list", "List the backups, the newest first; with --place also when the cluster is gone",
-            "pryvd backup list core/1", "pryvd backup list --user ana", "pryvd backup list --place /mnt/backups --key-file key") { what, user.Name, user.Component, location.Location, location.KeyFile }
-        .WithAction(globals, async call =>
+            "list",
+            "List the backups, the newest first; with --place also when the cluster is gone",
+            "pryvd backup list core/1",
+            "pryvd backup list --user ana",
+            "pryvd backup list --place /mnt/backups --key-file key"
+        )
+        {
+            what,
+            user.Name,
+            user.Component,
+            location.Location,
+            location.KeyFile,
+        }.WithAction(globals, async call =>
         {
             var subject = call.Optional(what);
-            var copies = user.Filter(call, await BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call)).ListAsync(call.Stop)).Where(copy => subject is null || copy.Subject == subject || copy.Subject.StartsWith($"{subject}/", StringComparison.Ordinal)).ToList();
+            var copies = user.Filter(
+                    call,
+                    await BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call)).ListAsync(call.Stop)
+                )
+                .Where(copy =>
+                    subject is null || copy.Subject == subject || copy.Subject.StartsWith($"{subject}/", StringComparison.Ordinal)
+                )
+                .ToList();
             var table = new TextTable("BACKUP", "OF", "TIME", "NODE", "CLUSTER", "NOTE");
             foreach (var copy in copies)
             {
-                table.Row(copy.ShortId, copy.IsIncomplete ? $"{copy.Subject} (incomplete)" : copy.Subject, call.Output.Time(copy.Time.ToUnixTimeMilliseconds()), copy.Node, copy.Cluster, copy.IsPointInTime == false ? BackupSettings.Torn : "");
+                table.Row(
+                    copy.ShortId,
+                    copy.IsIncomplete ? $"{copy.Subject} (incomplete)" : copy.Subject,
+                    call.Output.Time(copy.Time.ToUnixTimeMilliseconds()),
+                    copy.Node,
+                    copy.Cluster,
+                    copy.IsPointInTime == false ? BackupSettings.Torn : ""
+                );
             }
 
-            call.Output.Print(new JsonObject { ["backups"] = JsonText.Array(copies, ToJson) }, table, "there are no such backups.");
+            call.Output.Print(
+                new JsonObject { ["backups"] = JsonText.Array(copies, ToJson) },
+                table,
+                "there are no such backups."
+            );
         });
     }
 
-    private static JsonObject ToJson(StoredBackup copy) => new()
-    {
-        ["id"] = copy.Id,
-        ["subject"] = copy.Subject,
-        ["time"] = Times.Rfc3339(copy.Time.ToUnixTimeMilliseconds()),
-        ["node"] = copy.Node,
-        ["cluster"] = copy.Cluster,
-        ["generation"] = copy.Generation,
-        ["incomplete"] = copy.IsIncomplete,
-        ["one_moment"] = copy.IsPointInTime,
-    };
+    private static JsonObject ToJson(StoredBackup copy) =>
+        new()
+        {
+            ["id"] = copy.Id,
+            ["subject"] = copy.Subject,
+            ["time"] = Times.Rfc3339(copy.Time.ToUnixTimeMilliseconds()),
+            ["node"] = copy.Node,
+            ["cluster"] = copy.Cluster,
+            ["generation"] = copy.Generation,
+            ["incomplete"] = copy.IsIncomplete,
+            ["one_moment"] = copy.IsPointInTime,
+        };
 }

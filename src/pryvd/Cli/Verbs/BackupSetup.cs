@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model;
 using Pryvd.Operations.Work;
 
@@ -25,20 +25,57 @@ internal static class BackupSetup
 
     public static Verb Create(GlobalOptions globals)
     {
-        var location = new Argument<string?>("PLACE") { Description = "A folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository [default: the current location]", Arity = ArgumentArity.ZeroOrOne };
-        var schedule = new Option<string>("--schedule") { Description = $"When automatic backups run: five cron fields, in UTC; 'none' for never [default for a new location: {BackupSettings.DefaultSchedule}]", HelpName = "CRON" };
-        var keep = new Option<string>("--keep") { Description = $"How many backups are kept of each instance; 'all' for all of them [default for a new location: {BackupSettings.DefaultKeep}]", HelpName = "'daily=7 weekly=4'" };
+        var location = new Argument<string?>("PLACE")
+        {
+            Description =
+                "A folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository [default: the current location]",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var schedule = new Option<string>("--schedule")
+        {
+            Description =
+                $"When automatic backups run: five cron fields, in UTC; 'none' for never [default for a new location: {BackupSettings.DefaultSchedule}]",
+            HelpName = "CRON",
+        };
+        var keep = new Option<string>("--keep")
+        {
+            Description =
+                $"How many backups are kept of each instance; 'all' for all of them [default for a new location: {BackupSettings.DefaultKeep}]",
+            HelpName = "'daily=7 weekly=4'",
+        };
         var rate = new Option<string>("--rate") { Description = "Bandwidth limit in bytes per second", HelpName = "SIZE" };
-        var keyFile = new Option<string>("--key-file") { Description = "The key of existing backups at PLACE; - for standard input", HelpName = "FILE" };
-        var credentials = new Option<string[]>("--env") { Description = "Secret environment variables for restic, such as AWS_ACCESS_KEY_ID=@FILE; may be repeated", HelpName = "NAME=VALUE", Validators = { result => Flags.CheckPairs(result) } };
+        var keyFile = new Option<string>("--key-file")
+        {
+            Description = "The key of existing backups at PLACE; - for standard input",
+            HelpName = "FILE",
+        };
+        var credentials = new Option<string[]>("--env")
+        {
+            Description = "Secret environment variables for restic, such as AWS_ACCESS_KEY_ID=@FILE; may be repeated",
+            HelpName = "NAME=VALUE",
+            Validators = { result => Flags.CheckPairs(result) },
+        };
         return new Verb(
-            "setup", "Set the location, schedule and retention of backups. Creates their key and prints it once",
-            "pryvd backup setup /mnt/backups", "pryvd backup setup /mnt/backups --schedule '0 * * * *' --keep 'daily=7 weekly=4 monthly=12'",
-            "pryvd backup setup s3:https://s3.example/bucket --env AWS_ACCESS_KEY_ID=@id --env AWS_SECRET_ACCESS_KEY=@secret", "pryvd backup setup --rate 20MiB") { location, schedule, keep, rate, keyFile, credentials }
-        .WithAction(globals, async call =>
+            "setup",
+            "Set the location, schedule and retention of backups. Creates their key and prints it once",
+            "pryvd backup setup /mnt/backups",
+            "pryvd backup setup /mnt/backups --schedule '0 * * * *' --keep 'daily=7 weekly=4 monthly=12'",
+            "pryvd backup setup s3:https://s3.example/bucket --env AWS_ACCESS_KEY_ID=@id --env AWS_SECRET_ACCESS_KEY=@secret",
+            "pryvd backup setup --rate 20MiB"
+        )
+        {
+            location,
+            schedule,
+            keep,
+            rate,
+            keyFile,
+            credentials,
+        }.WithAction(globals, async call =>
         {
             var current = await BackupLocationOptions.ReadSettings(call, reveal: true);
-            var to = call.Optional(location) ?? current.GetValueOrDefault(BackupSettings.ToKey) ?? throw CliException.Usage("Specify where backups go.", "pryvd backup setup /mnt/backups");
+            var to = call.Optional(location)
+                ?? current.GetValueOrDefault(BackupSettings.ToKey)
+                ?? throw CliException.Usage("Specify where backups go.", "pryvd backup setup /mnt/backups");
             if (BackupLocations.Validate(to) is { } error)
             {
                 throw CliException.Usage(error);
@@ -47,9 +84,13 @@ internal static class BackupSetup
             var shown = BackupSettings.MaskPasswords(to);
             var isSame = shown == BackupSettings.MaskPasswords(current.GetValueOrDefault(BackupSettings.ToKey) ?? "");
             var storedKey = isSame ? current.GetValueOrDefault(BackupSettings.PasswordKey) : null;
-            var existingKey = call.Value(keyFile) is { } file ? await BoundedText.Secret(file, "key", call.Terminal, call.Stop) : storedKey;
+            var existingKey = call.Value(keyFile) is { } file
+                ? await BoundedText.Secret(file, "key", call.Terminal, call.Stop)
+                : storedKey;
             var key = existingKey ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(KeyBytes));
-            var environment = (await VarText.Read(call.Value(credentials) ?? [], VarText.ValueMode.Text, call.Terminal, call.Stop)).ToDictionary(item => item.Key, item => ExtraVar.Unquote(item.Json), StringComparer.Ordinal);
+            var environment = (
+                await VarText.Read(call.Value(credentials) ?? [], VarText.ValueMode.Text, call.Terminal, call.Stop)
+            ).ToDictionary(item => item.Key, item => ExtraVar.Unquote(item.Json), StringComparer.Ordinal);
             if (shown != to)
             {
                 // The location is a readable variable, so the form with the password is stored separately as a secret.
@@ -57,23 +98,60 @@ internal static class BackupSetup
             }
 
             var (retention, scheduled) = (RetentionOf(call.Value(keep), current), ScheduleOf(call.Value(schedule), current));
-            var settings = Settings((BackupSettings.ToKey, shown != current.GetValueOrDefault(BackupSettings.ToKey) ? shown : null), (BackupSettings.ScheduleKey, scheduled.Length > 0 && scheduled != current.GetValueOrDefault(BackupSettings.ScheduleKey) ? scheduled : null), (BackupSettings.KeepKey, retention.Length > 0 ? retention : null), (BackupSettings.RateKey, call.Value(rate)))
-                .Concat(environment.Select(item => Secret(BackupSettings.EnvironmentPrefix + item.Key, item.Value))).Append(Secret(BackupSettings.PasswordKey, key)).ToList();
+            var settings = Settings(
+                    (BackupSettings.ToKey, shown != current.GetValueOrDefault(BackupSettings.ToKey) ? shown : null),
+                    (
+                        BackupSettings.ScheduleKey,
+                        scheduled.Length > 0 && scheduled != current.GetValueOrDefault(BackupSettings.ScheduleKey)
+                            ? scheduled
+                            : null
+                    ),
+                    (BackupSettings.KeepKey, retention.Length > 0 ? retention : null),
+                    (BackupSettings.RateKey, call.Value(rate))
+                )
+                .Concat(environment.Select(item => Secret(BackupSettings.EnvironmentPrefix + item.Key, item.Value)))
+                .Append(Secret(BackupSettings.PasswordKey, key))
+                .ToList();
             var repository = await OpenAsync(call, shown, key, environment, current);
-            var createdFolder = repository.Environment[Repository.LocationVariable] is ['/', ..] folder && !Directory.Exists(folder) ? folder : null;
+            var createdFolder =
+                repository.Environment[Repository.LocationVariable] is ['/', ..] folder && !Directory.Exists(folder)
+                    ? folder
+                    : null;
             await RequireServerAsync(call, to);
             var isNew = await new BackupConfigurator(call, current).SetAsync(repository, settings);
-            var shared = to.StartsWith('/') && SharedFolder.FingerprintOf(to) is { } fingerprint
-                ? await call.Read(options => call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to, Mark = fingerprint }, options)) : new FindPlaceReply();
-            foreach (var (unsetKey, _) in new[] { (BackupSettings.KeepKey, retention), (BackupSettings.ScheduleKey, scheduled) }.Where(item => item.Item2.Length == 0 && current.ContainsKey(item.Item1)))
+            var shared =
+                to.StartsWith('/') && SharedFolder.FingerprintOf(to) is { } fingerprint
+                    ? await call.Read(options =>
+                        call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to, Mark = fingerprint }, options)
+                    )
+                    : new FindPlaceReply();
+            foreach (
+                var (unsetKey, _) in new[] { (BackupSettings.KeepKey, retention), (BackupSettings.ScheduleKey, scheduled) }.Where(
+                    item => item.Item2.Length == 0 && current.ContainsKey(item.Item1)
+                )
+            )
             {
-                await call.Write((id, options) => call.Daemon.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = ScopeText.Default, Key = unsetKey, RequestId = id }, options));
+                await call.Write(
+                    (id, options) =>
+                        call.Daemon.Vars.DeleteVarAsync(
+                            new DeleteVarRequest
+                            {
+                                Scope = ScopeText.Default,
+                                Key = unsetKey,
+                                RequestId = id,
+                            },
+                            options
+                        )
+                );
             }
 
             Print(call, shown, existingKey is null ? key : null, isNew, shared, retention, scheduled);
             if (createdFolder is not null)
             {
-                Report.Note(call.Terminal, $"the folder {createdFolder} did not exist and was created. If the name is wrong, or a disk should be mounted there, delete it and run the command again.");
+                Report.Note(
+                    call.Terminal,
+                    $"the folder {createdFolder} did not exist and was created. If the name is wrong, or a disk should be mounted there, delete it and run the command again."
+                );
             }
 
             RequireShared(call, to, shared);
@@ -86,7 +164,11 @@ internal static class BackupSetup
     /// </summary>
     private static async Task RequireServerAsync(Call call, string to)
     {
-        if (BackupLocations.NodeOf(to) is { } node && StoreStream.Server is null && (await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options))).Nodes.Count > 1)
+        if (
+            BackupLocations.NodeOf(to) is { } node
+            && StoreStream.Server is null
+            && (await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options))).Nodes.Count > 1
+        )
         {
             throw CliException.Failed(StoreStream.MissingServerMessage(node));
         }
@@ -103,17 +185,29 @@ internal static class BackupSetup
             return;
         }
 
-        var probe = await call.Once(options => call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to }, options), ProbeTimeout);
+        var probe = await call.Once(
+            options => call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to }, options),
+            ProbeTimeout
+        );
         if (probe.Unknown.Count > 0)
         {
-            Report.Note(call.Terminal, $"{Lines.Names(probe.Unknown)} could not test {to}; run the command again when all nodes are reachable.");
+            Report.Note(
+                call.Terminal,
+                $"{Lines.Names(probe.Unknown)} could not test {to}; run the command again when all nodes are reachable."
+            );
         }
 
         if (probe.Problems.Count > 0)
         {
             throw CliException.Failed(
-                string.Join('\n', probe.Problems.GroupBy(item => item.Value, item => item.Key).Select(same => $"Instances on {Lines.Names([.. same])} cannot be backed up to {to}: {same.Key}")),
-                "fix the problem and run the command again");
+                string.Join(
+                    '\n',
+                    probe
+                        .Problems.GroupBy(item => item.Value, item => item.Key)
+                        .Select(same => $"Instances on {Lines.Names([.. same])} cannot be backed up to {to}: {same.Key}")
+                ),
+                "fix the problem and run the command again"
+            );
         }
     }
 
@@ -125,21 +219,35 @@ internal static class BackupSetup
     {
         if (shared.Unknown.Count > 0)
         {
-            Report.Note(call.Terminal, $"{Lines.Names(shared.Unknown)} could not be checked for {to}; run the command again when all nodes are reachable.");
+            Report.Note(
+                call.Terminal,
+                $"{Lines.Names(shared.Unknown)} could not be checked for {to}; run the command again when all nodes are reachable."
+            );
         }
 
         if (shared.Missing.Count > 0)
         {
             throw CliException.Failed(
                 $"{Lines.Names(shared.Missing)} {(shared.Missing.Count == 1 ? "does" : "do")} not have the backups in {to}, so instances there cannot be backed up: the folder must be the same on all nodes.",
-                $"mount it there and run the command again; or keep all backups on one node, as in 'pryvd backup setup n1:{to}'");
+                $"mount it there and run the command again; or keep all backups on one node, as in 'pryvd backup setup n1:{to}'"
+            );
         }
     }
 
-    private static async Task<Repository> OpenAsync(Call call, string to, string key, IReadOnlyDictionary<string, string> credentials, IReadOnlyDictionary<string, string> current)
+    private static async Task<Repository> OpenAsync(
+        Call call,
+        string to,
+        string key,
+        IReadOnlyDictionary<string, string> credentials,
+        IReadOnlyDictionary<string, string> current
+    )
     {
         var environment = new Dictionary<string, string>(credentials, StringComparer.Ordinal) { [Repository.KeyVariable] = key };
-        foreach (var (name, value) in current.Where(item => item.Key.StartsWith(BackupSettings.EnvironmentPrefix, StringComparison.Ordinal)))
+        foreach (
+            var (name, value) in current.Where(item =>
+                item.Key.StartsWith(BackupSettings.EnvironmentPrefix, StringComparison.Ordinal)
+            )
+        )
         {
             environment.TryAdd(name[BackupSettings.EnvironmentPrefix.Length..], value);
         }
@@ -147,7 +255,10 @@ internal static class BackupSetup
         var repository = await BackupLocationOptions.OpenAsync(call, to, environment);
 
         // A new backup folder on a node may only be set up by a user on that node.
-        return repository.Environment[Repository.LocationVariable].StartsWith("sftp:", StringComparison.Ordinal) && BackupLocations.NodeOf(to) is { } node && to != current.GetValueOrDefault(BackupSettings.ToKey)
+        return
+            repository.Environment[Repository.LocationVariable].StartsWith("sftp:", StringComparison.Ordinal)
+            && BackupLocations.NodeOf(to) is { } node
+            && to != current.GetValueOrDefault(BackupSettings.ToKey)
             ? throw CliException.Usage($"The folder is on {node}.", "run this command on that node")
             : repository;
     }
@@ -160,41 +271,86 @@ internal static class BackupSetup
             if (value is not null)
             {
                 var json = JsonValue.Create(value).ToJsonString();
-                settings.Add(BackupSettings.Validate(key, json) is { } error ? throw CliException.Usage($"{error}.") : new VarAssignment { Key = key, Json = json });
+                settings.Add(
+                    BackupSettings.Validate(key, json) is { } error
+                        ? throw CliException.Usage($"{error}.")
+                        : new VarAssignment { Key = key, Json = json }
+                );
             }
         }
 
         return settings;
     }
 
-    private static VarAssignment Secret(string key, string value) => new() { Key = key, Json = JsonValue.Create(value).ToJsonString(), Secret = true };
+    private static VarAssignment Secret(string key, string value) =>
+        new()
+        {
+            Key = key,
+            Json = JsonValue.Create(value).ToJsonString(),
+            Secret = true,
+        };
 
     /// <summary>Returns the retention policy to use. An existing setup without a policy stays without one.</summary>
     /// <returns>Empty to retain all backups.</returns>
-    private static string RetentionOf(string? option, IReadOnlyDictionary<string, string> current) => option == All ? ""
-        : option ?? current.GetValueOrDefault(BackupSettings.KeepKey) ?? (current.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.DefaultKeep);
+    private static string RetentionOf(string? option, IReadOnlyDictionary<string, string> current) =>
+        option == All
+            ? ""
+            : option
+                ?? current.GetValueOrDefault(BackupSettings.KeepKey)
+                ?? (current.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.DefaultKeep);
 
     /// <summary>Returns the schedule to use. An existing setup without a schedule stays without one.</summary>
     /// <returns>Empty for no automatic backups.</returns>
-    private static string ScheduleOf(string? option, IReadOnlyDictionary<string, string> current) => option == None ? ""
-        : option ?? current.GetValueOrDefault(BackupSettings.ScheduleKey) ?? (current.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.DefaultSchedule);
+    private static string ScheduleOf(string? option, IReadOnlyDictionary<string, string> current) =>
+        option == None
+            ? ""
+            : option
+                ?? current.GetValueOrDefault(BackupSettings.ScheduleKey)
+                ?? (current.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.DefaultSchedule);
 
-    private static void Print(Call call, string to, string? newKey, bool isNew, FindPlaceReply shared, string retention, string scheduled)
+    private static void Print(
+        Call call,
+        string to,
+        string? newKey,
+        bool isNew,
+        FindPlaceReply shared,
+        string retention,
+        string scheduled
+    )
     {
         var location = Visible.Sanitize(to);
-        var json = new JsonObject { ["place"] = to, ["key"] = newKey, ["new"] = isNew, ["missing_on"] = JsonText.Array(shared.Missing, node => JsonValue.Create(node)) };
+        var json = new JsonObject
+        {
+            ["place"] = to,
+            ["key"] = newKey,
+            ["new"] = isNew,
+            ["missing_on"] = JsonText.Array(shared.Missing, node => JsonValue.Create(node)),
+        };
         string[] lines = newKey is null
             ? [$"Backups go to {location}."]
-            : [$"Backups go to {location}. Their key is", $"  {newKey}", "The cluster stores it encrypted. Keep it in a safe place outside the cluster, too: if the cluster is lost, the backups cannot be read without it."];
+            :
+            [
+                $"Backups go to {location}. Their key is",
+                $"  {newKey}",
+                "The cluster stores it encrypted. Keep it in a safe place outside the cluster, too: if the cluster is lost, the backups cannot be read without it.",
+            ];
         (json["keep"], json["schedule"]) = (retention.Length > 0 ? retention : null, scheduled.Length > 0 ? scheduled : null);
         var when = scheduled switch
         {
             "" => "There are no automatic backups: run 'pryvd backup create', or set a --schedule.",
-            BackupSettings.DefaultSchedule => "All data is saved each night at 3:00 UTC; --schedule changes that, and 'pryvd backup create' saves it now.",
+            BackupSettings.DefaultSchedule =>
+                "All data is saved each night at 3:00 UTC; --schedule changes that, and 'pryvd backup create' saves it now.",
             _ => $"All data is saved automatically at '{scheduled}', in UTC; 'pryvd backup create' saves it now.",
         };
-        call.Output.Print(json, [.. lines, when, retention.Length > 0
-            ? $"Each instance's backups are kept by the policy '{retention}'. Deleted users stay in them until they expire: 'pryvd user erase' shows the date."
-            : "All backups are kept forever, including the data of deleted users. --keep sets a retention policy, and 'pryvd backup forget' deletes individual backups."]);
+        call.Output.Print(
+            json,
+            [
+                .. lines,
+                when,
+                retention.Length > 0
+                    ? $"Each instance's backups are kept by the policy '{retention}'. Deleted users stay in them until they expire: 'pryvd user erase' shows the date."
+                    : "All backups are kept forever, including the data of deleted users. --keep sets a retention policy, and 'pryvd backup forget' deletes individual backups.",
+            ]
+        );
     }
 }

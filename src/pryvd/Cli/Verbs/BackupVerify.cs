@@ -12,13 +12,33 @@ internal static class BackupVerify
         var (user, choice) = (new BackupUser(), new BackupChoice());
         var detach = JobStart.Detach();
         return new Verb(
-            "verify", "Test whether a backup can be restored: fetch all of it beside the instance, check it, and delete the fetched copy",
-            "pryvd backup verify core/1", "pryvd backup verify --user ana") { instance, user.Name, user.Component, choice.From, choice.At, detach }
-        .WithAction(globals, async call =>
+            "verify",
+            "Test whether a backup can be restored: fetch all of it beside the instance, check it, and delete the fetched copy",
+            "pryvd backup verify core/1",
+            "pryvd backup verify --user ana"
+        )
+        {
+            instance,
+            user.Name,
+            user.Component,
+            choice.From,
+            choice.At,
+            detach,
+        }.WithAction(globals, async call =>
         {
             var location = new BackupLocationOptions();
-            var copies = await choice.CandidatesAsync(call, location, await BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call)).ListAsync(call.Stop));
-            return await BackupRestore.StartAsync(call, choice.Choose(call, copies, user.SubjectOr(call, call.Optional(instance), copies)), onlyVerify: true, "", call.Value(detach));
+            var copies = await choice.CandidatesAsync(
+                call,
+                location,
+                await BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call)).ListAsync(call.Stop)
+            );
+            return await BackupRestore.StartAsync(
+                call,
+                choice.Choose(call, copies, user.SubjectOr(call, call.Optional(instance), copies)),
+                onlyVerify: true,
+                "",
+                call.Value(detach)
+            );
         });
     }
 }

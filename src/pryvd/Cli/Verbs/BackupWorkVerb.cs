@@ -13,7 +13,14 @@ internal static class BackupWorkVerb
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var verb = new Verb(BackupTaskSpec.Verb, $"Run the backup task in {BackupTaskSpec.Variable} with restic; the daemon starts it", $"pryvd {BackupTaskSpec.Verb}") { Hidden = true };
+        var verb = new Verb(
+            BackupTaskSpec.Verb,
+            $"Run the backup task in {BackupTaskSpec.Variable} with restic; the daemon starts it",
+            $"pryvd {BackupTaskSpec.Verb}"
+        )
+        {
+            Hidden = true,
+        };
         return verb.WithAction(globals, RunAsync);
     }
 
@@ -25,6 +32,11 @@ internal static class BackupWorkVerb
         }
 
         await using var driver = new GuardDriver(hooks.Data);
-        return await BackupProcess.RunAsync(call.Terminal.Environment, call.Terminal.Out.WriteLine, new SaveHooksRunner(hooks, driver), call.Stop);
+        return await BackupProcess.RunAsync(
+            call.Terminal.Environment,
+            call.Terminal.Out.WriteLine,
+            new SaveHooksRunner(hooks, driver),
+            call.Stop
+        );
     }
 }

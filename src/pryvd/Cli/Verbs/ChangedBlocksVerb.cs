@@ -12,13 +12,27 @@ internal static class ChangedBlocksVerb
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var digests = new Option<bool>(FileDigests.Option) { Description = "Print digests of whole files instead", Hidden = true };
-        var verb = new Verb(HotSource.Verb, $"Report which blocks of large files in {HotSource.Variable} have changed; the daemon starts it", $"pryvd {HotSource.Verb}") { Hidden = true };
+        var digests = new Option<bool>(FileDigests.Option)
+        {
+            Description = "Print digests of whole files instead",
+            Hidden = true,
+        };
+        var verb = new Verb(
+            HotSource.Verb,
+            $"Report which blocks of large files in {HotSource.Variable} have changed; the daemon starts it",
+            $"pryvd {HotSource.Verb}"
+        )
+        {
+            Hidden = true,
+        };
         verb.Add(digests);
         return verb.WithAction(globals, async call =>
         {
-            var home = call.Terminal.Environment(HotSource.Variable) ?? throw CliException.Usage($"{HotSource.Variable} names no folder.");
-            var output = JoinedPipe.Output(call.Terminal.Pipe ?? throw CliException.Usage("The output is binary and cannot be written to a terminal."));
+            var home = call.Terminal.Environment(HotSource.Variable)
+                ?? throw CliException.Usage($"{HotSource.Variable} names no folder.");
+            var output = JoinedPipe.Output(
+                call.Terminal.Pipe ?? throw CliException.Usage("The output is binary and cannot be written to a terminal.")
+            );
             var input = JoinedPipe.Input(call.Terminal.In);
             if (call.Value(digests))
             {

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 using Pryvd.Web;
 
@@ -13,8 +13,14 @@ internal static class CheckConfigVerb
     public static Verb Create(GlobalOptions globals)
     {
         var file = new Argument<string>("FILE") { Description = "A settings file" };
-        return new Verb("check-config", "Check a settings file and print every error", $"pryvd check-config {DaemonOptions.DefaultConfigFile}") { file }
-        .WithAction(globals, call => Task.FromResult(Check(call, call.Value(file))));
+        return new Verb(
+            "check-config",
+            "Check a settings file and print every error",
+            $"pryvd check-config {DaemonOptions.DefaultConfigFile}"
+        )
+        {
+            file,
+        }.WithAction(globals, call => Task.FromResult(Check(call, call.Value(file))));
     }
 
     private static int Check(Call call, string file)

@@ -18,17 +18,25 @@ internal static class CompletionVerb
             }
         });
         return new Verb(
-            "completion", "Print a script that completes commands and options",
-            "source <(pryvd completion bash)", "pryvd completion zsh > ~/.zfunc/_pryvd", "pryvd completion fish > ~/.config/fish/completions/pryvd.fish") { shell }
-        .WithAction(globals, call =>
+            "completion",
+            "Print a script that completes commands and options",
+            "source <(pryvd completion bash)",
+            "pryvd completion zsh > ~/.zfunc/_pryvd",
+            "pryvd completion fish > ~/.config/fish/completions/pryvd.fish"
+        )
+        {
+            shell,
+        }.WithAction(globals, call =>
         {
             var model = CompletionModel.Create(CommandTree.Create(call.Terminal, call.EntryPoints));
-            call.Terminal.Out.Write(call.Value(shell) switch
-            {
-                "bash" => BashCompletion.Script(model),
-                "zsh" => ZshCompletion.Script(model),
-                _ => FishCompletion.Script(model),
-            });
+            call.Terminal.Out.Write(
+                call.Value(shell) switch
+                {
+                    "bash" => BashCompletion.Script(model),
+                    "zsh" => ZshCompletion.Script(model),
+                    _ => FishCompletion.Script(model),
+                }
+            );
             return Task.CompletedTask;
         });
     }

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -13,21 +13,46 @@ internal static class ComponentAdopt
         var instance = ComponentArguments.Instance();
         var from = new Option<string>("--from")
         {
-            Description = "Folder on the same disk as the instance's home, into which it is moved; with NODE: a folder on another node, which then hosts the instance. homes/... is relative to the node's data folder",
+            Description =
+                "Folder on the same disk as the instance's home, into which it is moved; with NODE: a folder on another node, which then hosts the instance. homes/... is relative to the node's data folder",
             HelpName = "[NODE:]FOLDER",
             Required = true,
         };
-        var asOf = Since.TimeOption("--as-of", "When the folder's data was current, if its marker is missing and users were removed from the instance: users removed after that time are deleted from it before it serves");
-        return new Verb("adopt", "Make a folder the data of an instance that lost its own", "pryvd component adopt core/1 --from /srv/core-1.backup", "pryvd component adopt core/1 --from n3:/srv/core-1") { instance, from, asOf }
-        .WithAction(globals, async call =>
+        var asOf = Since.TimeOption(
+            "--as-of",
+            "When the folder's data was current, if its marker is missing and users were removed from the instance: users removed after that time are deleted from it before it serves"
+        );
+        return new Verb(
+            "adopt",
+            "Make a folder the data of an instance that lost its own",
+            "pryvd component adopt core/1 --from /srv/core-1.backup",
+            "pryvd component adopt core/1 --from n3:/srv/core-1"
+        )
+        {
+            instance,
+            from,
+            asOf,
+        }.WithAction(globals, async call =>
         {
             var (name, folder) = (call.Value(instance), call.Value(from)!);
             var at = folder.StartsWith('/') ? -1 : folder.IndexOf(':', StringComparison.Ordinal);
             var (node, path) = at < 0 ? ("", folder) : (folder[..at], folder[(at + 1)..]);
-            var reply = await ComponentForgetData.Decide(call, new DecideDataRequest { Instance = name, Adopt = path, Node = node, AsOfMs = Since.TimeMs(call, call.Value(asOf)) ?? 0 });
+            var reply = await ComponentForgetData.Decide(
+                call,
+                new DecideDataRequest
+                {
+                    Instance = name,
+                    Adopt = path,
+                    Node = node,
+                    AsOfMs = Since.TimeMs(call, call.Value(asOf)) ?? 0,
+                }
+            );
             call.Output.Print(
                 ComponentForgetData.ToJson(name, reply),
-                Visible.Sanitize($"{name} has the data of {folder} now, in {reply.Folder} on node {reply.Node}; 'pryvd component explain {name}' shows the next steps."));
+                Visible.Sanitize(
+                    $"{name} has the data of {folder} now, in {reply.Folder} on node {reply.Node}; 'pryvd component explain {name}' shows the next steps."
+                )
+            );
         });
     }
 }

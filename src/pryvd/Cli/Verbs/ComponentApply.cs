@@ -12,12 +12,26 @@ internal static class ComponentApply
         var ifVersion = Flags.IfVersion();
         ifVersion.Description = "Only if the one component has this version; 0: only if it does not exist";
         var detach = ComponentArguments.Detach();
-        var pull = new Option<bool>("--pull") { Description = "Check the registries for newer versions of the images in the files, and show which have changed" };
+        var pull = new Option<bool>("--pull")
+        {
+            Description = "Check the registries for newer versions of the images in the files, and show which have changed",
+        };
         var yes = Flags.Yes();
         return new Verb(
-            "apply", "Apply component files to the cluster, all or nothing", "pryvd component apply core.yaml registry.yaml",
-            "pryvd component apply core.yaml --yes --timeout 2m", "pryvd component apply compose.yaml", "pryvd component apply wiki.yaml --pull") { files, ifVersion, pull, detach, yes }
-        .WithAction(globals, async call =>
+            "apply",
+            "Apply component files to the cluster, all or nothing",
+            "pryvd component apply core.yaml registry.yaml",
+            "pryvd component apply core.yaml --yes --timeout 2m",
+            "pryvd component apply compose.yaml",
+            "pryvd component apply wiki.yaml --pull"
+        )
+        {
+            files,
+            ifVersion,
+            pull,
+            detach,
+            yes,
+        }.WithAction(globals, async call =>
         {
             var loaded = await ComponentFiles.Read(call, call.Value(files), call.Value(pull));
             await new ApplyFlow(call, loaded).Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));

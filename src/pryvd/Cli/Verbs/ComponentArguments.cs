@@ -5,11 +5,13 @@ namespace Pryvd.Cli.Verbs;
 /// <summary>Arguments that several component verbs share.</summary>
 internal static class ComponentArguments
 {
-    public static Argument<string[]> Files() => new("FILE")
-    {
-        Description = "Component files (YAML; several documents are several components), or a compose file with its override files; - for standard input",
-        Arity = ArgumentArity.OneOrMore,
-    };
+    public static Argument<string[]> Files() =>
+        new("FILE")
+        {
+            Description =
+                "Component files (YAML; several documents are several components), or a compose file with its override files; - for standard input",
+            Arity = ArgumentArity.OneOrMore,
+        };
 
     public static Argument<string> Name() => new("COMPONENT") { Description = "Name of the component" };
 
@@ -17,5 +19,6 @@ internal static class ComponentArguments
 
     public static Argument<string> Target() => new("TARGET") { Description = "A component (core) or an instance (core/0)" };
 
-    public static Option<bool> Detach() => new("--detach") { Description = "Do not wait until all instances are healthy [default: wait 5m, or --timeout]" };
+    public static Option<bool> Detach() =>
+        new("--detach") { Description = "Do not wait until all instances are healthy [default: wait 5m, or --timeout]" };
 }

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -13,13 +13,28 @@ internal static class ComponentDelete
         var name = ComponentArguments.Name();
         var ifVersion = Flags.IfVersion();
         ifVersion.Description = "Only if the component has this version";
-        var purge = new Option<bool>("--purge") { Description = "Also delete its data immediately, even of a component that was deleted earlier; this cannot be undone" };
-        var detach = new Option<bool>("--detach") { Description = "Do not wait until all instances are gone [default: wait 5m, or --timeout]" };
+        var purge = new Option<bool>("--purge")
+        {
+            Description = "Also delete its data immediately, even of a component that was deleted earlier; this cannot be undone",
+        };
+        var detach = new Option<bool>("--detach")
+        {
+            Description = "Do not wait until all instances are gone [default: wait 5m, or --timeout]",
+        };
         var yes = Flags.Yes();
         return new Verb(
-            "delete", "Stop and remove all instances of a component, then the component; for a week, 'component rollback' restores it with its data",
-            "pryvd component delete core", "pryvd component delete core --purge") { name, ifVersion, purge, detach, yes }
-        .WithAction(globals, async call =>
+            "delete",
+            "Stop and remove all instances of a component, then the component; for a week, 'component rollback' restores it with its data",
+            "pryvd component delete core",
+            "pryvd component delete core --purge"
+        )
+        {
+            name,
+            ifVersion,
+            purge,
+            detach,
+            yes,
+        }.WithAction(globals, async call =>
         {
             var (component, isPurge) = (call.Value(name), call.Value(purge));
             if (!call.Value(yes))
@@ -28,30 +43,49 @@ internal static class ComponentDelete
                 if (!isPurge)
                 {
                     // Reading the component first avoids a prompt for one that does not exist.
-                    var current = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component }, options));
+                    var current = await call.Read(options =>
+                        call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component }, options)
+                    );
                     dataOutcome = current.AfterDelete.Length > 0 ? current.AfterDelete : "its data stays on its nodes.";
                 }
 
-                await Question.Confirm(call, yes: false, $"All instances of {Visible.Sanitize(component)} will be stopped and removed; {Visible.Sanitize(dataOutcome)}");
+                await Question.Confirm(
+                    call,
+                    yes: false,
+                    $"All instances of {Visible.Sanitize(component)} will be stopped and removed; {Visible.Sanitize(dataOutcome)}"
+                );
             }
 
-            var reply = await call.Write((id, options) =>
-            {
-                var request = new DeleteComponentRequest { RequestId = id, Name = component, Data = isPurge ? "purged" : "expires" };
-                if (call.Value(ifVersion) is { } version)
+            var reply = await call.Write(
+                (id, options) =>
                 {
-                    request.IfVersion = version;
-                }
+                    var request = new DeleteComponentRequest
+                    {
+                        RequestId = id,
+                        Name = component,
+                        Data = isPurge ? "purged" : "expires",
+                    };
+                    if (call.Value(ifVersion) is { } version)
+                    {
+                        request.IfVersion = version;
+                    }
 
-                return call.Daemon.Components.DeleteComponentAsync(request, options);
-            });
-            call.Output.Print(JsonViews.Write(reply), isPurge
-                ? $"{Visible.Sanitize(component)} is being deleted with all its data."
-                : $"{Visible.Sanitize(component)} is being deleted; it is gone when 'pryvd component list' no longer shows it.");
+                    return call.Daemon.Components.DeleteComponentAsync(request, options);
+                }
+            );
+            call.Output.Print(
+                JsonViews.Write(reply),
+                isPurge
+                    ? $"{Visible.Sanitize(component)} is being deleted with all its data."
+                    : $"{Visible.Sanitize(component)} is being deleted; it is gone when 'pryvd component list' no longer shows it."
+            );
             if (isPurge && reply.Notes.Count == 0)
             {
                 // Until 0.6: a node of 0.3 does not know what it was asked for.
-                throw CliException.Failed($"The data of {Visible.Sanitize(component)} stays on its nodes: this node runs version 0.3.", "Run the command on another node, or upgrade this one");
+                throw CliException.Failed(
+                    $"The data of {Visible.Sanitize(component)} stays on its nodes: this node runs version 0.3.",
+                    "Run the command on another node, or upgrade this one"
+                );
             }
 
             VarSet.PrintNotes(call, reply.Notes);

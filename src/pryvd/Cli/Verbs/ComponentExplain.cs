@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -12,8 +12,11 @@ internal static class ComponentExplain
     {
         var instance = ComponentArguments.Instance();
         var stale = Flags.Stale();
-        return new Verb("explain", "Say why an instance is where it is, and what it waits for", "pryvd component explain core/0") { instance, stale }
-        .WithAction(globals, async call =>
+        return new Verb("explain", "Say why an instance is where it is, and what it waits for", "pryvd component explain core/0")
+        {
+            instance,
+            stale,
+        }.WithAction(globals, async call =>
         {
             var request = new ExplainInstanceRequest { Instance = call.Value(instance), Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Components.ExplainInstanceAsync(request, options));
@@ -58,14 +61,20 @@ internal static class ComponentExplain
 
         if (instance.Standby is { } standby)
         {
-            call.Terminal.Out.WriteLine(Visible.Sanitize(
-                $"its standby on {standby.Node} {(standby.MomentMs == 0 ? "is not complete yet" : $"has the data of {call.Output.Time(standby.MomentMs)}")}{(standby.Problem == "" ? "" : $": {standby.Problem}")}"));
+            call.Terminal.Out.WriteLine(
+                Visible.Sanitize(
+                    $"its standby on {standby.Node} {(standby.MomentMs == 0 ? "is not complete yet" : $"has the data of {call.Output.Time(standby.MomentMs)}")}{(standby.Problem == "" ? "" : $": {standby.Problem}")}"
+                )
+            );
         }
 
         if (instance.Restarts is { } restarts)
         {
-            call.Terminal.Out.WriteLine(Visible.Sanitize(
-                $"it exited unexpectedly {(restarts.Count == 1 ? "once" : $"{restarts.Count} times")} within a day, last at {call.Output.Time(restarts.LastMs)}: {restarts.Last}"));
+            call.Terminal.Out.WriteLine(
+                Visible.Sanitize(
+                    $"it exited unexpectedly {(restarts.Count == 1 ? "once" : $"{restarts.Count} times")} within a day, last at {call.Output.Time(restarts.LastMs)}: {restarts.Last}"
+                )
+            );
         }
     }
 
@@ -74,24 +83,31 @@ internal static class ComponentExplain
         var table = new TextTable("NODE", "TAKEN", "POSSIBLE", "SCORE", "WHY");
         foreach (var node in reply.Nodes)
         {
-            table.Row(node.Node, node.Taken ? "yes" : "", node.Possible ? "yes" : "no", node.Possible ? $"{node.Score}" : "", string.Join("; ", node.Reasons));
+            table.Row(
+                node.Node,
+                node.Taken ? "yes" : "",
+                node.Possible ? "yes" : "no",
+                node.Possible ? $"{node.Score}" : "",
+                string.Join("; ", node.Reasons)
+            );
         }
 
         table.Print(call.Terminal);
     }
 
-    private static JsonObject ToJson(ExplainInstanceReply reply) => new()
-    {
-        ["instance"] = reply.Instance is null ? null : ComponentJson.Instance(reply.Instance),
-        ["nodes"] = JsonText.Array(reply.Nodes, node => new JsonObject
+    private static JsonObject ToJson(ExplainInstanceReply reply) =>
+        new()
         {
-            ["node"] = node.Node,
-            ["taken"] = node.Taken,
-            ["possible"] = node.Possible,
-            ["score"] = node.Possible ? node.Score : null,
-            ["reasons"] = JsonText.Array(node.Reasons, reason => JsonValue.Create(reason)),
-        }),
-        ["next"] = JsonText.Array(reply.Next, line => JsonValue.Create(line)),
-        ["info"] = JsonViews.Info(reply.Info),
-    };
+            ["instance"] = reply.Instance is null ? null : ComponentJson.Instance(reply.Instance),
+            ["nodes"] = JsonText.Array(reply.Nodes, node => new JsonObject
+            {
+                ["node"] = node.Node,
+                ["taken"] = node.Taken,
+                ["possible"] = node.Possible,
+                ["score"] = node.Possible ? node.Score : null,
+                ["reasons"] = JsonText.Array(node.Reasons, reason => JsonValue.Create(reason)),
+            }),
+            ["next"] = JsonText.Array(reply.Next, line => JsonValue.Create(line)),
+            ["info"] = JsonViews.Info(reply.Info),
+        };
 }

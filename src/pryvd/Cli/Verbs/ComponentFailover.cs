@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model;
 
 namespace Pryvd.Cli.Verbs;
@@ -12,35 +12,65 @@ internal static class ComponentFailover
     public static Verb Create(GlobalOptions globals)
     {
         var (instance, yes) = (ComponentArguments.Instance(), Flags.Yes());
-        var off = new Option<bool>("--machine-off") { Description = "Confirm that the instance's previous machine is switched off. Required with --yes if that machine may still run the instance" };
+        var off = new Option<bool>("--machine-off")
+        {
+            Description =
+                "Confirm that the instance's previous machine is switched off. Required with --yes if that machine may still run the instance",
+        };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
-            "failover", "Fail over an instance whose machine is lost to its standby. Writes since the standby's last update are lost",
-            "pryvd component failover core/0", "pryvd component failover core/0 --machine-off --yes") { instance, yes, off, cause, detach }
-        .WithAction(globals, async call =>
+            "failover",
+            "Fail over an instance whose machine is lost to its standby. Writes since the standby's last update are lost",
+            "pryvd component failover core/0",
+            "pryvd component failover core/0 --machine-off --yes"
+        )
+        {
+            instance,
+            yes,
+            off,
+            cause,
+            detach,
+        }.WithAction(globals, async call =>
         {
             var name = call.Value(instance);
             await Question.Confirm(call, call.Value(yes), await Loss(call, name));
-            var request = new MoveInstanceRequest { Instance = name, FromStandby = true, MachineOff = call.Value(off) || !call.Value(yes), Cause = call.Value(cause) ?? "" };
+            var request = new MoveInstanceRequest
+            {
+                Instance = name,
+                FromStandby = true,
+                MachineOff = call.Value(off) || !call.Value(yes),
+                Cause = call.Value(cause) ?? "",
+            };
             var reply = await call.Write(request, options => call.Daemon.Jobs.MoveInstanceAsync(request, options));
-            return await JobStart.FollowAsync(call, reply, call.Value(detach), $"fails {Visible.Sanitize(name)} over to its standby");
+            return await JobStart.FollowAsync(
+                call,
+                reply,
+                call.Value(detach),
+                $"fails {Visible.Sanitize(name)} over to its standby"
+            );
         });
     }
 
     /// <summary>Describes the data that the failover loses, as far as it is known now.</summary>
     private static async Task<string> Loss(Call call, string name)
     {
-        var reply = await call.Read(options => call.Daemon.Components.ExplainInstanceAsync(new ExplainInstanceRequest { Instance = name }, options));
+        var reply = await call.Read(options =>
+            call.Daemon.Components.ExplainInstanceAsync(new ExplainInstanceRequest { Instance = name }, options)
+        );
         var (home, standby) = (reply.Instance?.Node ?? "", reply.Instance?.Standby);
-        var age = standby is { MomentMs: > 0 } ? $"whose data is {Age.Format(Math.Max(0, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds() - standby.MomentMs))} old, from {call.Output.Time(standby.MomentMs)}" : "whose age is unknown";
+        var age = standby is { MomentMs: > 0 }
+            ? $"whose data is {Age.Format(Math.Max(0, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds() - standby.MomentMs))} old, from {call.Output.Time(standby.MomentMs)}"
+            : "whose age is unknown";
         if (standby is { Replaced: true })
         {
-            age += ". That copy is from before the data was replaced by a restore, rollback, adopt or forget-data, "
+            age +=
+                ". That copy is from before the data was replaced by a restore, rollback, adopt or forget-data, "
                 + "so the replaced data comes back";
         }
 
-        return standby is null ? $"{Visible.Sanitize(name)} has no standby to fail over to."
+        return standby is null
+            ? $"{Visible.Sanitize(name)} has no standby to fail over to."
             : $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, {age}. What it wrote since is lost.{(home != "" && reply.Instance is { Leased: false } ? $" The machine of node {home} must be off, or both may write: confirm only when it is off." : "")}";
     }
 }

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -12,28 +12,57 @@ internal static class ComponentForgetData
     public static Verb Create(GlobalOptions globals)
     {
         var (instance, yes) = (ComponentArguments.Instance(), Flags.Yes());
-        var to = new Option<string>("--to") { Description = "Name of the target node [default: its current node or, if that was removed, one that the cluster chooses]", HelpName = "NODE" };
-        return new Verb("forget-data", "Let an instance that lost its data begin with an empty folder", "pryvd component forget-data core/1") { instance, to, yes }
-        .WithAction(globals, async call =>
+        var to = new Option<string>("--to")
+        {
+            Description =
+                "Name of the target node [default: its current node or, if that was removed, one that the cluster chooses]",
+            HelpName = "NODE",
+        };
+        return new Verb(
+            "forget-data",
+            "Let an instance that lost its data begin with an empty folder",
+            "pryvd component forget-data core/1"
+        )
+        {
+            instance,
+            to,
+            yes,
+        }.WithAction(globals, async call =>
         {
             var name = call.Value(instance);
             var recovery = call.Terminal.CanPrompt && !call.Value(yes) ? await LostInstances.RecoveryOption(call, name) : null;
             await Question.Confirm(
-                call, call.Value(yes), $"{Visible.Sanitize(name)} will begin with an empty folder. All its previous data is abandoned and will not be used even if it reappears later.{(recovery is null ? "" : $" Some of it can still be recovered: {recovery}.")}");
-            var reply = await Decide(call, new DecideDataRequest { Instance = name, Forget = true, Node = call.Value(to) ?? "" });
-            var aside = reply.PutAside == "" ? "" : $" Files that were there without a marker have been moved to {reply.PutAside}.";
-            call.Output.Print(ToJson(name, reply), Visible.Sanitize($"{name} begins with an empty folder, {reply.Folder} on node {reply.Node}.{aside}"));
+                call,
+                call.Value(yes),
+                $"{Visible.Sanitize(name)} will begin with an empty folder. All its previous data is abandoned and will not be used even if it reappears later.{(recovery is null ? "" : $" Some of it can still be recovered: {recovery}.")}"
+            );
+            var reply = await Decide(
+                call,
+                new DecideDataRequest
+                {
+                    Instance = name,
+                    Forget = true,
+                    Node = call.Value(to) ?? "",
+                }
+            );
+            var aside =
+                reply.PutAside == "" ? "" : $" Files that were there without a marker have been moved to {reply.PutAside}.";
+            call.Output.Print(
+                ToJson(name, reply),
+                Visible.Sanitize($"{name} begins with an empty folder, {reply.Folder} on node {reply.Node}.{aside}")
+            );
         });
     }
 
     public static Task<DecideDataReply> Decide(Call call, DecideDataRequest request) =>
         call.Once(options => call.Daemon.Components.DecideDataAsync(request, options));
 
-    public static JsonObject ToJson(string instance, DecideDataReply reply) => new()
-    {
-        ["instance"] = instance,
-        ["node"] = reply.Node,
-        ["folder"] = reply.Folder,
-        ["put_aside"] = reply.PutAside == "" ? null : reply.PutAside,
-    };
+    public static JsonObject ToJson(string instance, DecideDataReply reply) =>
+        new()
+        {
+            ["instance"] = instance,
+            ["node"] = reply.Node,
+            ["folder"] = reply.Folder,
+            ["put_aside"] = reply.PutAside == "" ? null : reply.PutAside,
+        };
 }

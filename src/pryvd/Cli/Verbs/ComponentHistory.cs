@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -18,9 +18,14 @@ internal static class ComponentHistory
         var name = ComponentArguments.Name();
         var stale = Flags.Stale();
         return new Verb(
-            "history", "Show the versions of a component, the newest first: who made them, what changed, and what became of them",
-            "pryvd component history core") { name, stale }
-        .WithAction(globals, async call =>
+            "history",
+            "Show the versions of a component, the newest first: who made them, what changed, and what became of them",
+            "pryvd component history core"
+        )
+        {
+            name,
+            stale,
+        }.WithAction(globals, async call =>
         {
             var history = await Versions.Read(call, call.Value(name), call.Mode(stale));
             var table = new TextTable("VERSION", "CHANGED", "BY", "FATE", "DIFFERS", "WHY");
@@ -32,12 +37,28 @@ internal static class ComponentHistory
                     fate = item == history.Versions[0] && history.Deleted is null ? "present" : "";
                 }
 
-                table.Row($"{item.Version}", item.TimeMs == 0 ? "" : call.Output.Time(item.TimeMs), Lines.ActorName(item.Actor), fate, Differs(item), item.Reason == "" ? item.Cause : item.Reason);
+                table.Row(
+                    $"{item.Version}",
+                    item.TimeMs == 0 ? "" : call.Output.Time(item.TimeMs),
+                    Lines.ActorName(item.Actor),
+                    fate,
+                    Differs(item),
+                    item.Reason == "" ? item.Cause : item.Reason
+                );
             }
 
-            var json = new JsonObject { ["versions"] = JsonText.Array(history.Versions, ToJson), ["rollback_to"] = history.RollbackTo == 0 ? null : history.RollbackTo, ["info"] = JsonViews.Info(history.Info) };
+            var json = new JsonObject
+            {
+                ["versions"] = JsonText.Array(history.Versions, ToJson),
+                ["rollback_to"] = history.RollbackTo == 0 ? null : history.RollbackTo,
+                ["info"] = JsonViews.Info(history.Info),
+            };
             json["deleted"] = history.Deleted is null ? null : ComponentJson.Deleted(history.Deleted);
-            call.Output.Print(json, table, "no versions are stored yet: the history starts with the next change after all nodes run this version of pryvd.");
+            call.Output.Print(
+                json,
+                table,
+                "no versions are stored yet: the history starts with the next change after all nodes run this version of pryvd."
+            );
             if (history.Deleted is { } deleted && !call.Output.IsJson)
             {
                 Report.Note(call.Terminal, ComponentFormatter.Deleted(call.Output, deleted));
@@ -50,18 +71,20 @@ internal static class ComponentHistory
     private static string Differs(ComponentVersion item)
     {
         var fields = item.Words.Count > 0 ? item.Words : item.Fields;
-        return string.Join(", ", fields.Take(MaxFields).Select(field => field.Path)) + (fields.Count > MaxFields ? $" and {fields.Count - MaxFields} more" : "");
+        return string.Join(", ", fields.Take(MaxFields).Select(field => field.Path))
+            + (fields.Count > MaxFields ? $" and {fields.Count - MaxFields} more" : "");
     }
 
-    private static JsonObject ToJson(ComponentVersion item) => new()
-    {
-        ["version"] = item.Version,
-        ["time"] = item.TimeMs == 0 ? null : Times.Rfc3339(item.TimeMs),
-        ["by"] = JsonText.OrNull(item.Actor),
-        ["cause"] = JsonText.OrNull(item.Cause),
-        ["fate"] = item.Fate,
-        ["reason"] = JsonText.OrNull(item.Reason),
-        ["fields"] = ComponentJson.Fields(item.Fields),
-        ["spec"] = JsonText.Value(item.SpecJson),
-    };
+    private static JsonObject ToJson(ComponentVersion item) =>
+        new()
+        {
+            ["version"] = item.Version,
+            ["time"] = item.TimeMs == 0 ? null : Times.Rfc3339(item.TimeMs),
+            ["by"] = JsonText.OrNull(item.Actor),
+            ["cause"] = JsonText.OrNull(item.Cause),
+            ["fate"] = item.Fate,
+            ["reason"] = JsonText.OrNull(item.Reason),
+            ["fields"] = ComponentJson.Fields(item.Fields),
+            ["spec"] = JsonText.Value(item.SpecJson),
+        };
 }

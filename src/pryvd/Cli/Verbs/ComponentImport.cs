@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Cli.VarFiles;
 using Pryvd.Specs.Compose;
 using Pryvd.Specs.Crontabs;
@@ -15,21 +15,51 @@ internal static class ComponentImport
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var file = new Argument<string[]>("FILE") { Description = "A compose file with its override files, a systemd unit with or without its timer, the name of a local unit, or a crontab; - for standard input", Arity = ArgumentArity.OneOrMore };
-        var separate = new Option<bool>("--separate") { Description = "Create one component per service; they find each other through cluster variables" };
-        var secrets = new Option<bool>("--secrets") { Description = "Print the passwords and keys that are kept out of the component file, for 'pryvd var import -'" };
-        var folder = new Option<string>("--output-dir") { Description = "Write a file for each component into this folder; implies --separate", HelpName = "DIR" };
+        var file = new Argument<string[]>("FILE")
+        {
+            Description =
+                "A compose file with its override files, a systemd unit with or without its timer, the name of a local unit, or a crontab; - for standard input",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var separate = new Option<bool>("--separate")
+        {
+            Description = "Create one component per service; they find each other through cluster variables",
+        };
+        var secrets = new Option<bool>("--secrets")
+        {
+            Description = "Print the passwords and keys that are kept out of the component file, for 'pryvd var import -'",
+        };
+        var folder = new Option<string>("--output-dir")
+        {
+            Description = "Write a file for each component into this folder; implies --separate",
+            HelpName = "DIR",
+        };
         var yes = Flags.Yes();
         return new Verb(
-            "import", "Convert a compose project, a systemd unit or a crontab to components, and show what differs", "pryvd component import compose.yaml > wiki.yaml",
-            "pryvd component import compose.yaml production.yaml > wiki.yaml", "pryvd component import compose.yaml --output-dir components", "pryvd component import nginx.service > nginx.yaml", "crontab -l | pryvd component import -")
-            { file, separate, secrets, folder, yes }
-        .WithAction(globals, async call =>
+            "import",
+            "Convert a compose project, a systemd unit or a crontab to components, and show what differs",
+            "pryvd component import compose.yaml > wiki.yaml",
+            "pryvd component import compose.yaml production.yaml > wiki.yaml",
+            "pryvd component import compose.yaml --output-dir components",
+            "pryvd component import nginx.service > nginx.yaml",
+            "crontab -l | pryvd component import -"
+        )
+        {
+            file,
+            separate,
+            secrets,
+            folder,
+            yes,
+        }.WithAction(globals, async call =>
         {
             var (path, text, others) = await Text(call, call.Value(file)!);
             var environment = ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, ".", others);
             var isSeparate = call.Value(separate) || call.Value(folder) is not null;
-            if (!isSeparate && ComposeFile.IsComposeFile(text) && ComposeProject.Import(path, text, environment) is { Fault: null } project)
+            if (
+                !isSeparate
+                && ComposeFile.IsComposeFile(text)
+                && ComposeProject.Import(path, text, environment) is { Fault: null } project
+            )
             {
                 environment = (await ExistingProject.IfReachableAsync(call, project)).AddTo(environment);
             }
@@ -47,7 +77,12 @@ internal static class ComponentImport
             }
 
             var files = call.Value(folder) is { } target ? await Write(call, imported.Components, target, call.Value(yes)) : [];
-            call.Output.Print(ToJson(imported, files), files.Count > 0 ? [$"Apply them with: pryvd component apply {string.Join(' ', files)}"] : [.. Documents(imported.Components)]);
+            call.Output.Print(
+                ToJson(imported, files),
+                files.Count > 0
+                    ? [$"Apply them with: pryvd component apply {string.Join(' ', files)}"]
+                    : [.. Documents(imported.Components)]
+            );
             if (!call.Output.IsJson)
             {
                 imported.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Sanitize(note.ToString())));
@@ -63,7 +98,10 @@ internal static class ComponentImport
     {
         if (Crontab.IsCrontab(text))
         {
-            throw CliException.Failed("There are no separate secrets to import from a crontab.", "without --secrets this command creates components that contain all its variables");
+            throw CliException.Failed(
+                "There are no separate secrets to import from a crontab.",
+                "without --secrets this command creates components that contain all its variables"
+            );
         }
 
         if (isSeparate || UnitFiles.IsUnit(text))
@@ -73,12 +111,22 @@ internal static class ComponentImport
         }
 
         var project = ComposeProject.Import(path, text, environment);
-        return project.Fault is { } fault ? throw CliException.Failed(fault.ToString()) : Vars(project.Secrets.Select(secret => new ImportedSecret(project.Name, secret.Key, secret.Value)));
+        return project.Fault is { } fault
+            ? throw CliException.Failed(fault.ToString())
+            : Vars(project.Secrets.Select(secret => new ImportedSecret(project.Name, secret.Key, secret.Value)));
     }
 
     /// <summary>Each secret is scoped to its component, because other components may have a secret with the same name.</summary>
     private static string Vars(IEnumerable<ImportedSecret> secrets) =>
-        VarFile.Write(secrets.Select(secret => new Var { Scope = $"component/{secret.Component}", Key = secret.Key, Json = JsonValue.Create(secret.Value).ToJsonString(), Secret = true }));
+        VarFile.Write(
+            secrets.Select(secret => new Var
+            {
+                Scope = $"component/{secret.Component}",
+                Key = secret.Key,
+                Json = JsonValue.Create(secret.Value).ToJsonString(),
+                Secret = true,
+            })
+        );
 
     private static IEnumerable<string> Documents(IReadOnlyList<ImportedComponent> components) =>
         components.Select((component, i) => (i > 0 ? "---\n" : "") + component.Yaml.TrimEnd('\n'));
@@ -106,20 +154,25 @@ internal static class ComponentImport
             return (paths[0], string.Concat(paths.Zip(found, (path, unit) => $"# {Path.GetFullPath(path)}\n{unit.Text}\n")), []);
         }
 
-        throw CliException.Usage("Only compose files, or only units of systemd, can be given together.", "import the others on their own");
+        throw CliException.Usage(
+            "Only compose files, or only units of systemd, can be given together.",
+            "import the others on their own"
+        );
     }
 
     /// <summary>
     /// Reads a file, or finds a local systemd unit by name. An instance of a template unit gets the template's text and keeps its
     /// own name.
     /// </summary>
-    private static async Task<(string Path, string Text)> ReadFileOrUnit(Call call, string path) => path != "-" && !Path.Exists(path) && UnitFiles.Find(path, File.Exists) is { } found
-        ? (Path.Combine(Path.GetDirectoryName(found)!, Path.GetFileName(path)), $"# {found}\n{await Text(call, found)}")
-        : (path, await Text(call, path));
+    private static async Task<(string Path, string Text)> ReadFileOrUnit(Call call, string path) =>
+        path != "-" && !Path.Exists(path) && UnitFiles.Find(path, File.Exists) is { } found
+            ? (Path.Combine(Path.GetDirectoryName(found)!, Path.GetFileName(path)), $"# {found}\n{await Text(call, found)}")
+            : (path, await Text(call, path));
 
-    private static Task<string> Text(Call call, string path) => path == "-"
-        ? BoundedText.FromStream(call.Terminal.In, "standard input", ComposeFolder.MaxBytes, call.Stop)
-        : BoundedText.FromFile(path, ComposeFolder.MaxBytes, call.Stop);
+    private static Task<string> Text(Call call, string path) =>
+        path == "-"
+            ? BoundedText.FromStream(call.Terminal.In, "standard input", ComposeFolder.MaxBytes, call.Stop)
+            : BoundedText.FromFile(path, ComposeFolder.MaxBytes, call.Stop);
 
     private static ImportedComponents Imported(string name, string text, ComposeEnvironment environment, bool isSeparate)
     {
@@ -139,10 +192,22 @@ internal static class ComponentImport
         }
 
         var project = ComposeProject.Import(name, text, environment);
-        return new ImportedComponents(project.Fault is null ? [new ImportedComponent(project.Name, project.Yaml)] : [], project.Notes, project.Fault) { KeepData = project.Folders.Any(folder => !folder.IsFile) };
+        return new ImportedComponents(
+            project.Fault is null ? [new ImportedComponent(project.Name, project.Yaml)] : [],
+            project.Notes,
+            project.Fault
+        )
+        {
+            KeepData = project.Folders.Any(folder => !folder.IsFile),
+        };
     }
 
-    private static async Task<IReadOnlyList<string>> Write(Call call, IReadOnlyList<ImportedComponent> components, string folder, bool yes)
+    private static async Task<IReadOnlyList<string>> Write(
+        Call call,
+        IReadOnlyList<ImportedComponent> components,
+        string folder,
+        bool yes
+    )
     {
         var files = components.Select(component => Path.Combine(folder, $"{component.Name}.yaml")).ToList();
         if (files.Where(File.Exists).ToList() is { Count: > 0 } known)
@@ -166,12 +231,24 @@ internal static class ComponentImport
         return files;
     }
 
-    private static JsonObject ToJson(ImportedComponents imported, IReadOnlyList<string> files) => new()
-    {
-        ["components"] = JsonText.Array(imported.Components.Select((component, i) => (component, File: files.ElementAtOrDefault(i))), item => new JsonObject
+    private static JsonObject ToJson(ImportedComponents imported, IReadOnlyList<string> files) =>
+        new()
         {
-            ["name"] = item.component.Name, ["yaml"] = item.component.Yaml, ["file"] = item.File,
-        }),
-        ["notes"] = JsonText.Array(imported.Notes, note => new JsonObject { ["file"] = note.File, ["line"] = note.Line, ["key"] = note.Key, ["message"] = note.Advice }),
-    };
+            ["components"] = JsonText.Array(
+                imported.Components.Select((component, i) => (component, File: files.ElementAtOrDefault(i))),
+                item => new JsonObject
+                {
+                    ["name"] = item.component.Name,
+                    ["yaml"] = item.component.Yaml,
+                    ["file"] = item.File,
+                }
+            ),
+            ["notes"] = JsonText.Array(imported.Notes, note => new JsonObject
+            {
+                ["file"] = note.File,
+                ["line"] = note.Line,
+                ["key"] = note.Key,
+                ["message"] = note.Advice,
+            }),
+        };
 }

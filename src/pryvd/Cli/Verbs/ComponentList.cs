@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -13,25 +13,55 @@ internal static class ComponentList
     public static Verb Create(GlobalOptions globals)
     {
         var stale = Flags.Stale();
-        return new Verb("list", "List the components with their state, since when they have it, and their restarts within a day", "pryvd component list", "pryvd component list --stale -o json") { stale }
-        .WithAction(globals, async call =>
+        return new Verb(
+            "list",
+            "List the components with their state, since when they have it, and their restarts within a day",
+            "pryvd component list",
+            "pryvd component list --stale -o json"
+        )
+        {
+            stale,
+        }.WithAction(globals, async call =>
         {
             var reply = await Pages.All(call, new ListComponentsRequest { Mode = call.Mode(stale) });
             var table = new TextTable("NAME", "STATE", "HEALTHY", "VERSION", "NODES", "SINCE", "RESTARTS");
             foreach (var component in reply.Components)
             {
                 var since = component.Instances.Select(ComponentFormatter.SinceMs).DefaultIfEmpty().Max();
-                table.Row(component.Name, ComponentFormatter.StateWithUpdate(component), ComponentFormatter.Healthy(component), $"{component.Version}", ComponentFormatter.Nodes(component),
-                    since == 0 ? "" : call.Output.Time(since), ComponentFormatter.Restarts(component.Instances, call.Terminal.Clock.GetUtcNow()));
+                table.Row(
+                    component.Name,
+                    ComponentFormatter.StateWithUpdate(component),
+                    ComponentFormatter.Healthy(component),
+                    $"{component.Version}",
+                    ComponentFormatter.Nodes(component),
+                    since == 0 ? "" : call.Output.Time(since),
+                    ComponentFormatter.Restarts(component.Instances, call.Terminal.Clock.GetUtcNow())
+                );
             }
 
-            var json = new JsonObject { ["components"] = JsonText.Array(reply.Components, ComponentJson.Component), ["info"] = JsonViews.Info(reply.Info), ["deleted"] = JsonText.Array(reply.Deleted, ComponentJson.Deleted) };
+            var json = new JsonObject
+            {
+                ["components"] = JsonText.Array(reply.Components, ComponentJson.Component),
+                ["info"] = JsonViews.Info(reply.Info),
+                ["deleted"] = JsonText.Array(reply.Deleted, ComponentJson.Deleted),
+            };
             call.Output.Print(json, table, "there are no components; 'pryvd component apply FILE' creates one.");
             if (!call.Output.IsJson)
             {
-                reply.Deleted.Take(MaxDeletedShown).ToList().ForEach(deleted => Report.Note(call.Terminal, ComponentFormatter.Deleted(call.Output, deleted)));
-                reply.Components.Select(ComponentFormatter.UpdateNote).OfType<string>().ToList().ForEach(note => Report.Note(call.Terminal, note));
-                foreach (var lost in reply.Components.SelectMany(component => component.Instances).Where(instance => instance.State == "data_lost"))
+                reply
+                    .Deleted.Take(MaxDeletedShown)
+                    .ToList()
+                    .ForEach(deleted => Report.Note(call.Terminal, ComponentFormatter.Deleted(call.Output, deleted)));
+                reply
+                    .Components.Select(ComponentFormatter.UpdateNote)
+                    .OfType<string>()
+                    .ToList()
+                    .ForEach(note => Report.Note(call.Terminal, note));
+                foreach (
+                    var lost in reply
+                        .Components.SelectMany(component => component.Instances)
+                        .Where(instance => instance.State == "data_lost")
+                )
                 {
                     Report.Note(call.Terminal, $"{lost.Id} on node {lost.Node} is without its data: {lost.Detail}");
                 }

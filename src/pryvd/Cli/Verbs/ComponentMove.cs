@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -11,19 +11,51 @@ internal static class ComponentMove
     public static Verb Create(GlobalOptions globals)
     {
         var instance = ComponentArguments.Instance();
-        var to = new Option<string>("--to") { Description = "Name of the target node [default: the node with its standby, otherwise one that the cluster chooses]", HelpName = "NODE" };
+        var to = new Option<string>("--to")
+        {
+            Description = "Name of the target node [default: the node with its standby, otherwise one that the cluster chooses]",
+            HelpName = "NODE",
+        };
         var limit = Flags.Rate("--limit", "Copy no faster than this, for example 50MiB/s [default: as fast as possible]");
-        var keep = Flags.Duration("--keep", "How long the previous node keeps the data, under another name [default: 1d]", isOptional: true);
-        var verify = new Option<bool>("--verify") { Description = "Compare the contents of all files on both nodes, including those that a standby there has verified before" };
+        var keep = Flags.Duration(
+            "--keep",
+            "How long the previous node keeps the data, under another name [default: 1d]",
+            isOptional: true
+        );
+        var verify = new Option<bool>("--verify")
+        {
+            Description =
+                "Compare the contents of all files on both nodes, including those that a standby there has verified before",
+        };
         var mayLeave = NodeOperation.MayLeave();
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
-            "move", "Move an instance to another node together with its data. It runs while most is copied, and a failure leaves it where it was",
-            "pryvd component move core/1 --to n3", "pryvd component move core/1 --limit 50MiB/s --detach") { instance, to, limit, keep, verify, mayLeave, cause, detach }
-        .WithAction(globals, async call =>
+            "move",
+            "Move an instance to another node together with its data. It runs while most is copied, and a failure leaves it where it was",
+            "pryvd component move core/1 --to n3",
+            "pryvd component move core/1 --limit 50MiB/s --detach"
+        )
         {
-            var request = new MoveInstanceRequest { Instance = call.Value(instance), To = call.Value(to) ?? "", Limit = call.Value(limit) ?? 0, Verify = call.Value(verify), MayLeave = call.Value(mayLeave), Cause = call.Value(cause) ?? "" };
+            instance,
+            to,
+            limit,
+            keep,
+            verify,
+            mayLeave,
+            cause,
+            detach,
+        }.WithAction(globals, async call =>
+        {
+            var request = new MoveInstanceRequest
+            {
+                Instance = call.Value(instance),
+                To = call.Value(to) ?? "",
+                Limit = call.Value(limit) ?? 0,
+                Verify = call.Value(verify),
+                MayLeave = call.Value(mayLeave),
+                Cause = call.Value(cause) ?? "",
+            };
             if (call.Value(keep) is { } retention)
             {
                 request.KeepMs = (long)retention.TotalMilliseconds;

@@ -1,7 +1,7 @@
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -15,14 +15,29 @@ internal static class ComponentPlan
     {
         var files = ComponentArguments.Files();
         return new Verb(
-            "plan", "Show what applying files would change (exit 0: nothing, 1: something, 255: an error)", "pryvd component plan core.yaml") { files }
-        .WithAction(globals, async call =>
+            "plan",
+            "Show what applying files would change (exit 0: nothing, 1: something, 255: an error)",
+            "pryvd component plan core.yaml"
+        )
+        {
+            files,
+        }.WithAction(globals, async call =>
         {
             try
             {
                 var loaded = await ComponentFiles.Read(call, call.Value(files));
-                var plan = loaded.Secrets.RemoveResolvedWaits(await call.Read(options => call.Daemon.Components.PlanComponentsAsync(new PlanComponentsRequest { Files = { loaded.Files } }, options)));
-                call.Output.Print(ComponentJson.Plan(plan), [.. ComponentFormatter.Lines(plan).Concat(loaded.Secrets.Lines).Select(Visible.InFile)]);
+                var plan = loaded.Secrets.RemoveResolvedWaits(
+                    await call.Read(options =>
+                        call.Daemon.Components.PlanComponentsAsync(
+                            new PlanComponentsRequest { Files = { loaded.Files } },
+                            options
+                        )
+                    )
+                );
+                call.Output.Print(
+                    ComponentJson.Plan(plan),
+                    [.. ComponentFormatter.Lines(plan).Concat(loaded.Secrets.Lines).Select(Visible.InFile)]
+                );
                 return ComponentFormatter.Changes(plan) || loaded.Secrets.Values.Count > 0 ? Changes : ExitCode.Done;
             }
             catch (Exception e)

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -11,9 +11,15 @@ internal static class ComponentRender
     {
         var (instance, reveal) = (ComponentArguments.Instance(), Flags.Reveal());
         return new Verb(
-            "render", "Show the environment and the files that an instance would start with now (exit 1: something cannot be rendered)",
-            "pryvd component render core/0", "pryvd component render core/0 --reveal -o json") { instance, reveal }
-        .WithAction(globals, async call =>
+            "render",
+            "Show the environment and the files that an instance would start with now (exit 1: something cannot be rendered)",
+            "pryvd component render core/0",
+            "pryvd component render core/0 --reveal -o json"
+        )
+        {
+            instance,
+            reveal,
+        }.WithAction(globals, async call =>
         {
             var request = new RenderInstanceRequest { Instance = call.Value(instance), Reveal = call.Value(reveal) };
             var reply = await call.Read(options => call.Daemon.Components.RenderInstanceAsync(request, options));
@@ -23,28 +29,36 @@ internal static class ComponentRender
     }
 
     private static string[] Lines(string instance, RenderInstanceReply reply) =>
-    [
-        Visible.Sanitize($"{instance} on node {reply.Node}{(reply.Problem == "" ? "" : $" cannot start: {reply.Problem}")}"),
-        .. reply.Environment.OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => Visible.Sanitize($"  {item.Key}={item.Value}")),
-        .. reply.Files.SelectMany(Lines),
-    ];
+        [
+            Visible.Sanitize($"{instance} on node {reply.Node}{(reply.Problem == "" ? "" : $" cannot start: {reply.Problem}")}"),
+            .. reply
+                .Environment.OrderBy(item => item.Key, StringComparer.Ordinal)
+                .Select(item => Visible.Sanitize($"  {item.Key}={item.Value}")),
+            .. reply.Files.SelectMany(Lines),
+        ];
 
-    private static IEnumerable<string> Lines(RenderedFile file) => file.Problem != ""
-        ? [Visible.Sanitize($"{file.Path} cannot be rendered: {file.Problem}")]
-        : file.Content.TrimEnd('\n').Split('\n').Select(line => Visible.Sanitize("  " + line)).Prepend(Visible.Sanitize($"{file.Path} ({file.Mode})"));
+    private static IEnumerable<string> Lines(RenderedFile file) =>
+        file.Problem != ""
+            ? [Visible.Sanitize($"{file.Path} cannot be rendered: {file.Problem}")]
+            : file
+                .Content.TrimEnd('\n')
+                .Split('\n')
+                .Select(line => Visible.Sanitize("  " + line))
+                .Prepend(Visible.Sanitize($"{file.Path} ({file.Mode})"));
 
-    private static JsonObject ToJson(string instance, RenderInstanceReply reply) => new()
-    {
-        ["instance"] = instance,
-        ["node"] = reply.Node,
-        ["problem"] = JsonText.OrNull(reply.Problem),
-        ["environment"] = JsonText.Map(reply.Environment),
-        ["files"] = JsonText.Array(reply.Files, file => new JsonObject
+    private static JsonObject ToJson(string instance, RenderInstanceReply reply) =>
+        new()
         {
-            ["path"] = file.Path,
-            ["mode"] = file.Mode,
-            ["content"] = file.Problem == "" ? file.Content : null,
-            ["problem"] = JsonText.OrNull(file.Problem),
-        }),
-    };
+            ["instance"] = instance,
+            ["node"] = reply.Node,
+            ["problem"] = JsonText.OrNull(reply.Problem),
+            ["environment"] = JsonText.Map(reply.Environment),
+            ["files"] = JsonText.Array(reply.Files, file => new JsonObject
+            {
+                ["path"] = file.Path,
+                ["mode"] = file.Mode,
+                ["content"] = file.Problem == "" ? file.Content : null,
+                ["problem"] = JsonText.OrNull(file.Problem),
+            }),
+        };
 }

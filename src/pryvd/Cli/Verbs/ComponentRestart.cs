@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Verbs;
@@ -14,13 +14,29 @@ internal static class ComponentRestart
     public static Verb Create(GlobalOptions globals)
     {
         var target = ComponentArguments.Target();
-        var atOnce = new Option<bool>("--all-at-once") { Description = "Restart all instances at the same time; nothing serves meanwhile" };
-        var detach = new Option<bool>("--detach") { Description = "Do not wait until a single instance, part or --all-at-once restart is healthy" };
+        var atOnce = new Option<bool>("--all-at-once")
+        {
+            Description = "Restart all instances at the same time; nothing serves meanwhile",
+        };
+        var detach = new Option<bool>("--detach")
+        {
+            Description = "Do not wait until a single instance, part or --all-at-once restart is healthy",
+        };
         var yes = Flags.Yes();
         return new Verb(
-            Change, "Restart a component, one instance after the other, each when the one before is healthy [at most 5m for each, or --timeout]; or one instance or part of it",
-            "pryvd component restart core", "pryvd component restart core/0", "pryvd component restart wiki/worker", "pryvd component restart core --all-at-once") { target, atOnce, detach, yes }
-        .WithAction(globals, call =>
+            Change,
+            "Restart a component, one instance after the other, each when the one before is healthy [at most 5m for each, or --timeout]; or one instance or part of it",
+            "pryvd component restart core",
+            "pryvd component restart core/0",
+            "pryvd component restart wiki/worker",
+            "pryvd component restart core --all-at-once"
+        )
+        {
+            target,
+            atOnce,
+            detach,
+            yes,
+        }.WithAction(globals, call =>
         {
             var name = call.Value(target);
             if (!name.Contains('/', StringComparison.Ordinal))
@@ -28,7 +44,9 @@ internal static class ComponentRestart
                 return RestartComponent(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
             }
 
-            return InstanceId.TryParse(name, out _) ? RestartInstance(call, name, call.Value(detach)) : new PartRestart(call, name).Run(call.Value(detach));
+            return InstanceId.TryParse(name, out _)
+                ? RestartInstance(call, name, call.Value(detach))
+                : new PartRestart(call, name).Run(call.Value(detach));
         });
     }
 
@@ -50,10 +68,19 @@ internal static class ComponentRestart
     private static async Task RestartInstance(Call call, string name, bool isDetached)
     {
         var component = await ComponentChange.Get(call, name.Split('/')[0]);
-        var isUnreachable = component?.Instances.FirstOrDefault(instance => instance.Id == name) is { State: ComponentFormatter.Unknown };
-        await (isUnreachable
-            ? ComponentChange.Run(call, name, Change, "is unreachable", $"it restarts when its node is back, and 'pryvd component explain {name}' says what is wrong")
-            : ComponentChange.Run(call, name, Change, Outcome));
+        var isUnreachable =
+            component?.Instances.FirstOrDefault(instance => instance.Id == name) is { State: ComponentFormatter.Unknown };
+        await (
+            isUnreachable
+                ? ComponentChange.Run(
+                    call,
+                    name,
+                    Change,
+                    "is unreachable",
+                    $"it restarts when its node is back, and 'pryvd component explain {name}' says what is wrong"
+                )
+                : ComponentChange.Run(call, name, Change, Outcome)
+        );
         await (isUnreachable || isDetached ? Task.CompletedTask : WaitHealthy(call, name.Split('/')[0], name));
     }
 
@@ -63,7 +90,13 @@ internal static class ComponentRestart
         var running = component.Instances.Count(ComponentFormatter.Runs);
         if (component.Instances.Any(instance => instance.State == ComponentFormatter.Scheduled))
         {
-            await ComponentChange.Run(call, name, Change, "runs now", $"'pryvd component trigger {name}' also waits until it has finished");
+            await ComponentChange.Run(
+                call,
+                name,
+                Change,
+                "runs now",
+                $"'pryvd component trigger {name}' also waits until it has finished"
+            );
             return;
         }
 
@@ -79,7 +112,11 @@ internal static class ComponentRestart
 
         await ComponentChange.Announce(call, yes, Announcement(name, running, isRolling));
         await (isRolling ? RestartRolling(call, name) : ComponentChange.Run(call, name, Change, Outcome));
-        await (isRolling || isDetached ? Task.CompletedTask : WaitHealthy(call, name, running == 1 ? component.Instances.First(ComponentFormatter.Runs).Id : null));
+        await (
+            isRolling || isDetached
+                ? Task.CompletedTask
+                : WaitHealthy(call, name, running == 1 ? component.Instances.First(ComponentFormatter.Runs).Id : null)
+        );
     }
 
     private static async Task RestartRolling(Call call, string name)
@@ -97,7 +134,10 @@ internal static class ComponentRestart
             Report.Note(call.Terminal, $"{instance.Id} is left out: {reason}.");
         }
 
-        call.Output.Print(JsonViews.Write(reply), $"{found.Instances.Count(ComponentFormatter.Runs)} of {found.Instances.Count} instances of {name} restarted and healthy.");
+        call.Output.Print(
+            JsonViews.Write(reply),
+            $"{found.Instances.Count(ComponentFormatter.Runs)} of {found.Instances.Count} instances of {name} restarted and healthy."
+        );
     }
 
     private static string Announcement(string component, int running, bool isRolling)

@@ -8,7 +8,9 @@ internal static class ComponentResume
     public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
-        return new Verb("resume", "Resume the paused update of a component", "pryvd component resume core") { name }
-        .WithAction(globals, call => ComponentChange.Run(call, call.Value(name), "resume", "resumes its update"));
+        return new Verb("resume", "Resume the paused update of a component", "pryvd component resume core") { name }.WithAction(
+            globals,
+            call => ComponentChange.Run(call, call.Value(name), "resume", "resumes its update")
+        );
     }
 }

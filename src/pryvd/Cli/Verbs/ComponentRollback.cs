@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model;
 using Pryvd.Operations;
 
@@ -16,33 +16,81 @@ internal static class ComponentRollback
         var to = Versions.Option("--to", "The version to restore [default: the last different version that ran]");
         var detach = ComponentArguments.Detach();
         var yes = Flags.Yes();
-        var data = new Option<bool>("--data") { Description = "Also restore the data from just before the update, which 'update: { rollback: data }' keeps. Newer data is kept aside for a day" };
+        var data = new Option<bool>("--data")
+        {
+            Description =
+                "Also restore the data from just before the update, which 'update: { rollback: data }' keeps. Newer data is kept aside for a day",
+        };
         return new Verb(
-            "rollback", "Restore a previous version of a component as a new version; after a 'delete', the last version with its data", "pryvd component rollback core", "pryvd component rollback core --to 3 --yes", "pryvd component rollback core --data") { name, to, data, detach, yes }
-        .WithAction(globals, async call =>
+            "rollback",
+            "Restore a previous version of a component as a new version; after a 'delete', the last version with its data",
+            "pryvd component rollback core",
+            "pryvd component rollback core --to 3 --yes",
+            "pryvd component rollback core --data"
+        )
+        {
+            name,
+            to,
+            data,
+            detach,
+            yes,
+        }.WithAction(globals, async call =>
         {
             var component = call.Value(name);
             var history = await Versions.Read(call, component, new ReadMode());
-            var version = call.Value(to) ?? (history.RollbackTo > 0 ? history.RollbackTo : throw CliException.Failed(
-                $"There is no earlier version of {Visible.Sanitize(component)} to go back to.", $"'pryvd component history {Visible.Sanitize(component)}' shows what is kept"));
+            var version = call.Value(to)
+                ?? (
+                    history.RollbackTo > 0
+                        ? history.RollbackTo
+                        : throw CliException.Failed(
+                            $"There is no earlier version of {Visible.Sanitize(component)} to go back to.",
+                            $"'pryvd component history {Visible.Sanitize(component)}' shows what is kept"
+                        )
+                );
             var former = new FormerVersion { Component = component, Version = version };
             former.WithData = call.Value(data) && await ClusterReturnsDataAsync(call, component, version);
 
             // Until 0.6: while a node is older than 0.5, this command starts the restores itself.
-            var restorable = call.Value(data) && !former.WithData ? await ConfirmDataRollbackAsync(call, component, version, call.Value(yes)) : [];
+            var restorable =
+                call.Value(data) && !former.WithData
+                    ? await ConfirmDataRollbackAsync(call, component, version, call.Value(yes))
+                    : [];
 
             // Do not wait for health before the data is restored, because the previous version may fail with the newer data.
-            await new ApplyFlow(call, ComponentFiles.None, former).Run(call.Value(yes), call.Value(detach) || restorable.Count > 0, ifVersion: null);
+            await new ApplyFlow(call, ComponentFiles.None, former).Run(
+                call.Value(yes),
+                call.Value(detach) || restorable.Count > 0,
+                ifVersion: null
+            );
             var code = ExitCode.Done;
             foreach (var instance in restorable)
             {
-                var reply = await BackupRestore.SendAsync(call, new RestoreBackupRequest { Instance = instance, Copy = RestoreJob.PreUpdate, Cause = "component rollback --data" });
-                code = Math.Max(code, await JobStart.FollowAsync(call, reply, call.Value(detach), $"restores the previous data of {Visible.Sanitize(instance)}"));
+                var reply = await BackupRestore.SendAsync(
+                    call,
+                    new RestoreBackupRequest
+                    {
+                        Instance = instance,
+                        Copy = RestoreJob.PreUpdate,
+                        Cause = "component rollback --data",
+                    }
+                );
+                code = Math.Max(
+                    code,
+                    await JobStart.FollowAsync(
+                        call,
+                        reply,
+                        call.Value(detach),
+                        $"restores the previous data of {Visible.Sanitize(instance)}"
+                    )
+                );
             }
 
             if (history.Deleted is null && !call.Output.IsJson)
             {
-                Report.Note(call.Terminal, $"the component file is unchanged, so applying it again undoes this rollback; 'pryvd component export {Visible.Sanitize(component)}' prints the file of the running version.");
+                Report.Note(
+                    call.Terminal,
+                    $"the component file is unchanged, so applying it again undoes this rollback; 'pryvd component export {Visible.Sanitize(component)}' prints the file of the running version."
+                );
             }
 
             return code;
@@ -51,7 +99,15 @@ internal static class ComponentRollback
 
     private static async Task<bool> ClusterReturnsDataAsync(Call call, string component, long version)
     {
-        var request = new PlanComponentsRequest { Former = new FormerVersion { Component = component, Version = version, WithData = true } };
+        var request = new PlanComponentsRequest
+        {
+            Former = new FormerVersion
+            {
+                Component = component,
+                Version = version,
+                WithData = true,
+            },
+        };
         var plan = await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
         return plan.ReturnsData;
     }
@@ -59,15 +115,24 @@ internal static class ComponentRollback
     /// <summary>Returns the instances that have a copy of their data from before the update, after the user confirms.</summary>
     private static async Task<IReadOnlyList<string>> ConfirmDataRollbackAsync(Call call, string component, long version, bool yes)
     {
-        var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Mode = new ReadMode() }, options));
-        var restorable = reply.Component.Instances.Where(instance => instance.Standby is { } standby && standby.KeptVersion > version).ToList();
+        var reply = await call.Read(options =>
+            call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Mode = new ReadMode() }, options)
+        );
+        var restorable = reply
+            .Component.Instances.Where(instance => instance.Standby is { } standby && standby.KeptVersion > version)
+            .ToList();
         if (restorable.Count == 0)
         {
-            throw CliException.Failed($"No data of {Visible.Sanitize(component)} is kept from after version {version} and before the next one.", "with 'update: { rollback: data }' in its file, each update keeps a copy of the data; 'pryvd backup restore' restores a backup");
+            throw CliException.Failed(
+                $"No data of {Visible.Sanitize(component)} is kept from after version {version} and before the next one.",
+                "with 'update: { rollback: data }' in its file, each update keeps a copy of the data; 'pryvd backup restore' restores a backup"
+            );
         }
 
         var now = call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-        var ages = restorable.Select(instance => $"{instance.Id} gets its data of {call.Output.Time(instance.Standby.KeptMomentMs)} back, {Age.Format(Math.Max(0, now - instance.Standby.KeptMomentMs))} old.");
+        var ages = restorable.Select(instance =>
+            $"{instance.Id} gets its data of {call.Output.Time(instance.Standby.KeptMomentMs)} back, {Age.Format(Math.Max(0, now - instance.Standby.KeptMomentMs))} old."
+        );
         await Question.Confirm(call, yes, $"{string.Join("\n", ages)}\nWhat was written since is put aside for a day.");
         return [.. restorable.Select(instance => instance.Id)];
     }

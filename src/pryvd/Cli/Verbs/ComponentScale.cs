@@ -13,7 +13,10 @@ internal static class ComponentScale
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var target = new Argument<string>("COMPONENT=COUNT") { Description = "The component and its number of instances; or a part and its number of processes (wiki/worker=3)" };
+        var target = new Argument<string>("COMPONENT=COUNT")
+        {
+            Description = "The component and its number of instances; or a part and its number of processes (wiki/worker=3)",
+        };
         target.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var text }] && !TryRead(text, out _, out _))
@@ -24,8 +27,16 @@ internal static class ComponentScale
         var detach = ComponentArguments.Detach();
         var yes = Flags.Yes();
         return new Verb(
-            "scale", "Set how many instances a component has; the next apply sets what its file says", "pryvd component scale core=3", "pryvd component scale wiki/worker=3") { target, detach, yes }
-        .WithAction(globals, async call =>
+            "scale",
+            "Set how many instances a component has; the next apply sets what its file says",
+            "pryvd component scale core=3",
+            "pryvd component scale wiki/worker=3"
+        )
+        {
+            target,
+            detach,
+            yes,
+        }.WithAction(globals, async call =>
         {
             _ = TryRead(call.Value(target), out var scaled, out var count);
 
@@ -37,13 +48,30 @@ internal static class ComponentScale
                 await ComponentChange.Announce(call, call.Value(yes), what);
             }
 
-            var reply = await call.Write((id, options) => call.Daemon.Components.ScaleComponentAsync(
-                new ScaleComponentRequest { RequestId = id, Name = scaled, Count = count }, options));
-            var found = call.Value(detach) ? [] : await new HealthyWait(call) { MinHealthyTime = isPart ? ApplyFlow.ReportDelay : TimeSpan.Zero }.Run(new Dictionary<string, long> { [name] = reply.Versions[0] });
+            var reply = await call.Write(
+                (id, options) =>
+                    call.Daemon.Components.ScaleComponentAsync(
+                        new ScaleComponentRequest
+                        {
+                            RequestId = id,
+                            Name = scaled,
+                            Count = count,
+                        },
+                        options
+                    )
+            );
+            var found = call.Value(detach)
+                ? []
+                : await new HealthyWait(call) { MinHealthyTime = isPart ? ApplyFlow.ReportDelay : TimeSpan.Zero }.Run(
+                    new Dictionary<string, long> { [name] = reply.Versions[0] }
+                );
             var isRunning = found.Any(component => !component.Stopped);
             var health = isRunning ? "all are healthy" : "none runs, since it is stopped";
             var how = call.Value(detach) ? $"'pryvd component show {name}' shows the progress" : health;
-            call.Output.Print(ApplyFlow.ToJson(reply, isRunning), $"{scaled} has {count} {(isPart ? "program" : "instance")}{(count == 1 ? "" : "s")} now; {how}.");
+            call.Output.Print(
+                ApplyFlow.ToJson(reply, isRunning),
+                $"{scaled} has {count} {(isPart ? "program" : "instance")}{(count == 1 ? "" : "s")} now; {how}."
+            );
         });
     }
 
@@ -71,7 +99,10 @@ internal static class ComponentScale
             return null;
         }
 
-        var (isOne, parts) = (count == spec.Count + 1, spec.Parts.Where(part => part.Folders.Count > 0).Select(part => part.Name).ToList());
+        var (isOne, parts) = (
+            count == spec.Count + 1,
+            spec.Parts.Where(part => part.Folders.Count > 0).Select(part => part.Name).ToList()
+        );
         return $"{spec.Name}/{spec.Count}{(isOne ? " gets" : $" to {spec.Name}/{count - 1} get")} none of the data of {spec.Name}/0: {(isOne ? "it begins" : "each begins")} with an empty folder"
             + $"{(parts.Count == 0 ? "" : $", and {string.Join(", ", parts)} of its own")}, or continues with its own earlier data if it existed before. "
             + "For copies of the same data, set 'replicas' in the component file; for a stateless component, set 'home: anywhere'.";
@@ -81,6 +112,7 @@ internal static class ComponentScale
     {
         var equals = text.LastIndexOf('=');
         name = text[..Math.Max(0, equals)];
-        return int.TryParse(text.AsSpan(equals + 1), NumberStyles.None, CultureInfo.InvariantCulture, out count) && name.Length > 0;
+        return int.TryParse(text.AsSpan(equals + 1), NumberStyles.None, CultureInfo.InvariantCulture, out count)
+            && name.Length > 0;
     }
 }

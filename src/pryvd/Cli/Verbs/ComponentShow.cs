@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model;
 
 namespace Pryvd.Cli.Verbs;
@@ -15,31 +15,81 @@ internal static class ComponentShow
         var target = ComponentArguments.Target();
         var stale = Flags.Stale();
         return new Verb(
-            "show", "Show a component's instances and parts, and the last output of an instance that exited; with -o json also its full spec",
-            "pryvd component show core", "pryvd component show core/0") { target, stale }
-        .WithAction(globals, async call =>
+            "show",
+            "Show a component's instances and parts, and the last output of an instance that exited; with -o json also its full spec",
+            "pryvd component show core",
+            "pryvd component show core/0"
+        )
+        {
+            target,
+            stale,
+        }.WithAction(globals, async call =>
         {
             var name = call.Value(target);
-            var request = new GetComponentRequest { Name = name.Split('/')[0], Mode = call.Mode(stale), Parts = true };
+            var request = new GetComponentRequest
+            {
+                Name = name.Split('/')[0],
+                Mode = call.Mode(stale),
+                Parts = true,
+            };
             var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(request, options));
-            var component = reply is { Info.Stale: false } && reply.Component.Instances.Any(instance => instance.Role != "") ? await WithPositions(call, reply.Component) : reply.Component;
+            var component =
+                reply is { Info.Stale: false } && reply.Component.Instances.Any(instance => instance.Role != "")
+                    ? await WithPositions(call, reply.Component)
+                    : reply.Component;
             if (name != request.Name)
             {
                 KeepOnly(component, name);
             }
 
             var metrics = await CurrentMetrics.Read(call);
-            var table = new TextTable("INSTANCE", "NODE", "DATACENTER", "STATE", "SINCE", "RESTARTS", "VERSION", "CORES", "MEMORY", "PORTS", "DETAIL", "LAST END", "WHY HERE");
+            var table = new TextTable(
+                "INSTANCE",
+                "NODE",
+                "DATACENTER",
+                "STATE",
+                "SINCE",
+                "RESTARTS",
+                "VERSION",
+                "CORES",
+                "MEMORY",
+                "PORTS",
+                "DETAIL",
+                "LAST END",
+                "WHY HERE"
+            );
             foreach (var instance in component.Instances)
             {
                 var since = ComponentFormatter.SinceMs(instance) == 0 ? "" : call.Output.Time(instance.SinceMs);
-                table.Row([instance.Id, instance.Node, instance.Datacenter, ComponentFormatter.StateOf(instance), since, instance.Restarts is { } ends ? $"{ends.Count}" : "", $"{instance.SpecVersion}", .. metrics.ForInstances([instance]), ComponentFormatter.Ports(instance), instance.Detail,
+                table.Row([
+                    instance.Id,
+                    instance.Node,
+                    instance.Datacenter,
+                    ComponentFormatter.StateOf(instance),
+                    since,
+                    instance.Restarts is { } ends ? $"{ends.Count}" : "",
+                    $"{instance.SpecVersion}",
+                    .. metrics.ForInstances([instance]),
+                    ComponentFormatter.Ports(instance),
+                    instance.Detail,
                     instance.Restarts is { } last ? $"{call.Output.Time(last.LastMs)}: {last.Last}" : "",
-                    instance.Node == "" ? $"it has no node; 'pryvd component explain {instance.Id}' says what it waits for" : instance.Reason]);
+                    instance.Node == ""
+                        ? $"it has no node; 'pryvd component explain {instance.Id}' says what it waits for"
+                        : instance.Reason,
+                ]);
             }
 
-            var json = new JsonObject { ["component"] = ComponentJson.Component(component), ["info"] = JsonViews.Info(reply.Info), ["figures"] = metrics.Json(component.Instances) };
-            call.Output.Print(json, table, $"component {component.Name} is {ComponentFormatter.State(component)} and has no instances.");
+            var json = new JsonObject
+            {
+                ["component"] = ComponentJson.Component(component),
+                ["info"] = JsonViews.Info(reply.Info),
+                ["figures"] = metrics.Json(component.Instances),
+            };
+            call.Output.Print(
+                json,
+                table,
+                $"component {component.Name} is {ComponentFormatter.State(component)} and has no instances."
+            );
             if (!call.Output.IsJson && ComponentFormatter.UpdateNote(component) is { } note)
             {
                 Report.Note(call.Terminal, note);
@@ -66,7 +116,13 @@ internal static class ComponentShow
         foreach (var instance in withStandby)
         {
             var (standby, now) = (instance.Standby, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds());
-            table.Row(instance.Id, standby.Node, standby.MomentMs == 0 ? "" : Age.Format(Math.Max(0, now - standby.MomentMs)), standby.HeldMs == 0 ? "" : $"{standby.HeldMs} ms", standby.Problem);
+            table.Row(
+                instance.Id,
+                standby.Node,
+                standby.MomentMs == 0 ? "" : Age.Format(Math.Max(0, now - standby.MomentMs)),
+                standby.HeldMs == 0 ? "" : $"{standby.HeldMs} ms",
+                standby.Problem
+            );
         }
 
         call.Terminal.Out.WriteLine();
@@ -85,10 +141,20 @@ internal static class ComponentShow
         var table = new TextTable("RUN OF", "STARTED", "TOOK", "RESULT");
         foreach (var instance in scheduled)
         {
-            table.Row(instance.Id, instance.NextRunMs == 0 ? "" : call.Output.Time(instance.NextRunMs), "", instance.NextRunMs == 0 ? "no further run" : "next");
+            table.Row(
+                instance.Id,
+                instance.NextRunMs == 0 ? "" : call.Output.Time(instance.NextRunMs),
+                "",
+                instance.NextRunMs == 0 ? "no further run" : "next"
+            );
             foreach (var run in instance.Runs)
             {
-                table.Row(instance.Id, call.Output.Time(run.StartMs), DurationText.Format(TimeSpan.FromMilliseconds(run.EndMs - run.StartMs)), run.Failure == "" ? "done" : $"failed: {run.Failure}");
+                table.Row(
+                    instance.Id,
+                    call.Output.Time(run.StartMs),
+                    DurationText.Format(TimeSpan.FromMilliseconds(run.EndMs - run.StartMs)),
+                    run.Failure == "" ? "done" : $"failed: {run.Failure}"
+                );
             }
         }
 
@@ -101,7 +167,11 @@ internal static class ComponentShow
     {
         try
         {
-            var known = (await call.Once(options => call.Daemon.Components.GetReplicasAsync(new GetComponentRequest { Name = component.Name }, options))).Component;
+            var known = (
+                await call.Once(options =>
+                    call.Daemon.Components.GetReplicasAsync(new GetComponentRequest { Name = component.Name }, options)
+                )
+            ).Component;
             foreach (var instance in known.Instances)
             {
                 instance.PartStates.Add(component.Instances.FirstOrDefault(item => item.Id == instance.Id)?.PartStates ?? []);
@@ -118,7 +188,10 @@ internal static class ComponentShow
     private static void KeepOnly(Component component, string id)
     {
         var instance = component.Instances.FirstOrDefault(item => item.Id == id)
-            ?? throw new CliException(ExitCode.NotFound, $"There is no instance {Visible.Sanitize(id)}; 'pryvd component show {component.Name}' shows those that exist.");
+            ?? throw new CliException(
+                ExitCode.NotFound,
+                $"There is no instance {Visible.Sanitize(id)}; 'pryvd component show {component.Name}' shows those that exist."
+            );
         component.Instances.Clear();
         component.Instances.Add(instance);
     }

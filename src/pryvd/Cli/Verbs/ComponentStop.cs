@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -10,14 +10,28 @@ internal static class ComponentStop
     public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
-        var detach = new Option<bool>("--detach") { Description = "Do not wait until all instances have exited [default: wait 5m, or --timeout]" };
+        var detach = new Option<bool>("--detach")
+        {
+            Description = "Do not wait until all instances have exited [default: wait 5m, or --timeout]",
+        };
         var yes = Flags.Yes();
-        return new Verb("stop", "Stop all instances of a component; their homes stay", "pryvd component stop core", "pryvd component stop core --yes") { name, detach, yes }
-        .WithAction(globals, async call =>
+        return new Verb(
+            "stop",
+            "Stop all instances of a component; their homes stay",
+            "pryvd component stop core",
+            "pryvd component stop core --yes"
+        )
+        {
+            name,
+            detach,
+            yes,
+        }.WithAction(globals, async call =>
         {
             // If a single instance is named, the daemon returns an error with advice.
             var component = call.Value(name);
-            var running = component.Contains('/', StringComparison.Ordinal) ? 0 : (await ComponentChange.Get(call, component)).Instances.Count(instance => instance.Wanted);
+            var running = component.Contains('/', StringComparison.Ordinal)
+                ? 0
+                : (await ComponentChange.Get(call, component)).Instances.Count(instance => instance.Wanted);
             if (running > 0)
             {
                 await ComponentChange.Announce(call, call.Value(yes), Announcement(component, running));

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -11,18 +11,47 @@ internal static class ComponentSwitchover
     public static Verb Create(GlobalOptions globals)
     {
         var instance = ComponentArguments.Instance();
-        var to = new Option<string>("--to") { Description = "Node whose copy becomes the primary [default: the most up-to-date one]", HelpName = "NODE" };
-        var accept = new Option<bool>("--accept-loss") { Description = "Switch even if the primary is down or some copies are unreachable; writes that only those copies have are lost" };
+        var to = new Option<string>("--to")
+        {
+            Description = "Node whose copy becomes the primary [default: the most up-to-date one]",
+            HelpName = "NODE",
+        };
+        var accept = new Option<bool>("--accept-loss")
+        {
+            Description =
+                "Switch even if the primary is down or some copies are unreachable; writes that only those copies have are lost",
+        };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
-            "switchover", "Promote another copy of an instance to primary without losing data. The old primary becomes a replica; on failure the roles stay unchanged",
-            "pryvd component switchover core/0", "pryvd component switchover core/0 --to n2", "pryvd component switchover core/0 --accept-loss") { instance, to, accept, cause, detach }
-        .WithAction(globals, async call =>
+            "switchover",
+            "Promote another copy of an instance to primary without losing data. The old primary becomes a replica; on failure the roles stay unchanged",
+            "pryvd component switchover core/0",
+            "pryvd component switchover core/0 --to n2",
+            "pryvd component switchover core/0 --accept-loss"
+        )
         {
-            var request = new SwitchOverRequest { Instance = call.Value(instance), To = call.Value(to) ?? "", AcceptLoss = call.Value(accept), Cause = call.Value(cause) ?? "" };
+            instance,
+            to,
+            accept,
+            cause,
+            detach,
+        }.WithAction(globals, async call =>
+        {
+            var request = new SwitchOverRequest
+            {
+                Instance = call.Value(instance),
+                To = call.Value(to) ?? "",
+                AcceptLoss = call.Value(accept),
+                Cause = call.Value(cause) ?? "",
+            };
             var reply = await call.Write(request, options => call.Daemon.Jobs.SwitchOverAsync(request, options));
-            return await JobStart.FollowAsync(call, reply, call.Value(detach), $"switches {Visible.Sanitize(request.Instance)} to another primary");
+            return await JobStart.FollowAsync(
+                call,
+                reply,
+                call.Value(detach),
+                $"switches {Visible.Sanitize(request.Instance)} to another primary"
+            );
         });
     }
 }

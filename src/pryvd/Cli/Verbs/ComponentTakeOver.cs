@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Runtime.Versioning;
 using System.Text.Json.Nodes;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 using Pryvd.Operations.Work;
 
@@ -17,15 +17,37 @@ internal static class ComponentTakeOver
 
     public static Verb Create(GlobalOptions globals)
     {
-        var file = new Argument<string[]>("FILE") { Description = "The compose file and its override files, or the component file imported from them", Arity = ArgumentArity.OneOrMore };
-        var project = new Option<string?>("--project") { Description = "Name of the project in compose [default: as in the file]", HelpName = "NAME" };
+        var file = new Argument<string[]>("FILE")
+        {
+            Description = "The compose file and its override files, or the component file imported from them",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var project = new Option<string?>("--project")
+        {
+            Description = "Name of the project in compose [default: as in the file]",
+            HelpName = "NAME",
+        };
         var yes = Flags.Yes();
-        return new Verb("take-over", "Bring a running compose project of this machine into the cluster, with its data", "pryvd component take-over compose.yaml", "pryvd component take-over wiki.yaml --project docs --yes") { file, project, yes }
-        .WithAction(globals, async call =>
+        return new Verb(
+            "take-over",
+            "Bring a running compose project of this machine into the cluster, with its data",
+            "pryvd component take-over compose.yaml",
+            "pryvd component take-over wiki.yaml --project docs --yes"
+        )
+        {
+            file,
+            project,
+            yes,
+        }.WithAction(globals, async call =>
         {
             using var takeOver = await ProjectTakeOver.OpenAsync(call);
             var engine = takeOver.Engine;
-            var input = await ProjectFile.ReadAsync(call, known => engine.SettingsOf(call.Value(project) ?? known), call.Value(file)![0], call.Value(file)![1..]);
+            var input = await ProjectFile.ReadAsync(
+                call,
+                known => engine.SettingsOf(call.Value(project) ?? known),
+                call.Value(file)![0],
+                call.Value(file)![1..]
+            );
             var (name, spec) = (call.Value(project) ?? input.Project, input.Spec);
             var (containers, mounts) = engine.Find(name);
             var folders = ProjectFolder.Collect(spec, mounts, Directory.Exists);
@@ -36,37 +58,71 @@ internal static class ComponentTakeOver
             var units = starters.Units(name, journal.Folder);
             if (starters.RestartingUnits(units).ToList() is [var unit, ..])
             {
-                throw CliException.Failed($"{unit} runs {name} and would restart it as soon as it stops.", $"'systemctl disable --now {unit}', start the project with 'docker compose up -d' in {journal.Folder}, and try again");
+                throw CliException.Failed(
+                    $"{unit} runs {name} and would restart it as soon as it stops.",
+                    $"'systemctl disable --now {unit}', start the project with 'docker compose up -d' in {journal.Folder}, and try again"
+                );
             }
 
-            Show(call, containers, folders, mounts, units.Select(starter => $"Disables: {starter}, which starts {name}").Concat(starters.Lines(name, journal.Folder).Select(line => $"Stays: {line}, which starts {name}; remove it yourself")));
-            await Question.Confirm(call, call.Value(yes), $"{name} stops while its last changes are copied, and {spec.Name} starts in its place. If the component does not become healthy, {name} is started again.");
+            Show(
+                call,
+                containers,
+                folders,
+                mounts,
+                units
+                    .Select(starter => $"Disables: {starter}, which starts {name}")
+                    .Concat(
+                        starters
+                            .Lines(name, journal.Folder)
+                            .Select(line => $"Stays: {line}, which starts {name}; remove it yourself")
+                    )
+            );
+            await Question.Confirm(
+                call,
+                call.Value(yes),
+                $"{name} stops while its last changes are copied, and {spec.Name} starts in its place. If the component does not become healthy, {name} is started again."
+            );
 
             File.Delete(takeOver.Folder.Log);
             await input.UploadAsync(call);
             using var copy = new ProjectCopy(folders, takeOver.HomeOf(spec.Name), takeOver.Folder.Work, takeOver.Log);
-            await takeOver.CreateTakeOver(engine, spec.Name, input.Files, isLast => isLast ? copy.CopyFinalAsync(call.Stop) : copy.CopyLiveAsync(call.Stop))
+            await takeOver
+                .CreateTakeOver(engine, spec.Name, input.Files, isLast =>
+                    isLast ? copy.CopyFinalAsync(call.Stop) : copy.CopyLiveAsync(call.Stop)
+                )
                 .RunAsync(journal, call.Terminal.Clock);
             call.Output.Print(
                 new JsonObject { ["component"] = spec.Name, ["project"] = name },
                 $"When you no longer need them, remove the old containers with 'docker compose -p {name} rm', and their volumes with 'docker volume rm'.",
-                $"To roll back instead: 'pryvd component stop {spec.Name}', then 'docker compose up -d --force-recreate' in the project folder. Data written since the take-over is in {takeOver.HomeOf(spec.Name)}.");
+                $"To roll back instead: 'pryvd component stop {spec.Name}', then 'docker compose up -d --force-recreate' in the project folder. Data written since the take-over is in {takeOver.HomeOf(spec.Name)}."
+            );
         });
     }
 
-    private static void Show(Call call, IReadOnlyList<ProjectContainer> containers, IReadOnlyList<ProjectFolder> folders, IReadOnlyList<ProjectMount> mounts, IEnumerable<string> starters)
+    private static void Show(
+        Call call,
+        IReadOnlyList<ProjectContainer> containers,
+        IReadOnlyList<ProjectFolder> folders,
+        IReadOnlyList<ProjectMount> mounts,
+        IEnumerable<string> starters
+    )
     {
         if (call.Output.IsJson)
         {
             return;
         }
 
-        var notCopied = mounts.Where(mount => mount.IsWritable && !folders.Any(folder => folder.Source == mount.Source)).Select(mount => mount.Name).Distinct();
+        var notCopied = mounts
+            .Where(mount => mount.IsWritable && !folders.Any(folder => folder.Source == mount.Source))
+            .Select(mount => mount.Name)
+            .Distinct();
         var sizes = folders.Select(folder => folder.IsFile ? 0 : DirectoryTree.Size(folder.Source)).ToList();
         string[] lines =
         [
             $"Stops: {string.Join(", ", containers.Where(container => container.WasRunning).Reverse().Select(container => container.Name))}",
-            .. folders.Zip(sizes, (folder, size) => $"Copies: {folder.Name} to {folder.HomePath[1..]} in the home{(folder.IsFile ? "" : $", {CurrentMetrics.Size(size)}")}"),
+            .. folders.Zip(sizes, (folder, size) =>
+                $"Copies: {folder.Name} to {folder.HomePath[1..]} in the home{(folder.IsFile ? "" : $", {CurrentMetrics.Size(size)}")}"
+            ),
             .. notCopied.Select(name => $"Leaves: {name}"),
             .. starters,
             $"Takes: about {DurationText.Format(TimeSpan.FromSeconds(1 + Math.Ceiling(sizes.Sum() / CopyBytesPerSecond)))} while the project keeps running; then it is down for as long as its programs need to stop and start",

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Verbs;
@@ -13,18 +13,30 @@ internal static class ComponentTrigger
     public static Verb Create(GlobalOptions globals)
     {
         var target = ComponentArguments.Target();
-        var detach = new Option<bool>("--detach") { Description = "Do not wait for the run to finish [default: wait, at most for --timeout]" };
+        var detach = new Option<bool>("--detach")
+        {
+            Description = "Do not wait for the run to finish [default: wait, at most for --timeout]",
+        };
         return new Verb(
-            "trigger", "Run a scheduled component now, wait for it to finish, and show its output",
-            "pryvd component trigger nightly", "pryvd component trigger nightly --detach") { target, detach }
-        .WithAction(globals, async call =>
+            "trigger",
+            "Run a scheduled component now, wait for it to finish, and show its output",
+            "pryvd component trigger nightly",
+            "pryvd component trigger nightly --detach"
+        )
+        {
+            target,
+            detach,
+        }.WithAction(globals, async call =>
         {
             var name = call.Value(target);
             var before = SelectInstances(await ComponentChange.Get(call, name.Split('/')[0]), name);
             var reply = await ComponentChange.Send(call, name, "restart");
             if (call.Value(detach))
             {
-                call.Output.Print(JsonViews.Write(reply), $"{name} was triggered; 'pryvd component show {name}' shows the result.");
+                call.Output.Print(
+                    JsonViews.Write(reply),
+                    $"{name} was triggered; 'pryvd component show {name}' shows the result."
+                );
                 return;
             }
 
@@ -42,17 +54,26 @@ internal static class ComponentTrigger
 
         if (chosen.Count == 0)
         {
-            throw new CliException(ExitCode.NotFound, $"Instance {Visible.Sanitize(name)} does not exist; 'pryvd component show {component.Name}' lists the instances.");
+            throw new CliException(
+                ExitCode.NotFound,
+                $"Instance {Visible.Sanitize(name)} does not exist; 'pryvd component show {component.Name}' lists the instances."
+            );
         }
 
         if (chosen.Exists(HasNoSchedule))
         {
-            throw CliException.Failed($"{component.Name} has no schedule.", $"'pryvd component restart {name}' restarts a service or reruns a one-time task");
+            throw CliException.Failed(
+                $"{component.Name} has no schedule.",
+                $"'pryvd component restart {name}' restarts a service or reruns a one-time task"
+            );
         }
 
         if (chosen.Find(instance => instance.State != ComponentFormatter.Scheduled) is { } busy)
         {
-            throw CliException.Failed($"{busy.Id} is not waiting for its next run: it is {busy.State.Replace('_', ' ')}.", $"'pryvd logs {busy.Id} -f' follows its output; 'pryvd component restart {name}' restarts it");
+            throw CliException.Failed(
+                $"{busy.Id} is not waiting for its next run: it is {busy.State.Replace('_', ' ')}.",
+                $"'pryvd logs {busy.Id} -f' follows its output; 'pryvd component restart {name}' restarts it"
+            );
         }
 
         return chosen;
@@ -72,11 +93,18 @@ internal static class ComponentTrigger
 
             // Test for a different start time, not a later one, because the cluster clock may have been set back. The component
             // may also have been stopped.
-            foreach (var instance in instances.Where(instance => pending.TryGetValue(instance.Id, out var last) && (instance.Runs.FirstOrDefault()?.StartMs ?? last) != last))
+            foreach (
+                var instance in instances.Where(instance =>
+                    pending.TryGetValue(instance.Id, out var last) && (instance.Runs.FirstOrDefault()?.StartMs ?? last) != last
+                )
+            )
             {
                 pending.Remove(instance.Id);
                 finished.Add((instance, instance.Runs[0]));
-                Report.Note(call.Terminal, $"{instance.Id} {(instance.Runs[0].Failure == "" ? "is done" : $"failed: {instance.Runs[0].Failure}")}");
+                Report.Note(
+                    call.Terminal,
+                    $"{instance.Id} {(instance.Runs[0].Failure == "" ? "is done" : $"failed: {instance.Runs[0].Failure}")}"
+                );
             }
 
             // An instance that cannot be started is retried until an operator fixes it. One that has exited is retried only a few
@@ -93,24 +121,43 @@ internal static class ComponentTrigger
                 throw new CliException(ExitCode.NotFound, $"{name} was deleted before the run finished.");
             }
 
-            if (pending.Keys.FirstOrDefault(id => remaining.Find(instance => instance.Id == id) is not { } instance || HasNoSchedule(instance)) is { } lost)
+            if (
+                pending.Keys.FirstOrDefault(id =>
+                    remaining.Find(instance => instance.Id == id) is not { } instance || HasNoSchedule(instance)
+                ) is
+                { } lost
+            )
             {
-                throw new CliException(ExitCode.Conflict, $"{name} was changed in the meantime, and {lost} no longer has a schedule.", $"'pryvd component show {name.Split('/')[0]}' shows what runs now");
+                throw new CliException(
+                    ExitCode.Conflict,
+                    $"{name} was changed in the meantime, and {lost} no longer has a schedule.",
+                    $"'pryvd component show {name.Split('/')[0]}' shows what runs now"
+                );
             }
 
             if (now.Values.Any(component => component.Stopped) && !remaining.Exists(instance => instance.Wanted))
             {
-                throw new CliException(ExitCode.Conflict, $"{name} was stopped in the meantime.", $"'pryvd component start {name.Split('/')[0]}' starts it");
+                throw new CliException(
+                    ExitCode.Conflict,
+                    $"{name} was stopped in the meantime.",
+                    $"'pryvd component start {name.Split('/')[0]}' starts it"
+                );
             }
 
             if (remaining.TrueForAll(stuck.Has))
             {
-                throw CliException.Failed($"{string.Join("; ", remaining.Select(instance => $"{instance.Id} cannot run on {instance.Node}: {instance.Detail.TrimEnd('.')}"))}.", $"'pryvd component explain {remaining[0].Id}' shows why; retries continue");
+                throw CliException.Failed(
+                    $"{string.Join("; ", remaining.Select(instance => $"{instance.Id} cannot run on {instance.Node}: {instance.Detail.TrimEnd('.')}"))}.",
+                    $"'pryvd component explain {remaining[0].Id}' shows why; retries continue"
+                );
             }
 
             if (deadline.IsExpired)
             {
-                throw CliException.Failed($"{string.Join(", ", pending.Keys)} is still running after {DurationText.Format(timeout)}.", "the run continues; use --timeout to wait longer");
+                throw CliException.Failed(
+                    $"{string.Join(", ", pending.Keys)} is still running after {DurationText.Format(timeout)}.",
+                    "the run continues; use --timeout to wait longer"
+                );
             }
 
             return Task.FromResult(false);
@@ -127,6 +174,9 @@ internal static class ComponentTrigger
             throw CliException.Failed($"{string.Join(", ", failed)} failed.", $"'pryvd logs {failed[0]}' shows its full output");
         }
 
-        call.Output.Print(new JsonObject { ["instances"] = JsonText.Array(finished, item => ComponentJson.Instance(item.Instance)) }, $"{name} is done.");
+        call.Output.Print(
+            new JsonObject { ["instances"] = JsonText.Array(finished, item => ComponentJson.Instance(item.Instance)) },
+            $"{name} is done."
+        );
     }
 }

@@ -11,12 +11,24 @@ internal static class ConnectVerb
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var verb = new Verb(SshPipe.Verb, "Connect standard input and output to the daemon's socket; remote clients run this over ssh", $"pryvd {SshPipe.Verb}") { Hidden = true };
+        var verb = new Verb(
+            SshPipe.Verb,
+            "Connect standard input and output to the daemon's socket; remote clients run this over ssh",
+            $"pryvd {SshPipe.Verb}"
+        )
+        {
+            Hidden = true,
+        };
         return verb.WithAction(globals, async call =>
         {
-            var output = JoinedPipe.Output(call.Terminal.Pipe ?? throw CliException.Usage("This command is for programs and cannot write to a terminal."));
+            var output = JoinedPipe.Output(
+                call.Terminal.Pipe ?? throw CliException.Usage("This command is for programs and cannot write to a terminal.")
+            );
             await using var daemon = await OpenAsync(call);
-            await await Task.WhenAny(JoinedPipe.Input(call.Terminal.In).CopyToAsync(daemon, call.Stop), daemon.CopyToAsync(output, call.Stop));
+            await await Task.WhenAny(
+                JoinedPipe.Input(call.Terminal.In).CopyToAsync(daemon, call.Stop),
+                daemon.CopyToAsync(output, call.Stop)
+            );
         });
     }
 

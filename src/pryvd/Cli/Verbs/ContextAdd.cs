@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryvd.Cli.Contexts;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model;
 
 namespace Pryvd.Cli.Verbs;
@@ -13,13 +13,23 @@ internal static class ContextAdd
     {
         var name = new Argument<string>("NAME") { Description = "Local name for the cluster" };
         var address = new Argument<string>("ADDRESS") { Description = $"One of its nodes: {ContextAddress.Syntax}" };
-        return new Verb("add", "Save the address of a cluster under a name", "pryvd context add prod ssh://root@n1.example", "pryvd context add test /tmp/pryvd-dev/n1/pryvd.sock") { name, address }
-        .WithAction(globals, call =>
+        return new Verb(
+            "add",
+            "Save the address of a cluster under a name",
+            "pryvd context add prod ssh://root@n1.example",
+            "pryvd context add test /tmp/pryvd-dev/n1/pryvd.sock"
+        )
+        {
+            name,
+            address,
+        }.WithAction(globals, call =>
         {
             var (contextName, target) = (call.Value(name), call.Value(address));
             if (!Names.IsName(contextName) || contextName == ContextFile.Default)
             {
-                throw CliException.Usage($"'{Visible.Sanitize(contextName)}' cannot be the name of a context; use letters, digits and '._-', and not '{ContextFile.Default}', which is the daemon of this machine.");
+                throw CliException.Usage(
+                    $"'{Visible.Sanitize(contextName)}' cannot be the name of a context; use letters, digits and '._-', and not '{ContextFile.Default}', which is the daemon of this machine."
+                );
             }
 
             if (ContextAddress.Parse(target) is null)
@@ -30,12 +40,19 @@ internal static class ContextAdd
             var file = ContextFile.Read(call.Terminal);
             if (file.Addresses.TryGetValue(contextName, out var existing) && existing != target)
             {
-                throw new CliException(ExitCode.Conflict, $"The context '{contextName}' already exists, with the address {existing}.", $"'pryvd context remove {contextName}' removes it");
+                throw new CliException(
+                    ExitCode.Conflict,
+                    $"The context '{contextName}' already exists, with the address {existing}.",
+                    $"'pryvd context remove {contextName}' removes it"
+                );
             }
 
             file.Addresses[contextName] = target;
             file.Write();
-            call.Output.Print(new JsonObject { ["name"] = contextName, ["address"] = target }, $"'pryvd context use {contextName}' sends commands to {target} from now on; '--context {contextName}' does so for a single command.");
+            call.Output.Print(
+                new JsonObject { ["name"] = contextName, ["address"] = target },
+                $"'pryvd context use {contextName}' sends commands to {target} from now on; '--context {contextName}' does so for a single command."
+            );
             return Task.CompletedTask;
         });
     }

@@ -9,8 +9,15 @@ internal static class ContextUse
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var name = new Argument<string>("NAME") { Description = $"Name of the context, as shown by 'context list'; '{ContextFile.Default}' is the daemon of this machine" };
-        return new Verb("use", "Send commands to this cluster from now on", "pryvd context use prod", "pryvd context use default") { name }.WithAction(globals, call =>
+        var name = new Argument<string>("NAME")
+        {
+            Description =
+                $"Name of the context, as shown by 'context list'; '{ContextFile.Default}' is the daemon of this machine",
+        };
+        return new Verb("use", "Send commands to this cluster from now on", "pryvd context use prod", "pryvd context use default")
+        {
+            name,
+        }.WithAction(globals, call =>
         {
             var file = ContextFile.Read(call.Terminal);
             var chosen = call.Value(name);

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model.Copies;
 
 namespace Pryvd.Cli.Verbs;
@@ -13,7 +13,10 @@ internal static class DataDelete
     public static Verb Create(GlobalOptions kit)
     {
         var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
-        var acceptLoss = new Option<bool>("--accept-loss") { Description = "With --yes: also delete the last good copy of an instance" };
+        var acceptLoss = new Option<bool>("--accept-loss")
+        {
+            Description = "With --yes: also delete the last good copy of an instance",
+        };
         var yes = Flags.Yes();
         var verb = new Verb("delete", "Delete one copy of data for good", "pryvd data delete 3f9c02ab") { copy, acceptLoss, yes };
         return verb.WithAction(kit, async call =>
@@ -51,18 +54,31 @@ internal static class DataDelete
         return description;
     }
 
-    private static async Task<string> DeleteBackupAsync(Call call, CopyListing listing, ListCopiesReply reply, string id, Consent consent)
+    private static async Task<string> DeleteBackupAsync(
+        Call call,
+        CopyListing listing,
+        ListCopiesReply reply,
+        string id,
+        Consent consent
+    )
     {
         var backups = await listing.BackupsAsync(reply);
         var backup = listing.RequireBackup(reply, backups, id);
-        var hasNewerBackup = backups.Any(other => other.Subject == backup.Subject && other.Time > backup.Time && !other.IsIncomplete);
-        var hasLiveHome = reply.Copies.Any(copy => copy.Instance == backup.Subject && copy.HasMarker
-            && copy.Deletion == CopyCodes.Format(DeleteVerdict.Live));
+        var hasNewerBackup = backups.Any(other =>
+            other.Subject == backup.Subject && other.Time > backup.Time && !other.IsIncomplete
+        );
+        var hasLiveHome = reply.Copies.Any(copy =>
+            copy.Instance == backup.Subject && copy.HasMarker && copy.Deletion == CopyCodes.Format(DeleteVerdict.Live)
+        );
         var isLastGood = !backup.IsIncomplete && !hasNewerBackup && !hasLiveHome;
         var warning = isLastGood ? $" It may be the last good copy of {backup.Subject}." : "";
         if (isLastGood && !consent.AcceptsLoss)
         {
-            throw new CliException(ExitCode.Conflict, $"Backup {id} was not deleted.{warning}", "add --accept-loss to delete it anyway");
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Backup {id} was not deleted.{warning}",
+                "add --accept-loss to delete it anyway"
+            );
         }
 
         await Question.Confirm(call, consent.Yes, $"This deletes {listing.Describe(backup)} for good.{warning}");

@@ -4,8 +4,8 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
 
@@ -26,7 +26,11 @@ internal static class DataList
             Arity = ArgumentArity.ZeroOrOne,
         };
         var verb = new Verb(
-            "list", "List every copy of data on the nodes and in backups, newest first", "pryvd data list", "pryvd data list core")
+            "list",
+            "List every copy of data on the nodes and in backups, newest first",
+            "pryvd data list",
+            "pryvd data list core"
+        )
         {
             target,
         };
@@ -38,7 +42,8 @@ internal static class DataList
         var listing = new CopyListing(call);
         var reply = await listing.OnNodesAsync(target.Split('/')[0], measure: true);
         var (backups, backupError) = await ReadBackupsAsync(listing, reply);
-        var copies = reply.Copies.Concat(backups)
+        var copies = reply
+            .Copies.Concat(backups)
             .Where(copy => IsOf(copy, target))
             .OrderByDescending(copy => copy.TimeMs)
             .ToList();
@@ -55,13 +60,18 @@ internal static class DataList
                 copy.HasBytes ? Quantities.FormatApproximateSize(copy.Bytes) : "-",
                 copy.HasExpiresMs ? call.Output.Time(copy.ExpiresMs) : "-",
                 FolderOf(copy) ?? "-",
-                string.Join(", ", Notes(copy)));
+                string.Join(", ", Notes(copy))
+            );
         }
 
         var json = new JsonObject
         {
             ["copies"] = JsonText.Array(copies, ToJson),
-            ["unlisted"] = JsonText.Array(reply.Unlisted, node => new JsonObject { ["node"] = node.Node, ["reason"] = node.Reason }),
+            ["unlisted"] = JsonText.Array(reply.Unlisted, node => new JsonObject
+            {
+                ["node"] = node.Node,
+                ["reason"] = node.Reason,
+            }),
             ["backup_error"] = backupError,
         };
         call.Output.Print(json, table, "there are no such copies.");
@@ -73,7 +83,10 @@ internal static class DataList
     }
 
     /// <summary>An unreachable repository must not hide the copies on the nodes.</summary>
-    private static async Task<(List<CopyInfo> Backups, string? Error)> ReadBackupsAsync(CopyListing listing, ListCopiesReply reply)
+    private static async Task<(List<CopyInfo> Backups, string? Error)> ReadBackupsAsync(
+        CopyListing listing,
+        ListCopiesReply reply
+    )
     {
         if (reply.Backups is null)
         {
@@ -84,7 +97,10 @@ internal static class DataList
         {
             var backups = await listing.BackupsAsync(reply);
             var expiry = listing.ExpiryTimes(reply.Backups, backups);
-            return ([.. backups.Where(backup => CopyListing.InstanceOf(backup) is not null).Select(backup => ToCopy(backup, expiry))], null);
+            return (
+                [.. backups.Where(backup => CopyListing.InstanceOf(backup) is not null).Select(backup => ToCopy(backup, expiry))],
+                null
+            );
         }
         catch (Exception failure) when (failure is ResticException or CliException)
         {
@@ -120,13 +136,15 @@ internal static class DataList
         return copy;
     }
 
-    private static bool IsOf(CopyInfo copy, string target) => target.Length == 0
+    private static bool IsOf(CopyInfo copy, string target) =>
+        target.Length == 0
         || copy.Instance == target
         || (target.Contains('/', StringComparison.Ordinal) && copy.Instance.StartsWith($"{target}.", StringComparison.Ordinal))
         || copy.Instance.StartsWith($"{target}/", StringComparison.Ordinal)
         || copy.Folder.StartsWith($"{target}/", StringComparison.Ordinal);
 
-    private static string? FolderOf(CopyInfo copy) => copy.Folder.Length == 0 ? null : $"homes/{copy.Folder}/{copy.Tree}".TrimEnd('/');
+    private static string? FolderOf(CopyInfo copy) =>
+        copy.Folder.Length == 0 ? null : $"homes/{copy.Folder}/{copy.Tree}".TrimEnd('/');
 
     private static IEnumerable<string> Notes(CopyInfo copy)
     {
@@ -142,21 +160,22 @@ internal static class DataList
         return notes.Where(note => note.Applies).Select(note => note.Text);
     }
 
-    private static JsonObject ToJson(CopyInfo copy) => new()
-    {
-        ["id"] = copy.Id,
-        ["instance"] = JsonText.OrNull(copy.Instance),
-        ["role"] = copy.Role,
-        ["live"] = copy.Deletion == Live,
-        ["node"] = JsonText.OrNull(copy.Node),
-        ["folder"] = FolderOf(copy),
-        ["time"] = copy.TimeMs > 0 ? Times.Rfc3339(copy.TimeMs) : null,
-        ["bytes"] = copy.HasBytes ? copy.Bytes : null,
-        ["expires"] = copy.HasExpiresMs ? Times.Rfc3339(copy.ExpiresMs) : null,
-        ["reason"] = copy.Reason == NoReason ? null : copy.Reason,
-        ["lineage"] = copy.Lineage > 0 ? copy.Lineage : null,
-        ["complete"] = copy.Complete,
-        ["awaits_health"] = copy.AwaitsHealth,
-        ["mount_point"] = JsonText.OrNull(copy.MountPoint),
-    };
+    private static JsonObject ToJson(CopyInfo copy) =>
+        new()
+        {
+            ["id"] = copy.Id,
+            ["instance"] = JsonText.OrNull(copy.Instance),
+            ["role"] = copy.Role,
+            ["live"] = copy.Deletion == Live,
+            ["node"] = JsonText.OrNull(copy.Node),
+            ["folder"] = FolderOf(copy),
+            ["time"] = copy.TimeMs > 0 ? Times.Rfc3339(copy.TimeMs) : null,
+            ["bytes"] = copy.HasBytes ? copy.Bytes : null,
+            ["expires"] = copy.HasExpiresMs ? Times.Rfc3339(copy.ExpiresMs) : null,
+            ["reason"] = copy.Reason == NoReason ? null : copy.Reason,
+            ["lineage"] = copy.Lineage > 0 ? copy.Lineage : null,
+            ["complete"] = copy.Complete,
+            ["awaits_health"] = copy.AwaitsHealth,
+            ["mount_point"] = JsonText.OrNull(copy.MountPoint),
+        };
 }

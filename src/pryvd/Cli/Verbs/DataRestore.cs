@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -17,9 +17,16 @@ internal static class DataRestore
         };
         var (cause, detach, yes) = (NodeOperation.Cause(), JobStart.Detach(), Flags.Yes());
         var verb = new Verb(
-            "restore", "Replace the data of an instance with a copy. Its current data is kept for a day", "pryvd data restore 3f9c02ab")
+            "restore",
+            "Replace the data of an instance with a copy. Its current data is kept for a day",
+            "pryvd data restore 3f9c02ab"
+        )
         {
-            copy, machineOff, cause, detach, yes,
+            copy,
+            machineOff,
+            cause,
+            detach,
+            yes,
         };
         return verb.WithAction(kit, async call =>
         {
@@ -42,7 +49,10 @@ internal static class DataRestore
     {
         if (copy.Instance.Length == 0 || !copy.Complete)
         {
-            throw new CliException(ExitCode.Conflict, $"Copy {copy.Id} cannot be restored: it is incomplete, or belongs to no instance.");
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Copy {copy.Id} cannot be restored: it is incomplete, or belongs to no instance."
+            );
         }
 
         var fence = copy.CanFailOver ? " The machine that had the instance must be off, or both may write." : "";
@@ -51,7 +61,10 @@ internal static class DataRestore
         {
             var failover = new MoveInstanceRequest
             {
-                Instance = copy.Instance, FromStandby = true, MachineOff = options.MachineOff || !options.Yes, Cause = options.Cause,
+                Instance = copy.Instance,
+                FromStandby = true,
+                MachineOff = options.MachineOff || !options.Yes,
+                Cause = options.Cause,
             };
             var started = await call.Write(failover, callOptions => call.Daemon.Jobs.MoveInstanceAsync(failover, callOptions));
             return await JobStart.FollowAsync(call, started, options.Detach, $"fails {copy.Instance} over to its standby");
@@ -60,9 +73,17 @@ internal static class DataRestore
         // A restore job accepts only data with the instance's marker.
         if (!copy.HasMarker && copy.Tree.Length == 0)
         {
-            var adoption = new DecideDataRequest { Instance = copy.Instance, Adopt = $"homes/{copy.Folder}", Node = copy.Node };
+            var adoption = new DecideDataRequest
+            {
+                Instance = copy.Instance,
+                Adopt = $"homes/{copy.Folder}",
+                Node = copy.Node,
+            };
             var adopted = await ComponentForgetData.Decide(call, adoption);
-            call.Output.Print(ComponentForgetData.ToJson(copy.Instance, adopted), Visible.Sanitize($"{copy.Instance} now has {description}."));
+            call.Output.Print(
+                ComponentForgetData.ToJson(copy.Instance, adopted),
+                Visible.Sanitize($"{copy.Instance} now has {description}.")
+            );
             return ExitCode.Done;
         }
 

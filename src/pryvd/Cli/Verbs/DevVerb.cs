@@ -12,25 +12,49 @@ internal static class DevVerb
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var nodes = new Option<int>("--nodes") { Description = $"How many daemons, 1 to {DevCluster.MaxNodes}", HelpName = "N", DefaultValueFactory = _ => 3 };
+        var nodes = new Option<int>("--nodes")
+        {
+            Description = $"How many daemons, 1 to {DevCluster.MaxNodes}",
+            HelpName = "N",
+            DefaultValueFactory = _ => 3,
+        };
         nodes.Validators.Add(result =>
         {
-            if (result.Tokens.Count == 1 && !(int.TryParse(result.Tokens[0].Value, out var count) && count is >= 1 and <= DevCluster.MaxNodes))
+            if (
+                result.Tokens.Count == 1
+                && !(int.TryParse(result.Tokens[0].Value, out var count) && count is >= 1 and <= DevCluster.MaxNodes)
+            )
             {
                 result.AddError($"--nodes takes 1 to {DevCluster.MaxNodes}.");
             }
         });
-        var folder = new Option<string?>("--data-dir") { Description = "Data folder for all nodes [default: ~/.local/state/pryvd-dev; for root /var/lib/pryvd-dev]", HelpName = "PATH" };
+        var folder = new Option<string?>("--data-dir")
+        {
+            Description = "Data folder for all nodes [default: ~/.local/state/pryvd-dev; for root /var/lib/pryvd-dev]",
+            HelpName = "PATH",
+        };
         var noExamples = new Option<bool>("--no-examples") { Description = "Do not apply the example components" };
         var reset = new Option<bool>("--reset") { Description = "Delete the data of the previous run first" };
         return new Verb(
-            "dev", "Run a whole cluster on this machine until Ctrl-C; the next run reuses its data", "pryvd dev", "pryvd dev --nodes 5 --data-dir ./dev")
-        { nodes, folder, noExamples, reset }.WithAction(globals, async call =>
+            "dev",
+            "Run a whole cluster on this machine until Ctrl-C; the next run reuses its data",
+            "pryvd dev",
+            "pryvd dev --nodes 5 --data-dir ./dev"
+        )
+        {
+            nodes,
+            folder,
+            noExamples,
+            reset,
+        }.WithAction(globals, async call =>
         {
             var path = Path.GetFullPath(call.Value(folder) ?? DefaultFolder(call.Terminal));
             if (!DevNode.Fits(path))
             {
-                throw CliException.Failed($"The path of the data folder is too long for the sockets in it: {path}", "use a shorter path, such as --data-dir /tmp/pryvd-dev");
+                throw CliException.Failed(
+                    $"The path of the data folder is too long for the sockets in it: {path}",
+                    "use a shorter path, such as --data-dir /tmp/pryvd-dev"
+                );
             }
 
             using var folderLock = Lock(path);
@@ -43,7 +67,10 @@ internal static class DevVerb
             await using var cluster = DevCluster.Start(path, call.Value(nodes));
             if (Environment.IsPrivilegedProcess && DevFolder.FindInaccessible(path) is { } closed)
             {
-                Report.Note(call.Terminal, $"components with a 'user' cannot start here, because other users cannot access {closed}; run 'chmod o+x {closed}', or choose another folder with --data-dir.");
+                Report.Note(
+                    call.Terminal,
+                    $"components with a 'user' cannot start here, because other users cannot access {closed}; run 'chmod o+x {closed}', or choose another folder with --data-dir."
+                );
             }
 
             try
@@ -58,7 +85,9 @@ internal static class DevVerb
             }
             catch (OperationCanceledException) when (call.Stop.IsCancellationRequested)
             {
-                await call.Terminal.Out.WriteLineAsync("Stopped before the cluster was complete; run the command again to continue.");
+                await call.Terminal.Out.WriteLineAsync(
+                    "Stopped before the cluster was complete; run the command again to continue."
+                );
             }
             catch (DevException error)
             {
@@ -77,7 +106,11 @@ internal static class DevVerb
         }
         catch (DevException taken)
         {
-            throw new CliException(ExitCode.Conflict, taken.Message, "stop that one first, or choose another folder with --data-dir");
+            throw new CliException(
+                ExitCode.Conflict,
+                taken.Message,
+                "stop that one first, or choose another folder with --data-dir"
+            );
         }
     }
 
@@ -89,33 +122,44 @@ internal static class DevVerb
         }
         catch (DevException foreign)
         {
-            throw new CliException(ExitCode.Conflict, foreign.Message, "choose another folder with --data-dir, or move that folder away");
+            throw new CliException(
+                ExitCode.Conflict,
+                foreign.Message,
+                "choose another folder with --data-dir, or move that folder away"
+            );
         }
     }
 
-    private static string Hints(DevCluster cluster, DevExamples examples) => $"""
+    private static string Hints(DevCluster cluster, DevExamples examples) =>
+        $"""
 
-        The cluster is up. The dashboard is at {cluster.Nodes[0].Dashboard}
-        In another terminal:
+            The cluster is up. The dashboard is at {cluster.Nodes[0].Dashboard}
+            In another terminal:
 
-          export PRYVD_SOCKET={cluster.Nodes[0].Socket}
-          alias pryvd='{DevNode.SelfCommandLine}'
-          pryvd status
-          pryvd var set greeting=hello && pryvd var get greeting
-          pryvd event watch
-          pryvd component list
-          pryvd route list
-          {(examples.All.Any(example => example.Missing.Length == 0) ? "pryvd component explain core/0" : "pryvd component import compose.yaml > FILE && pryvd component apply FILE")}
+              export PRYVD_SOCKET={cluster.Nodes[0].Socket}
+              alias pryvd='{DevNode.SelfCommandLine}'
+              pryvd status
+              pryvd var set greeting=hello && pryvd var get greeting
+              pryvd event watch
+              pryvd component list
+              pryvd route list
+              {(
+                examples.All.Any(example => example.Missing.Length == 0)
+                    ? "pryvd component explain core/0"
+                    : "pryvd component import compose.yaml > FILE && pryvd component apply FILE"
+            )}
 
-        Logs: {cluster.Folder}/n*.log
+            Logs: {cluster.Folder}/n*.log
 
-        """;
+            """;
 
     private static string DefaultFolder(Terminal terminal)
     {
         try
         {
-            var home = terminal.Environment("HOME") is { Length: > 0 } fromEnvironment ? fromEnvironment : Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
+            var home = terminal.Environment("HOME") is { Length: > 0 } fromEnvironment
+                ? fromEnvironment
+                : Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
             return DevFolder.Default(terminal.Environment("XDG_STATE_HOME"), home, Environment.IsPrivilegedProcess);
         }
         catch (DevException error)

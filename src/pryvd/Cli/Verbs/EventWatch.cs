@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -13,24 +13,45 @@ internal static class EventWatch
         var since = Since.Option("Start with the events since this time, or after this position [default: from now on]");
         var subject = new Option<string>("--subject") { Description = "Only events of this subject", HelpName = "S" };
         return new Verb(
-            "watch", "Print each event as it happens, without gaps or duplicates, until Ctrl-C (exit 130)",
-            "pryvd event watch", "pryvd event watch --since 10m", "pryvd event watch --since 1:120:0 -o json") { since, subject }
-        .WithAction(globals, async call =>
+            "watch",
+            "Print each event as it happens, without gaps or duplicates, until Ctrl-C (exit 130)",
+            "pryvd event watch",
+            "pryvd event watch --since 10m",
+            "pryvd event watch --since 1:120:0 -o json"
+        )
         {
-            var startPosition = call.Value(since) is { } sinceText ? await Since.PositionAsync(call, sinceText) : await NewestPosition(call);
+            since,
+            subject,
+        }.WithAction(globals, async call =>
+        {
+            var startPosition = call.Value(since) is { } sinceText
+                ? await Since.PositionAsync(call, sinceText)
+                : await NewestPosition(call);
             await new Watch(call).Follow(
-                (position, options) => call.Daemon.Events.WatchEvents(
-                    new WatchEventsRequest { Since = position, Subject = call.Value(subject) ?? "" }, options),
+                (position, options) =>
+                    call.Daemon.Events.WatchEvents(
+                        new WatchEventsRequest { Since = position, Subject = call.Value(subject) ?? "" },
+                        options
+                    ),
                 startPosition,
                 (Event one) => one.Position,
-                one => call.Output.Item(JsonViews.Event(one), Lines.Event(one, call.Output.Time(one.TimeMs), call.Output.IsUntruncated)));
+                one =>
+                    call.Output.Item(
+                        JsonViews.Event(one),
+                        Lines.Event(one, call.Output.Time(one.TimeMs), call.Output.IsUntruncated)
+                    )
+            );
         });
     }
 
     // The watch starts with a known position, so that a disconnect before the first event loses nothing.
     private static async Task<string> NewestPosition(Call call)
     {
-        var request = new ListEventsRequest { Limit = 1, Mode = new ReadMode { Stale = true } };
+        var request = new ListEventsRequest
+        {
+            Limit = 1,
+            Mode = new ReadMode { Stale = true },
+        };
         var reply = await call.Once(options => call.Daemon.Events.ListEventsAsync(request, options));
         return reply.Events.LastOrDefault()?.Position ?? "";
     }

@@ -9,17 +9,43 @@ internal static class ExecVerb
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var instance = new Argument<string>("INSTANCE") { Description = "An instance or one of its parts, shortened as far as it is unambiguous: wiki, wiki/0, wiki/db or wiki/0/db" };
-        var command = new Argument<string[]?>("COMMAND") { Description = "The program and its arguments [default: a shell]", Arity = ArgumentArity.ZeroOrMore };
-        var user = new Option<string?>("--user", "-u") { Description = "Run as this user [default: the instance's user]", HelpName = "NAME" };
+        var instance = new Argument<string>("INSTANCE")
+        {
+            Description =
+                "An instance or one of its parts, shortened as far as it is unambiguous: wiki, wiki/0, wiki/db or wiki/0/db",
+        };
+        var command = new Argument<string[]?>("COMMAND")
+        {
+            Description = "The program and its arguments [default: a shell]",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var user = new Option<string?>("--user", "-u")
+        {
+            Description = "Run as this user [default: the instance's user]",
+            HelpName = "NAME",
+        };
         var pipes = new Option<bool>("--no-terminal", "-T") { Description = "Use pipes instead of allocating a terminal" };
         return new Verb(
-            "exec", "Run a program in an instance, from any node: in its container, or with its user, folder and variables. The exit code is that of the program",
-            "pryvd exec wiki/db psql", "pryvd exec wiki/db pg_dump -U wiki wiki > wiki.sql", "pryvd exec core/0")
-        { instance, command, user, pipes }.WithAction(globals, async call =>
+            "exec",
+            "Run a program in an instance, from any node: in its container, or with its user, folder and variables. The exit code is that of the program",
+            "pryvd exec wiki/db psql",
+            "pryvd exec wiki/db pg_dump -U wiki wiki > wiki.sql",
+            "pryvd exec core/0"
+        )
+        {
+            instance,
+            command,
+            user,
+            pipes,
+        }.WithAction(globals, async call =>
         {
             var terminal = call.Terminal;
-            var request = new ProgramOrder { Instance = call.Value(instance), Command = { call.Optional(command) ?? [] }, User = call.Value(user) ?? "" };
+            var request = new ProgramOrder
+            {
+                Instance = call.Value(instance),
+                Command = { call.Optional(command) ?? [] },
+                User = call.Value(user) ?? "",
+            };
             using var streams = new ExecClient(call);
             return await streams.RunAsync(request, terminal is { InIsTerminal: true, OutIsTerminal: true } && !call.Value(pipes));
         });

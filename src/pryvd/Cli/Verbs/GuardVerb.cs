@@ -14,17 +14,36 @@ internal static class GuardVerb
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var folder = new Option<string>(GuardOptions.DataDirFlag) { Description = "Data folder of the daemon", HelpName = "PATH", DefaultValueFactory = _ => GuardOptions.DefaultDataDir };
-        var detach = new Option<bool>(GuardOptions.DetachFlag) { Description = "Run in a new session, print 'ready' and close the standard streams" };
-        var end = new Option<bool>("--end") { Description = "Stop everything that the guard of the data folder runs, then the guard itself" };
+        var folder = new Option<string>(GuardOptions.DataDirFlag)
+        {
+            Description = "Data folder of the daemon",
+            HelpName = "PATH",
+            DefaultValueFactory = _ => GuardOptions.DefaultDataDir,
+        };
+        var detach = new Option<bool>(GuardOptions.DetachFlag)
+        {
+            Description = "Run in a new session, print 'ready' and close the standard streams",
+        };
+        var end = new Option<bool>("--end")
+        {
+            Description = "Stop everything that the guard of the data folder runs, then the guard itself",
+        };
         return new Verb(
-            "guard", "Run the parent process of this node's instances, which outlives the daemon; the daemon starts one if none is running. --socket sets the guard's own socket",
-            "pryvd guard --data-dir /var/lib/pryvd") { folder, detach, end }
-        .WithAction(globals, async call =>
+            "guard",
+            "Run the parent process of this node's instances, which outlives the daemon; the daemon starts one if none is running. --socket sets the guard's own socket",
+            "pryvd guard --data-dir /var/lib/pryvd"
+        )
+        {
+            folder,
+            detach,
+            end,
+        }.WithAction(globals, async call =>
         {
             if (!call.Value(end))
             {
-                return call.EntryPoints!.Guard(new GuardOptions(call.Value(folder)!, call.Value(globals.Socket), call.Value(detach)));
+                return call.EntryPoints!.Guard(
+                    new GuardOptions(call.Value(folder)!, call.Value(globals.Socket), call.Value(detach))
+                );
             }
 
             return await GuardShutdown.RunAsync(call.Value(folder)!) is { } error

@@ -11,12 +11,24 @@ internal static class InitVerb
 
     public static Verb Create(GlobalOptions globals)
     {
-        var cluster = new System.CommandLine.Option<string>("--cluster") { Description = "Name of the cluster [default: pryvd]", HelpName = "NAME" };
+        var cluster = new System.CommandLine.Option<string>("--cluster")
+        {
+            Description = "Name of the cluster [default: pryvd]",
+            HelpName = "NAME",
+        };
         var group = Flags.Group();
         var vars = Flags.Vars();
         return new Verb(
-            "init", "Make this node the first of a new cluster", "pryvd init --cluster prod", "pryvd init --cluster prod --group eu --var rack=r1")
-        { cluster, group, vars }.WithAction(globals, async call =>
+            "init",
+            "Make this node the first of a new cluster",
+            "pryvd init --cluster prod",
+            "pryvd init --cluster prod --group eu --var rack=r1"
+        )
+        {
+            cluster,
+            group,
+            vars,
+        }.WithAction(globals, async call =>
         {
             var request = new InitRequest { ClusterName = call.Value(cluster) ?? "", Group = call.Value(group) ?? "" };
             request.Vars.Add(new Dictionary<string, string>(await VarText.ReadMap(call.Value(vars), call.Terminal, call.Stop)));
@@ -25,27 +37,28 @@ internal static class InitVerb
         });
     }
 
-    private static JsonObject ToJson(InitReply reply) => new()
-    {
-        ["cluster_id"] = reply.ClusterId,
-        ["node"] = reply.Node,
-        ["token"] = reply.Token,
-        ["join_line"] = reply.JoinLine,
-        ["recovery_key_file"] = reply.RecoveryKeyFile,
-    };
+    private static JsonObject ToJson(InitReply reply) =>
+        new()
+        {
+            ["cluster_id"] = reply.ClusterId,
+            ["node"] = reply.Node,
+            ["token"] = reply.Token,
+            ["join_line"] = reply.JoinLine,
+            ["recovery_key_file"] = reply.RecoveryKeyFile,
+        };
 
     private static string[] Lines(InitReply reply) =>
-    [
-        $"Created cluster {reply.ClusterId}; {reply.Node} is its first node.",
-        "",
-        $"Recovery key: {reply.RecoveryKeyFile}",
-        "  Only this key unlocks the cluster's keys if all voters are lost. Copy it to a safe place off this",
-        "  machine (a password store, a sealed envelope), then delete the file here. It is written once.",
-        "",
-        "To add the next node, save this token (valid for one node) in a file on that machine, and join:",
-        "",
-        reply.Token,
-        "",
-        reply.JoinLine,
-    ];
+        [
+            $"Created cluster {reply.ClusterId}; {reply.Node} is its first node.",
+            "",
+            $"Recovery key: {reply.RecoveryKeyFile}",
+            "  Only this key unlocks the cluster's keys if all voters are lost. Copy it to a safe place off this",
+            "  machine (a password store, a sealed envelope), then delete the file here. It is written once.",
+            "",
+            "To add the next node, save this token (valid for one node) in a file on that machine, and join:",
+            "",
+            reply.Token,
+            "",
+            reply.JoinLine,
+        ];
 }

@@ -1,6 +1,6 @@
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -9,7 +9,11 @@ internal static class JobShow
     public static Verb Create(GlobalOptions globals)
     {
         var (id, stale) = (JobArguments.Id(), Flags.Stale());
-        return new Verb("show", "Show one job: its steps, its progress, who started it and why", "pryvd job show 12") { id, stale }.WithAction(globals, async call =>
+        return new Verb("show", "Show one job: its steps, its progress, who started it and why", "pryvd job show 12")
+        {
+            id,
+            stale,
+        }.WithAction(globals, async call =>
         {
             var request = new GetJobRequest { Id = call.Value(id), Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Jobs.GetJobAsync(request, options));

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -12,14 +12,36 @@ internal static class LeaveVerb
 
     public static Verb Create(GlobalOptions globals)
     {
-        var force = new Option<bool>("--force") { Description = "Leave without contacting the cluster, if it no longer exists or has already removed this node" };
-        var purge = new Option<bool>("--purge") { Description = "Delete the cluster's log and state instead of moving them aside; instance data in homes/ is kept either way" };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Leave without contacting the cluster, if it no longer exists or has already removed this node",
+        };
+        var purge = new Option<bool>("--purge")
+        {
+            Description =
+                "Delete the cluster's log and state instead of moving them aside; instance data in homes/ is kept either way",
+        };
         var yes = Flags.Yes();
-        return new Verb("leave", "Take this node out of its cluster", "pryvd leave", "pryvd leave --purge --yes", "pryvd leave --force --yes")
-        { force, purge, yes }.WithAction(globals, async call =>
+        return new Verb(
+            "leave",
+            "Take this node out of its cluster",
+            "pryvd leave",
+            "pryvd leave --purge --yes",
+            "pryvd leave --force --yes"
+        )
+        {
+            force,
+            purge,
+            yes,
+        }.WithAction(globals, async call =>
         {
             var request = new LeaveRequest { Force = call.Value(force), Purge = call.Value(purge) };
-            await Question.Confirm(call, call.Value(yes), ConfirmationText(request) + (call.Terminal.CanPrompt ? await StrandedHomes.Find(call, node: null) : StrandedHomes.None).Warning);
+            await Question.Confirm(
+                call,
+                call.Value(yes),
+                ConfirmationText(request)
+                    + (call.Terminal.CanPrompt ? await StrandedHomes.Find(call, node: null) : StrandedHomes.None).Warning
+            );
             using var stream = call.Daemon.Cluster.Leave(request, call.StreamOptions(call.Timeout ?? DefaultTimeout));
             await ProgressLines.Show(call, stream, "the leave", "check 'pryvd status' and run the command again");
         });
@@ -27,6 +49,14 @@ internal static class LeaveVerb
 
     private static string ConfirmationText(LeaveRequest request) =>
         "This node leaves its cluster and discards its identity; it needs a new token to rejoin. Its instances are stopped."
-        + (request.Purge ? " Its log and its state are deleted; the data of instances is not." : " Its log and its state are moved aside.")
-        + (request.Force ? " The cluster is not contacted and may still count this node as a member. If no other voter remains, only the recovery key can unlock the cluster's secrets afterwards." : "");
+        + (
+            request.Purge
+                ? " Its log and its state are deleted; the data of instances is not."
+                : " Its log and its state are moved aside."
+        )
+        + (
+            request.Force
+                ? " The cluster is not contacted and may still count this node as a member. If no other voter remains, only the recovery key can unlock the cluster's secrets afterwards."
+                : ""
+        );
 }

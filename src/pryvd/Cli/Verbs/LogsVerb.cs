@@ -14,19 +14,52 @@ internal static class LogsVerb
     public static Verb Create(GlobalOptions globals)
     {
         var target = new Argument<string?>("INSTANCE") { Description = TargetHelp, Arity = ArgumentArity.ZeroOrOne };
-        var part = new Option<string?>("--part") { Description = "Only this part, for a component that has parts", HelpName = "PART" };
+        var part = new Option<string?>("--part")
+        {
+            Description = "Only this part, for a component that has parts",
+            HelpName = "PART",
+        };
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new output until Ctrl-C (exit 130)" };
-        var tail = new Option<int?>("--tail", "-n") { Description = "Start with the last N lines of each instance; 0 for all retained lines [default: 100]", HelpName = "N" };
-        var since = Since.Option("Only output since this time, or since the event at this position; all of it unless --tail limits it");
+        var tail = new Option<int?>("--tail", "-n")
+        {
+            Description = "Start with the last N lines of each instance; 0 for all retained lines [default: 100]",
+            HelpName = "N",
+        };
+        var since = Since.Option(
+            "Only output since this time, or since the event at this position; all of it unless --tail limits it"
+        );
         var times = new Option<bool>("--timestamps", "-t") { Description = "Begin each line with its time" };
         var search = new LogSearchFlags();
-        return new Verb("logs", "Print the output of an instance or a component, from any node", "pryvd logs core/0", "pryvd logs core/0 -f -n 20", "pryvd logs core -f -t", "pryvd logs core --since 10m", "pryvd logs wiki/db --since '2026-12-21 14:00' --until 15:00",
-            "pryvd logs --search core --grep timeout --since 2h", "pryvd logs --search --category audit --since 7d")
-        { target, part, follow, tail, since, times, search.Search, search.Until, search.Category, search.Node, search.Grep }.WithAction(globals, async call =>
+        return new Verb(
+            "logs",
+            "Print the output of an instance or a component, from any node",
+            "pryvd logs core/0",
+            "pryvd logs core/0 -f -n 20",
+            "pryvd logs core -f -t",
+            "pryvd logs core --since 10m",
+            "pryvd logs wiki/db --since '2026-12-21 14:00' --until 15:00",
+            "pryvd logs --search core --grep timeout --since 2h",
+            "pryvd logs --search --category audit --since 7d"
+        )
+        {
+            target,
+            part,
+            follow,
+            tail,
+            since,
+            times,
+            search.Search,
+            search.Until,
+            search.Category,
+            search.Node,
+            search.Grep,
+        }.WithAction(globals, async call =>
         {
             var isSearch = search.IsRequested(call, call.Value(follow));
-            var named = call.Optional(target) ?? (isSearch ? "" : throw CliException.Usage($"'pryvd logs' needs INSTANCE: {TargetHelp}."));
-            var maxLines = call.Value(tail) ?? (call.Value(since) is null && (isSearch || call.Value(search.Until) is null) ? DefaultTail : 0);
+            var named = call.Optional(target)
+                ?? (isSearch ? "" : throw CliException.Usage($"'pryvd logs' needs INSTANCE: {TargetHelp}."));
+            var maxLines = call.Value(tail)
+                ?? (call.Value(since) is null && (isSearch || call.Value(search.Until) is null) ? DefaultTail : 0);
             var age = await Since.AgeAsync(call, call.Value(since));
             if (isSearch)
             {
@@ -42,9 +75,21 @@ internal static class LogsVerb
 
             // A name such as wiki/db selects that part in all instances.
             named = call.Value(part) is { Length: > 0 } name ? $"{named}/{name}" : named;
-            var selection = named.Split('/') is [var component, var one] && !InstanceId.TryParse(named, out _) ? (Component: component, Part: one) : (Component: named, Part: "");
-            var request = new ReadLogsRequest { Instance = selection.Component, Tail = maxLines, Follow = call.Value(follow) };
-            var output = new InstanceOutput(call, request, call.Value(times), age) { Part = selection.Part, UntilMs = until ?? long.MaxValue };
+            var selection =
+                named.Split('/') is [var component, var one] && !InstanceId.TryParse(named, out _)
+                    ? (Component: component, Part: one)
+                    : (Component: named, Part: "");
+            var request = new ReadLogsRequest
+            {
+                Instance = selection.Component,
+                Tail = maxLines,
+                Follow = call.Value(follow),
+            };
+            var output = new InstanceOutput(call, request, call.Value(times), age)
+            {
+                Part = selection.Part,
+                UntilMs = until ?? long.MaxValue,
+            };
             await (request.Instance.Contains('/', StringComparison.Ordinal) ? output.PrintInstance() : output.PrintComponent());
         });
     }

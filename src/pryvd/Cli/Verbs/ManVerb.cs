@@ -25,9 +25,11 @@ internal static class ManVerb
         verb.Hidden = true;
         return verb.WithAction(globals, call =>
         {
-            call.Terminal.Out.Write(call.Value(page) == ProgramPageName
-                ? CommandManPage.Render(CommandTree.Create(call.Terminal, call.EntryPoints))
-                : SettingsPage.Render(SettingKey.All));
+            call.Terminal.Out.Write(
+                call.Value(page) == ProgramPageName
+                    ? CommandManPage.Render(CommandTree.Create(call.Terminal, call.EntryPoints))
+                    : SettingsPage.Render(SettingKey.All)
+            );
             return Task.CompletedTask;
         });
     }

@@ -33,17 +33,39 @@ internal static class NamesVerb
         });
     }
 
-    private static async Task<IEnumerable<string>> NamesAsync(Call call, string kind, string prefix) => kind switch
-    {
-        NameKinds.Components => (await ComponentsAsync(call)).Select(component => component.Name),
-        NameKinds.Instances => (await ComponentsAsync(call)).SelectMany(component => component.Instances).Select(instance => instance.Id),
-        NameKinds.Targets => (await ComponentsAsync(call)).SelectMany(component => component.Instances.Select(instance => instance.Id).Prepend(component.Name)),
-        NameKinds.Nodes => (await call.Once(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest { Mode = Stale }, options))).Nodes.Select(node => node.Name),
-        NameKinds.Jobs => (await call.Once(options => call.Daemon.Jobs.ListJobsAsync(new ListJobsRequest { Mode = Stale }, options))).Jobs.Select(job => $"{job.Id}"),
-        NameKinds.Variables => (await call.Once(options => call.Daemon.Vars.ListVarsAsync(new ListVarsRequest { Mode = Stale, Prefix = prefix, PageSize = MaxNames }, options))).Vars.Select(item => item.Key).Distinct(),
-        NameKinds.Contexts => ContextFile.Read(call.Terminal).Addresses.Keys.Append(ContextFile.Default),
-        _ => throw CliException.Usage($"There are no names of the kind '{Formatting.Visible.Sanitize(kind)}'."),
-    };
+    private static async Task<IEnumerable<string>> NamesAsync(Call call, string kind, string prefix) =>
+        kind switch
+        {
+            NameKinds.Components => (await ComponentsAsync(call)).Select(component => component.Name),
+            NameKinds.Instances => (await ComponentsAsync(call))
+                .SelectMany(component => component.Instances)
+                .Select(instance => instance.Id),
+            NameKinds.Targets => (await ComponentsAsync(call)).SelectMany(component =>
+                component.Instances.Select(instance => instance.Id).Prepend(component.Name)
+            ),
+            NameKinds.Nodes => (
+                await call.Once(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest { Mode = Stale }, options))
+            ).Nodes.Select(node => node.Name),
+            NameKinds.Jobs => (
+                await call.Once(options => call.Daemon.Jobs.ListJobsAsync(new ListJobsRequest { Mode = Stale }, options))
+            ).Jobs.Select(job => $"{job.Id}"),
+            NameKinds.Variables => (
+                await call.Once(options =>
+                    call.Daemon.Vars.ListVarsAsync(
+                        new ListVarsRequest
+                        {
+                            Mode = Stale,
+                            Prefix = prefix,
+                            PageSize = MaxNames,
+                        },
+                        options
+                    )
+                )
+            ).Vars.Select(item => item.Key).Distinct(),
+            NameKinds.Contexts => ContextFile.Read(call.Terminal).Addresses.Keys.Append(ContextFile.Default),
+            _ => throw CliException.Usage($"There are no names of the kind '{Formatting.Visible.Sanitize(kind)}'."),
+        };
 
-    private static async Task<IEnumerable<Component>> ComponentsAsync(Call call) => (await Pages.All(call, new ListComponentsRequest { Mode = Stale })).Components;
+    private static async Task<IEnumerable<Component>> ComponentsAsync(Call call) =>
+        (await Pages.All(call, new ListComponentsRequest { Mode = Stale })).Components;
 }

@@ -2,8 +2,8 @@ using System.CommandLine;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -16,17 +16,31 @@ internal static class NodeCommission
         var tags = Flags.Tags();
         var vars = Flags.Vars();
         return new Verb(
-            "commission", "Set a node's host-group, tags and vars, before or after it joins; they are stored permanently",
-            "pryvd node commission n4 --group eu --tag disk=ssd --var rack=r2") { name, group, tags, vars }
-        .WithAction(globals, async call =>
+            "commission",
+            "Set a node's host-group, tags and vars, before or after it joins; they are stored permanently",
+            "pryvd node commission n4 --group eu --tag disk=ssd --var rack=r2"
+        )
+        {
+            name,
+            group,
+            tags,
+            vars,
+        }.WithAction(globals, async call =>
         {
             // Node names are always lowercase.
-            var request = new CommissionNodeRequest { Name = call.Value(name).ToLowerInvariant(), Group = call.Value(group) ?? "" };
+            var request = new CommissionNodeRequest
+            {
+                Name = call.Value(name).ToLowerInvariant(),
+                Group = call.Value(group) ?? "",
+            };
             request.Tags.Add(Pairs.Distinct(call.Value(tags), "--tag").ToDictionary(pair => pair.Key, pair => pair.Value));
             request.Vars.Add(new Dictionary<string, string>(await VarText.ReadMap(call.Value(vars), call.Terminal, call.Stop)));
             var next = call.Output.IsJson ? "" : await NextStep(call, request.Name);
             var reply = await call.Write(request, options => call.Daemon.Nodes.CommissionNodeAsync(request, options));
-            call.Output.Print(JsonViews.Write(reply), $"{Visible.Sanitize(request.Name)} is commissioned; its settings are saved.{Visible.Sanitize(next)}");
+            call.Output.Print(
+                JsonViews.Write(reply),
+                $"{Visible.Sanitize(request.Name)} is commissioned; its settings are saved.{Visible.Sanitize(next)}"
+            );
         });
     }
 
@@ -38,10 +52,14 @@ internal static class NodeCommission
     {
         try
         {
-            var known = await call.Once(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest { Mode = new ReadMode { Stale = true } }, options));
+            var known = await call.Once(options =>
+                call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest { Mode = new ReadMode { Stale = true } }, options)
+            );
             var machine = known.Machines.FirstOrDefault(machine => machine.Name == name && !machine.Joined);
             var peer = known.Nodes.FirstOrDefault(node => node.State == "ready")?.Address ?? "NODE";
-            return machine is null ? "" : $" It has not joined yet: create a token here with 'pryvd token create', and run on {name}{(machine.Address == "" ? "" : $" ({machine.Address})")} 'pryvd join {peer} --token-file FILE'.";
+            return machine is null
+                ? ""
+                : $" It has not joined yet: create a token here with 'pryvd token create', and run on {name}{(machine.Address == "" ? "" : $" ({machine.Address})")} 'pryvd join {peer} --token-file FILE'.";
         }
         catch (RpcException)
         {

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -15,20 +15,46 @@ internal static class NodeDecommission
         var yes = Flags.Yes();
         var acceptLoss = NodeOperation.AcceptLoss();
         return new Verb(
-            "decommission", "Remove a node permanently and revoke its certificate", "pryvd node decommission n3 --cause 'disk is dying'") { name, cause, yes, acceptLoss }
-        .WithAction(globals, async call =>
+            "decommission",
+            "Remove a node permanently and revoke its certificate",
+            "pryvd node decommission n3 --cause 'disk is dying'"
+        )
+        {
+            name,
+            cause,
+            yes,
+            acceptLoss,
+        }.WithAction(globals, async call =>
         {
             var node = call.Value(name);
             var stranded = call.Value(yes) || call.Terminal.CanPrompt ? await StrandedHomes.Find(call, node) : StrandedHomes.None;
-            await Question.Confirm(call, call.Value(yes), $"{node} is removed permanently: its certificate is revoked, and it can rejoin only with a new token.{stranded.Warning}");
-            var reply = await call.Write((id, options) => call.Daemon.Nodes.DecommissionNodeAsync(
-                new DecommissionNodeRequest { RequestId = id, Node = node, Cause = call.Value(cause) ?? "", AcceptLoss = call.Value(acceptLoss) }, options));
+            await Question.Confirm(
+                call,
+                call.Value(yes),
+                $"{node} is removed permanently: its certificate is revoked, and it can rejoin only with a new token.{stranded.Warning}"
+            );
+            var reply = await call.Write(
+                (id, options) =>
+                    call.Daemon.Nodes.DecommissionNodeAsync(
+                        new DecommissionNodeRequest
+                        {
+                            RequestId = id,
+                            Node = node,
+                            Cause = call.Value(cause) ?? "",
+                            AcceptLoss = call.Value(acceptLoss),
+                        },
+                        options
+                    )
+            );
             if (call.Value(yes) && stranded.LastCopies.Length > 0)
             {
                 Report.Note(call.Terminal, Visible.Sanitize(stranded.LastCopies));
             }
 
-            call.Output.Print(JsonViews.Write(reply), $"{Visible.Sanitize(node)} is decommissioned.{Visible.Sanitize(await stranded.RecoveryAdvice())}");
+            call.Output.Print(
+                JsonViews.Write(reply),
+                $"{Visible.Sanitize(node)} is decommissioned.{Visible.Sanitize(await stranded.RecoveryAdvice())}"
+            );
         });
     }
 }

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -12,12 +12,23 @@ internal static class NodeDrain
     public static Verb Create(GlobalOptions globals)
     {
         var (name, cause) = (NodeOperation.Name(), NodeOperation.Cause());
-        var detach = new Option<bool>("--detach") { Description = "Do not wait until all movable instances have left [default: wait 5m, or --timeout]" };
+        var detach = new Option<bool>("--detach")
+        {
+            Description = "Do not wait until all movable instances have left [default: wait 5m, or --timeout]",
+        };
         var acceptLoss = NodeOperation.AcceptLoss();
         return new Verb(
-            "drain", "Empty a node: it gets no new instances, and movable ones go to other nodes, one per component at a time",
-            "pryvd node drain n2 --cause 'new disk'", "pryvd node drain n2 --timeout 20m") { name, cause, detach, acceptLoss }
-        .WithAction(globals, async call =>
+            "drain",
+            "Empty a node: it gets no new instances, and movable ones go to other nodes, one per component at a time",
+            "pryvd node drain n2 --cause 'new disk'",
+            "pryvd node drain n2 --timeout 20m"
+        )
+        {
+            name,
+            cause,
+            detach,
+            acceptLoss,
+        }.WithAction(globals, async call =>
         {
             var node = call.Value(name);
 
@@ -32,7 +43,12 @@ internal static class NodeDrain
     }
 
     /// <summary>The cluster runs the drain as a job, unless one of its nodes is too old to support jobs.</summary>
-    private static async Task<IReadOnlyList<string>> Wait(Call call, string node, IReadOnlyList<Instance> before, WriteReply reply)
+    private static async Task<IReadOnlyList<string>> Wait(
+        Call call,
+        string node,
+        IReadOnlyList<Instance> before,
+        WriteReply reply
+    )
     {
         var job = reply.Versions is [var number] ? number : 0;
         var end = job == 0 ? Task.CompletedTask : new JobFollow(call, job, isQuiet: true).RunToEnd();

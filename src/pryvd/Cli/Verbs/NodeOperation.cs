@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -13,12 +13,22 @@ internal static class NodeOperation
 
     public static Option<string> Cause() => new("--cause") { Description = "Reason, recorded in the history", HelpName = "TEXT" };
 
-    public static Option<bool> MayLeave() => new("--may-leave") { Description = "Allow the data to leave the datacenter, group or tag that the component's 'stays_in' restricts it to" };
+    public static Option<bool> MayLeave() =>
+        new("--may-leave")
+        {
+            Description = "Allow the data to leave the datacenter, group or tag that the component's 'stays_in' restricts it to",
+        };
 
     public static Option<bool> AcceptLoss() =>
         new("--accept-loss") { Description = "Proceed although the node has the only or newest copy of an instance's data" };
 
-    public static Verb Create(GlobalOptions globals, string action, string description, string resultText, params string[] examples)
+    public static Verb Create(
+        GlobalOptions globals,
+        string action,
+        string description,
+        string resultText,
+        params string[] examples
+    )
     {
         var (name, cause) = (Name(), Cause());
         return new Verb(action, description, examples) { name, cause }.WithAction(globals, async call =>
@@ -29,6 +39,19 @@ internal static class NodeOperation
         });
     }
 
-    public static Task<WriteReply> Send(Call call, string action, string node, string? cause, bool acceptLoss = false) => call.Write((id, options) =>
-        call.Daemon.Nodes.OperateNodeAsync(new OperateNodeRequest { RequestId = id, Node = node, Action = action, Cause = cause ?? "", AcceptLoss = acceptLoss }, options));
+    public static Task<WriteReply> Send(Call call, string action, string node, string? cause, bool acceptLoss = false) =>
+        call.Write(
+            (id, options) =>
+                call.Daemon.Nodes.OperateNodeAsync(
+                    new OperateNodeRequest
+                    {
+                        RequestId = id,
+                        Node = node,
+                        Action = action,
+                        Cause = cause ?? "",
+                        AcceptLoss = acceptLoss,
+                    },
+                    options
+                )
+        );
 }

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -11,22 +11,49 @@ internal static class NodeRoll
     public static Verb Create(GlobalOptions globals)
     {
         var tags = Flags.Tags();
-        tags.Description = "Only nodes with this tag, KEY=VALUE; datacenter, group and node count as tags; may be repeated [default: all nodes]";
-        var run = new Option<string>("--run") { Description = "Run this shell command on each node, as root", HelpName = "COMMAND" };
+        tags.Description =
+            "Only nodes with this tag, KEY=VALUE; datacenter, group and node count as tags; may be repeated [default: all nodes]";
+        var run = new Option<string>("--run")
+        {
+            Description = "Run this shell command on each node, as root",
+            HelpName = "COMMAND",
+        };
         var reboot = new Option<bool>("--reboot") { Description = "Drain each node first, and reboot it after the command" };
         var approve = new Option<bool>("--approve") { Description = "Wait for 'pryvd job approve' before each node" };
-        var ignore = new Option<string[]>("--ignore") { Description = "Continue even if this component is not healthy; may be repeated", HelpName = "COMPONENT" };
+        var ignore = new Option<string[]>("--ignore")
+        {
+            Description = "Continue even if this component is not healthy; may be repeated",
+            HelpName = "COMPONENT",
+        };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         var yes = Flags.Yes();
         return new Verb(
-            "roll", "Update machines one at a time: run a command, reboot, and continue when everything is healthy. Halts at the first failure",
-            "pryvd node roll --run 'apt-get update && apt-get -y upgrade' --reboot", "pryvd node roll --tag datacenter=paris --run /usr/local/sbin/patch --approve", "pryvd node roll --tag node=n2 --reboot")
+            "roll",
+            "Update machines one at a time: run a command, reboot, and continue when everything is healthy. Halts at the first failure",
+            "pryvd node roll --run 'apt-get update && apt-get -y upgrade' --reboot",
+            "pryvd node roll --tag datacenter=paris --run /usr/local/sbin/patch --approve",
+            "pryvd node roll --tag node=n2 --reboot"
+        )
         {
-            tags, run, reboot, approve, ignore, cause, detach, yes,
+            tags,
+            run,
+            reboot,
+            approve,
+            ignore,
+            cause,
+            detach,
+            yes,
         }.WithAction(globals, async call =>
         {
-            var request = new RollNodesRequest { Run = call.Value(run) ?? "", Reboot = call.Value(reboot), Approve = call.Value(approve), Cause = call.Value(cause) ?? "", Ignore = { call.Value(ignore) ?? [] } };
+            var request = new RollNodesRequest
+            {
+                Run = call.Value(run) ?? "",
+                Reboot = call.Value(reboot),
+                Approve = call.Value(approve),
+                Cause = call.Value(cause) ?? "",
+                Ignore = { call.Value(ignore) ?? [] },
+            };
             foreach (var (key, value) in Pairs.Distinct(call.Value(tags), "--tag"))
             {
                 request.Tags.Add(key, value);
@@ -49,7 +76,9 @@ internal static class NodeRoll
         var what = "are rebooted";
         if (request.Run.Length > 0)
         {
-            what = request.Reboot ? $"run '{Visible.Sanitize(request.Run)}' and are rebooted" : $"run '{Visible.Sanitize(request.Run)}'";
+            what = request.Reboot
+                ? $"run '{Visible.Sanitize(request.Run)}' and are rebooted"
+                : $"run '{Visible.Sanitize(request.Run)}'";
         }
 
         return $"{nodes} {what}, one after the other.";

@@ -1,9 +1,9 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using System.Text.Json.Nodes;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -13,7 +13,11 @@ internal static class NodeShow
     {
         var name = new Argument<string>("NODE") { Description = "Name or id of the node" };
         var stale = Flags.Stale();
-        return new Verb("show", "Show one node, what runs on it, and its history", "pryvd node show n2") { name, stale }.WithAction(globals, async call =>
+        return new Verb("show", "Show one node, what runs on it, and its history", "pryvd node show n2")
+        {
+            name,
+            stale,
+        }.WithAction(globals, async call =>
         {
             var request = new GetNodeRequest { Node = call.Value(name), Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Nodes.GetNodeAsync(request, options));
@@ -39,42 +43,52 @@ internal static class NodeShow
         return json;
     }
 
-    private static JsonObject Transition(NodeTransition step) => new()
-    {
-        ["from"] = JsonText.OrNull(step.From),
-        ["to"] = step.To,
-        ["cause"] = JsonText.OrNull(step.Cause),
-        ["actor"] = JsonText.OrNull(step.Actor),
-        ["time"] = Times.Rfc3339(step.TimeMs),
-        ["index"] = step.Index,
-    };
+    private static JsonObject Transition(NodeTransition step) =>
+        new()
+        {
+            ["from"] = JsonText.OrNull(step.From),
+            ["to"] = step.To,
+            ["cause"] = JsonText.OrNull(step.Cause),
+            ["actor"] = JsonText.OrNull(step.Actor),
+            ["time"] = Times.Rfc3339(step.TimeMs),
+            ["index"] = step.Index,
+        };
 
-    private static TextTable Details(Call call, Node node) => new TextTable("NODE", node.Name)
-        .Row("id", node.Id)
-        .Row("state", Lines.State(node))
-        .Row("trouble", node.TroubleText == "" ? "none" : node.TroubleText)
-        .Row("role", node.Role)
-        .Row("duties", Lines.Duties(node))
-        .Row("address", node.Address)
-        .Row("member", node.Member)
-        .Row("group", node.Group)
-        .Row("datacenter", node.Datacenter)
-        .Row("tags", Lines.Tags(node.Tags))
-        .Row("version", node.Version)
-        .Row("certificate", $"until {call.Output.Time(node.CertificateExpiresMs)}");
+    private static TextTable Details(Call call, Node node) =>
+        new TextTable("NODE", node.Name)
+            .Row("id", node.Id)
+            .Row("state", Lines.State(node))
+            .Row("trouble", node.TroubleText == "" ? "none" : node.TroubleText)
+            .Row("role", node.Role)
+            .Row("duties", Lines.Duties(node))
+            .Row("address", node.Address)
+            .Row("member", node.Member)
+            .Row("group", node.Group)
+            .Row("datacenter", node.Datacenter)
+            .Row("tags", Lines.Tags(node.Tags))
+            .Row("version", node.Version)
+            .Row("certificate", $"until {call.Output.Time(node.CertificateExpiresMs)}");
 
     private static async Task PrintInstances(Call call, string node, ReadMode mode)
     {
         var running = await Pages.All(call, new ListComponentsRequest { Mode = mode });
         var table = new TextTable("INSTANCE", "STATE", "DETAIL");
-        foreach (var instance in running.Components.SelectMany(component => component.Instances).Where(instance => instance.Node == node))
+        foreach (
+            var instance in running
+                .Components.SelectMany(component => component.Instances)
+                .Where(instance => instance.Node == node)
+        )
         {
             table.Row(instance.Id, instance.State, instance.Detail);
         }
 
         foreach (var deleted in running.Deleted.Where(deleted => deleted.Nodes.Contains(node)))
         {
-            table.Row(deleted.Name, "deleted", $"its data stays here{(deleted.EndsMs == 0 ? "" : $" until {call.Output.Time(deleted.EndsMs)}")}; 'pryvd component delete {deleted.Name} --purge' frees the space");
+            table.Row(
+                deleted.Name,
+                "deleted",
+                $"its data stays here{(deleted.EndsMs == 0 ? "" : $" until {call.Output.Time(deleted.EndsMs)}")}; 'pryvd component delete {deleted.Name} --purge' frees the space"
+            );
         }
 
         if (table.Count > 0)

@@ -2,8 +2,8 @@ using System.CommandLine;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -15,7 +15,18 @@ internal static class NodeTag
         var set = new Argument<string[]>("KEY=VALUE") { Description = "Tags to set", Arity = ArgumentArity.ZeroOrMore };
         set.Validators.Add(Flags.CheckPairs);
         var remove = new Option<string[]>("--remove") { Description = "A tag to remove; may be repeated", HelpName = "KEY" };
-        var verb = new Verb("tag", "Set and remove tags of a node", "pryvd node tag n1 disk=ssd zone=a", "pryvd node tag n1 --remove zone", "pryvd node tag n1 duty.logs=yes duty.worker=no") { name, set, remove };
+        var verb = new Verb(
+            "tag",
+            "Set and remove tags of a node",
+            "pryvd node tag n1 disk=ssd zone=a",
+            "pryvd node tag n1 --remove zone",
+            "pryvd node tag n1 duty.logs=yes duty.worker=no"
+        )
+        {
+            name,
+            set,
+            remove,
+        };
         verb.Validators.Add(result =>
         {
             if (result.GetResult(set) is not { Tokens.Count: > 0 } && result.GetResult(remove) is not { Tokens.Count: > 0 })
@@ -29,7 +40,10 @@ internal static class NodeTag
             request.Set.Add(Pairs.Distinct(call.Value(set), "").ToDictionary(pair => pair.Key, pair => pair.Value));
             request.Remove.Add(call.Value(remove) ?? []);
             var reply = await call.Write(request, options => call.Daemon.Nodes.TagNodeAsync(request, options));
-            var stays = call.Output.IsJson || request.Set.GetValueOrDefault("duty.worker") != "no" ? "" : await RemainingInstancesText(call, request.Node);
+            var stays =
+                call.Output.IsJson || request.Set.GetValueOrDefault("duty.worker") != "no"
+                    ? ""
+                    : await RemainingInstancesText(call, request.Node);
             call.Output.Print(JsonViews.Write(reply), $"The tags of {Visible.Sanitize(request.Node)} are changed.{stays}");
         });
     }
@@ -40,7 +54,9 @@ internal static class NodeTag
         try
         {
             var instances = await InstancesOn.Node(call, node);
-            return instances.Count == 0 ? "" : $" It gets no new instances. These stay: {Visible.Sanitize(Lines.Names([.. instances.Select(instance => instance.Id)]))}; 'pryvd component move' and 'pryvd node drain' move them to other nodes.";
+            return instances.Count == 0
+                ? ""
+                : $" It gets no new instances. These stay: {Visible.Sanitize(Lines.Names([.. instances.Select(instance => instance.Id)]))}; 'pryvd component move' and 'pryvd node drain' move them to other nodes.";
         }
         catch (RpcException)
         {

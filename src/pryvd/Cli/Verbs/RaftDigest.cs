@@ -9,7 +9,11 @@ internal static class RaftDigest
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var atLeast = new Option<long?>("--at-least") { Description = "Wait until this index is applied here", HelpName = "INDEX" };
+        var atLeast = new Option<long?>("--at-least")
+        {
+            Description = "Wait until this index is applied here",
+            HelpName = "INDEX",
+        };
         atLeast.Validators.Add(result =>
         {
             if (result.Tokens.Count == 1 && !(long.TryParse(result.Tokens[0].Value, out var index) && index >= 0))
@@ -19,12 +23,22 @@ internal static class RaftDigest
         });
         var stale = Flags.Stale();
         return new Verb(
-            "digest", "A hash of this node's state; equal on all nodes at the same index", "pryvd raft digest", "pryvd raft digest --at-least 1200 -o json")
-        { atLeast, stale }.WithAction(globals, async call =>
+            "digest",
+            "A hash of this node's state; equal on all nodes at the same index",
+            "pryvd raft digest",
+            "pryvd raft digest --at-least 1200 -o json"
+        )
+        {
+            atLeast,
+            stale,
+        }.WithAction(globals, async call =>
         {
             var request = new GetDigestRequest { AtLeast = call.Value(atLeast) ?? 0 };
             var reply = await call.Once(options => call.Daemon.Raft.GetDigestAsync(request, options));
-            call.Output.Print(new JsonObject { ["index"] = reply.Index, ["digest"] = reply.Digest }, $"{reply.Index} {reply.Digest}");
+            call.Output.Print(
+                new JsonObject { ["index"] = reply.Index, ["digest"] = reply.Digest },
+                $"{reply.Index} {reply.Digest}"
+            );
         });
     }
 }

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -13,19 +13,37 @@ internal static class RaftRecover
     {
         var key = new Option<string>("--recovery-key")
         {
-            Description = "File with the recovery key that init wrote, needed if this node does not have the cluster's keys; - for standard input", HelpName = "FILE",
+            Description =
+                "File with the recovery key that init wrote, needed if this node does not have the cluster's keys; - for standard input",
+            HelpName = "FILE",
         };
         var yes = Flags.Yes();
         return new Verb(
-            "recover", "Recover from the permanent loss of a majority: start a new epoch with this node alone. Each survivor shows its last entry before it asks; confirm on one node only, the one with the highest term and, among those, the highest index",
-            "pryvd raft recover", "pryvd raft recover --yes -o json") { key, yes }
-        .WithAction(globals, async call =>
+            "recover",
+            "Recover from the permanent loss of a majority: start a new epoch with this node alone. Each survivor shows its last entry before it asks; confirm on one node only, the one with the highest term and, among those, the highest index",
+            "pryvd raft recover",
+            "pryvd raft recover --yes -o json"
+        )
         {
-            var secret = call.Value(key) is { } path ? await BoundedText.Secret(path, "recovery key", call.Terminal, call.Stop) : "";
-            var before = await call.Once(options => call.Daemon.Raft.RecoverAsync(new RecoverRequest { RecoveryKey = secret }, options));
+            key,
+            yes,
+        }.WithAction(globals, async call =>
+        {
+            var secret = call.Value(key) is { } path
+                ? await BoundedText.Secret(path, "recovery key", call.Terminal, call.Stop)
+                : "";
+            var before = await call.Once(options =>
+                call.Daemon.Raft.RecoverAsync(new RecoverRequest { RecoveryKey = secret }, options)
+            );
             await Question.Confirm(call, call.Value(yes), ConfirmationText(before));
-            var after = await call.Once(options => call.Daemon.Raft.RecoverAsync(new RecoverRequest { Confirm = true, RecoveryKey = secret }, options));
-            call.Output.Print(ToJson(after), $"This node continues alone in epoch {after.Epoch}, from index {after.LastIndex}.", Visible.Sanitize(after.Message));
+            var after = await call.Once(options =>
+                call.Daemon.Raft.RecoverAsync(new RecoverRequest { Confirm = true, RecoveryKey = secret }, options)
+            );
+            call.Output.Print(
+                ToJson(after),
+                $"This node continues alone in epoch {after.Epoch}, from index {after.LastIndex}.",
+                Visible.Sanitize(after.Message)
+            );
         });
     }
 
@@ -33,13 +51,14 @@ internal static class RaftRecover
         $"{reply.Message} This node has entries up to {reply.LastIndex} (term {reply.LastTerm}) and knows that those up to {reply.CommitIndex} are committed; later entries on other nodes are lost. "
         + $"Members that must join again: {(reply.LostMembers.Count == 0 ? "none" : string.Join(", ", reply.LostMembers))}.";
 
-    private static JsonObject ToJson(RecoverReply reply) => new()
-    {
-        ["epoch"] = reply.Epoch,
-        ["last_index"] = reply.LastIndex,
-        ["last_term"] = reply.LastTerm,
-        ["commit_index"] = reply.CommitIndex,
-        ["lost_members"] = JsonText.Array(reply.LostMembers, member => JsonValue.Create(member)),
-        ["message"] = reply.Message,
-    };
+    private static JsonObject ToJson(RecoverReply reply) =>
+        new()
+        {
+            ["epoch"] = reply.Epoch,
+            ["last_index"] = reply.LastIndex,
+            ["last_term"] = reply.LastTerm,
+            ["commit_index"] = reply.CommitIndex,
+            ["lost_members"] = JsonText.Array(reply.LostMembers, member => JsonValue.Create(member)),
+            ["message"] = reply.Message,
+        };
 }

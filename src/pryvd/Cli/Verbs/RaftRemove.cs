@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -12,12 +12,21 @@ internal static class RaftRemove
     {
         var member = new Argument<string>("MEMBER") { Description = "Node name, node id or member id" };
         var yes = Flags.Yes();
-        return new Verb("remove", "Remove a member from the consensus group; its node, if any, leaves the cluster too", "pryvd raft remove n3 --yes") { member, yes }
-        .WithAction(globals, async call =>
+        return new Verb(
+            "remove",
+            "Remove a member from the consensus group; its node, if any, leaves the cluster too",
+            "pryvd raft remove n3 --yes"
+        )
+        {
+            member,
+            yes,
+        }.WithAction(globals, async call =>
         {
             await Question.Confirm(
-                call, call.Value(yes),
-                $"{call.Value(member)} is removed from the consensus group and can never rejoin as the same member. If it belongs to a node, that node is decommissioned and needs a new token to rejoin.");
+                call,
+                call.Value(yes),
+                $"{call.Value(member)} is removed from the consensus group and can never rejoin as the same member. If it belongs to a node, that node is decommissioned and needs a new token to rejoin."
+            );
             var request = new RemoveMemberRequest { Member = call.Value(member) };
             var reply = await call.Once(options => call.Daemon.Raft.RemoveMemberAsync(request, options));
             call.Output.Print(JsonViews.Write(reply), $"{Visible.Sanitize(request.Member)} is no longer a member.");

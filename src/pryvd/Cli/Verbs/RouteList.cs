@@ -1,6 +1,6 @@
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Verbs;
@@ -8,17 +8,30 @@ namespace Pryvd.Cli.Verbs;
 internal static class RouteList
 {
     public static Verb Create(GlobalOptions globals) =>
-        new Verb("list", "List host names and the healthy instances behind them, as this node has them", "pryvd route list").WithAction(globals, async call =>
+        new Verb(
+            "list",
+            "List host names and the healthy instances behind them, as this node has them",
+            "pryvd route list"
+        ).WithAction(globals, async call =>
         {
             var reply = await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options));
             var table = new TextTable("HOST", "INSTANCE", "ADDRESS", "NODE");
             foreach (var route in reply.Routes)
             {
                 // If a host name has only path routes, the bare host name has no targets and gets no row.
-                IEnumerable<RoutePath> hostOnly = route.Targets.Count > 0 || route.Paths.Count == 0 ? [new RoutePath { Targets = { route.Targets } }] : [];
+                IEnumerable<RoutePath> hostOnly =
+                    route.Targets.Count > 0 || route.Paths.Count == 0 ? [new RoutePath { Targets = { route.Targets } }] : [];
                 foreach (var path in hostOnly.Concat(route.Paths))
                 {
-                    path.Targets.ToList().ForEach(target => table.Row(route.Host + path.Path, target.Instance, new HostAndPort(target.Address, target.Port).ToString(), target.Node));
+                    path.Targets.ToList()
+                        .ForEach(target =>
+                            table.Row(
+                                route.Host + path.Path,
+                                target.Instance,
+                                new HostAndPort(target.Address, target.Port).ToString(),
+                                target.Node
+                            )
+                        );
                     if (path.Targets.Count == 0)
                     {
                         table.Row(route.Host + path.Path, "none is healthy", "", "");

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -10,16 +10,23 @@ internal static class SnapshotSave
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var file = new Argument<string>("FILE") { Description = "Where to write it; an existing file is kept unless --yes is given" };
+        var file = new Argument<string>("FILE")
+        {
+            Description = "Where to write it; an existing file is kept unless --yes is given",
+        };
         var yes = Flags.Yes();
-        return new Verb("save", "Save a consistent copy of the cluster's state", "pryvd snapshot save /backup/state.snapshot") { file, yes }
-        .WithAction(globals, async call =>
+        return new Verb("save", "Save a consistent copy of the cluster's state", "pryvd snapshot save /backup/state.snapshot")
+        {
+            file,
+            yes,
+        }.WithAction(globals, async call =>
         {
             var path = Path.GetFullPath(call.Value(file));
             var bytes = await new SnapshotDownload(call, path, call.Value(yes)).Run();
             call.Output.Print(
                 new JsonObject { ["file"] = path, ["bytes"] = bytes },
-                $"Saved {bytes} bytes to {Visible.Sanitize(path)}. Look at it with 'pryvd snapshot inspect'.");
+                $"Saved {bytes} bytes to {Visible.Sanitize(path)}. Look at it with 'pryvd snapshot inspect'."
+            );
         });
     }
 }

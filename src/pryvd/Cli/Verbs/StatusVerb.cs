@@ -1,6 +1,6 @@
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -11,8 +11,15 @@ internal static class StatusVerb
         // The status is always this node's own view. Scripts may pass --stale to every read, so it is accepted here too.
         var stale = Flags.Stale();
         return new Verb(
-            "status", "Show the cluster's status, as this node sees it", "pryvd status", "pryvd status -o json", "watch -n 1 pryvd status") { stale }
-        .WithAction(globals, async call =>
+            "status",
+            "Show the cluster's status, as this node sees it",
+            "pryvd status",
+            "pryvd status -o json",
+            "watch -n 1 pryvd status"
+        )
+        {
+            stale,
+        }.WithAction(globals, async call =>
         {
             var status = await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
             if (call.Output.IsJson)

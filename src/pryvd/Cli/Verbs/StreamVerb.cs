@@ -19,13 +19,38 @@ internal static class StreamVerb
         var node = new Argument<string>("NODE") { Description = "Node that runs the program" };
         var what = new Argument<string>("WHAT") { Description = "Kind of stream to open" };
         var job = new Argument<long>("JOB") { Description = "Job that the stream belongs to" };
-        var rest = new Argument<string[]>("IGNORED") { Description = "Extra arguments that callers add for ssh", Arity = ArgumentArity.ZeroOrMore };
-        var verb = new Verb("stream", "Connect standard input and output to a program that another node starts for a job", "pryvd stream n2 home 17") { node, what, job, rest };
+        var rest = new Argument<string[]>("IGNORED")
+        {
+            Description = "Extra arguments that callers add for ssh",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var verb = new Verb(
+            "stream",
+            "Connect standard input and output to a program that another node starts for a job",
+            "pryvd stream n2 home 17"
+        )
+        {
+            node,
+            what,
+            job,
+            rest,
+        };
         verb.Hidden = true;
         return verb.WithAction(globals, async call =>
         {
             using var stream = call.Daemon.Streams.Join(call.StreamOptions(call.ExplicitTimeout));
-            await stream.RequestStream.WriteAsync(new StreamPiece { Opening = new StreamOpening { Node = call.Value(node), What = call.Value(what), Job = call.Value(job) } }, call.Stop);
+            await stream.RequestStream.WriteAsync(
+                new StreamPiece
+                {
+                    Opening = new StreamOpening
+                    {
+                        Node = call.Value(node),
+                        What = call.Value(what),
+                        Job = call.Value(job),
+                    },
+                },
+                call.Stop
+            );
 
             // Not awaited, because the remote process may exit while its input is still open.
             _ = SendAsync(JoinedPipe.Input(call.Terminal.In), stream.RequestStream, call.Stop);
@@ -36,7 +61,7 @@ internal static class StreamVerb
     private static async Task SendAsync(Stream from, IClientStreamWriter<StreamPiece> to, CancellationToken cancel)
     {
         var buffer = new byte[ChunkBytes];
-        for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0;)
+        for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0; )
         {
             await to.WriteAsync(new StreamPiece { Data = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, read)) }, cancel);
         }
@@ -46,12 +71,16 @@ internal static class StreamVerb
 
     private static async Task<int> ReceiveAsync(IAsyncStreamReader<StreamPiece> from, Terminal terminal, CancellationToken cancel)
     {
-        var output = JoinedPipe.Output(terminal.Pipe ?? throw CliException.Usage("This command is for programs and cannot write to a terminal."));
+        var output = JoinedPipe.Output(
+            terminal.Pipe ?? throw CliException.Usage("This command is for programs and cannot write to a terminal.")
+        );
         while (await from.MoveNext(cancel))
         {
             if (from.Current.End is { } end)
             {
-                return end.ExitCode == 0 ? ExitCode.Done : throw CliException.Failed($"The remote program exited with code {end.ExitCode}: {end.LastWords}");
+                return end.ExitCode == 0
+                    ? ExitCode.Done
+                    : throw CliException.Failed($"The remote program exited with code {end.ExitCode}: {end.LastWords}");
             }
 
             await output.WriteAsync(from.Current.Data.Memory, cancel);

@@ -12,7 +12,14 @@ internal static class TakeOverEndVerb
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var verb = new Verb(TakeOverRecovery.Verb, "Finish or roll back an interrupted take-over of a compose project; started by the daemon", $"pryvd {TakeOverRecovery.Verb}") { Hidden = true };
+        var verb = new Verb(
+            TakeOverRecovery.Verb,
+            "Finish or roll back an interrupted take-over of a compose project; started by the daemon",
+            $"pryvd {TakeOverRecovery.Verb}"
+        )
+        {
+            Hidden = true,
+        };
         return verb.WithAction(globals, async call =>
         {
             using var takeOver = await ProjectTakeOver.OpenAsync(call);
@@ -20,7 +27,11 @@ internal static class TakeOverEndVerb
             {
                 var journal = TakeOverJournal.Read(takeOver.Folder.Journal);
                 takeOver.Log($"the take-over of {journal.Project} was interrupted");
-                await takeOver.CreateTakeOver(new ProjectEngine(new Engine(journal.Engine)), journal.Component, files: null, _ => Task.CompletedTask).RecoverAsync(journal);
+                await takeOver
+                    .CreateTakeOver(new ProjectEngine(new Engine(journal.Engine)), journal.Component, files: null, _ =>
+                        Task.CompletedTask
+                    )
+                    .RecoverAsync(journal);
             }
         });
     }

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -15,31 +15,60 @@ internal static class TokenCreate
         var role = Flags.OneOf("--role", "Role of the joining node [default: auto]", "auto", "voter", "observer", "witness");
         ttl.Validators.Add(result => ValidateTtl(result));
         return new Verb(
-            "create", "Create a token that lets one node join", "pryvd token create", "pryvd token create --ttl 1h --role witness -o json") { ttl, role }
-        .WithAction(globals, async call =>
+            "create",
+            "Create a token that lets one node join",
+            "pryvd token create",
+            "pryvd token create --ttl 1h --role witness -o json"
+        )
+        {
+            ttl,
+            role,
+        }.WithAction(globals, async call =>
         {
             var seconds = (long)(call.Value(ttl) ?? DefaultTtl).TotalSeconds;
-            var reply = await call.Write((id, options) => call.Daemon.Tokens.CreateTokenAsync(
-                new CreateTokenRequest { RequestId = id, TtlSeconds = seconds, Role = call.Value(role) ?? "auto" }, options));
+            var reply = await call.Write(
+                (id, options) =>
+                    call.Daemon.Tokens.CreateTokenAsync(
+                        new CreateTokenRequest
+                        {
+                            RequestId = id,
+                            TtlSeconds = seconds,
+                            Role = call.Value(role) ?? "auto",
+                        },
+                        options
+                    )
+            );
             call.Output.Print(
-                ToJson(reply), reply.Token, "", $"id {reply.Id}, role {reply.Role}, valid for one node until {call.Output.Time(reply.ExpiresMs)}.", "On the new node, with the token in a file:", "", reply.JoinLine);
+                ToJson(reply),
+                reply.Token,
+                "",
+                $"id {reply.Id}, role {reply.Role}, valid for one node until {call.Output.Time(reply.ExpiresMs)}.",
+                "On the new node, with the token in a file:",
+                "",
+                reply.JoinLine
+            );
         });
     }
 
     private static void ValidateTtl(System.CommandLine.Parsing.OptionResult result)
     {
-        if (result.Tokens.Count == 1 && DurationText.TryParse(result.Tokens[0].Value, out var ttl) && ttl < TimeSpan.FromSeconds(1))
+        if (
+            result.Tokens.Count == 1
+            && DurationText.TryParse(result.Tokens[0].Value, out var ttl)
+            && ttl < TimeSpan.FromSeconds(1)
+        )
         {
             result.AddError("--ttl must be at least 1s.");
         }
     }
 
-    private static JsonObject ToJson(CreateTokenReply reply) => new()
-    {
-        ["token"] = reply.Token,
-        ["id"] = reply.Id,
-        ["expires"] = Times.Rfc3339(reply.ExpiresMs),
-        ["role"] = reply.Role,
-        ["join_line"] = reply.JoinLine,
-    };
+    private static JsonObject ToJson(CreateTokenReply reply) =>
+        new()
+        {
+            ["token"] = reply.Token,
+            ["id"] = reply.Id,
+            ["expires"] = Times.Rfc3339(reply.ExpiresMs),
+            ["role"] = reply.Role,
+            ["join_line"] = reply.JoinLine,
+        };
 }

@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Verbs;
@@ -15,9 +15,13 @@ internal static class TopVerb
     /// <summary>Metrics are read less often than the rest, because nodes sample them only every ten seconds.</summary>
     private const int RefreshesPerMetricsRead = 5;
 
-    public static Verb Create(GlobalOptions globals) => new Verb(
-        "top", "Show the whole cluster on one screen, refreshed until Ctrl-C; printed once if piped", "pryvd top", "pryvd top | head -n 20")
-        .WithAction(globals, async call =>
+    public static Verb Create(GlobalOptions globals) =>
+        new Verb(
+            "top",
+            "Show the whole cluster on one screen, refreshed until Ctrl-C; printed once if piped",
+            "pryvd top",
+            "pryvd top | head -n 20"
+        ).WithAction(globals, async call =>
         {
             var snapshot = await Read(call, await CurrentMetrics.Read(call));
             if (call.Output.IsJson)
@@ -49,11 +53,15 @@ internal static class TopVerb
             await Task.Delay(RefreshInterval, call.Terminal.Clock, call.Stop);
             try
             {
-                (snapshot, warning) = (await Read(call, round % RefreshesPerMetricsRead == 0 ? await CurrentMetrics.Read(call) : snapshot.Metrics), "");
+                (snapshot, warning) = (
+                    await Read(call, round % RefreshesPerMetricsRead == 0 ? await CurrentMetrics.Read(call) : snapshot.Metrics),
+                    ""
+                );
             }
             catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
             {
-                warning = $"The daemon is not responding, so this view is out of date: {Visible.Sanitize(failure.Status.Detail)}\n";
+                warning =
+                    $"The daemon is not responding, so this view is out of date: {Visible.Sanitize(failure.Status.Detail)}\n";
             }
         }
     }
@@ -69,17 +77,24 @@ internal static class TopVerb
         return new ClusterSnapshot(status, nodes.Nodes, components.Components, jobs.Jobs, metrics);
     }
 
-    private sealed record ClusterSnapshot(StatusReply Status, IReadOnlyList<Node> Nodes, IReadOnlyList<Component> Components, IReadOnlyList<Job> Jobs, CurrentMetrics Metrics)
+    private sealed record ClusterSnapshot(
+        StatusReply Status,
+        IReadOnlyList<Node> Nodes,
+        IReadOnlyList<Component> Components,
+        IReadOnlyList<Job> Jobs,
+        CurrentMetrics Metrics
+    )
     {
         public void Print(Terminal terminal) => new TopPage(terminal).Print(Status, Nodes, Components, Jobs, Metrics);
 
-        public JsonObject Json() => new()
-        {
-            ["status"] = StatusJson.Create(Status),
-            ["nodes"] = JsonText.Array(Nodes, JsonViews.Node),
-            ["components"] = JsonText.Array(Components, ComponentJson.Component),
-            ["jobs"] = JsonText.Array(Jobs, JobFormatter.ToJson),
-            ["figures"] = Metrics.Json(),
-        };
+        public JsonObject Json() =>
+            new()
+            {
+                ["status"] = StatusJson.Create(Status),
+                ["nodes"] = JsonText.Array(Nodes, JsonViews.Node),
+                ["components"] = JsonText.Array(Components, ComponentJson.Component),
+                ["jobs"] = JsonText.Array(Jobs, JobFormatter.ToJson),
+                ["figures"] = Metrics.Json(),
+            };
     }
 }

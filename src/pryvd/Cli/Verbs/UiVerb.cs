@@ -20,11 +20,22 @@ internal static class UiVerb
             }
         });
         var noBrowser = new Option<bool>("--no-browser") { Description = "Only print the address" };
-        return new Verb("ui", "Serve the dashboard until Ctrl-C and open it in the browser; works for remote contexts too", "pryvd ui", "pryvd --context prod ui") { port, noBrowser }.WithAction(globals, async call =>
+        return new Verb(
+            "ui",
+            "Serve the dashboard until Ctrl-C and open it in the browser; works for remote contexts too",
+            "pryvd ui",
+            "pryvd --context prod ui"
+        )
+        {
+            port,
+            noBrowser,
+        }.WithAction(globals, async call =>
         {
             await using var page = await OpenAsync(call.Daemon, call.Value(port));
             var hasBrowser = !call.Value(noBrowser) && call.Terminal.OutIsTerminal && TryBrowse(page.OneTimeAddress);
-            call.Terminal.Out.WriteLine($"{(hasBrowser ? "Your browser opens the" : "The")} dashboard{(call.Daemon.Host is { } host ? $" of {host}" : "")}: {page.Address}");
+            call.Terminal.Out.WriteLine(
+                $"{(hasBrowser ? "Your browser opens the" : "The")} dashboard{(call.Daemon.Host is { } host ? $" of {host}" : "")}: {page.Address}"
+            );
             Report.Note(call.Terminal, "anyone with this address has your permissions; Ctrl-C closes it.");
             await WaitAsync(call);
         });
@@ -73,7 +84,9 @@ internal static class UiVerb
         var opener = BrowserCommand();
         try
         {
-            using var browser = Process.Start(new ProcessStartInfo(opener, [address]) { RedirectStandardOutput = true, RedirectStandardError = true });
+            using var browser = Process.Start(
+                new ProcessStartInfo(opener, [address]) { RedirectStandardOutput = true, RedirectStandardError = true }
+            );
             return browser is not null;
         }
         catch (Win32Exception)

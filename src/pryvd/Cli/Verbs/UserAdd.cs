@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -11,17 +11,49 @@ internal static class UserAdd
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var names = new Argument<string[]?>("USER") { Description = "Names of the new users: letters and digits of any language and ._-+@', as in e-mail addresses", Arity = ArgumentArity.ZeroOrMore };
+        var names = new Argument<string[]?>("USER")
+        {
+            Description = "Names of the new users: letters and digits of any language and ._-+@', as in e-mail addresses",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
         var component = UserArguments.Component();
-        var to = new Option<string>("--to") { Description = "Instance that has or will have their data [default: the healthy one with the fewest users]", HelpName = "INSTANCE" };
-        var location = new Option<string>("--in") { Description = "Where the data is placed and must stay: a datacenter, or a value of the key in the component's 'stays_in'", HelpName = "PLACE" };
+        var to = new Option<string>("--to")
+        {
+            Description = "Instance that has or will have their data [default: the healthy one with the fewest users]",
+            HelpName = "INSTANCE",
+        };
+        var location = new Option<string>("--in")
+        {
+            Description =
+                "Where the data is placed and must stay: a datacenter, or a value of the key in the component's 'stays_in'",
+            HelpName = "PLACE",
+        };
         var tags = Flags.Tags();
-        tags.Description = "Only to instances on nodes with this tag, KEY=VALUE; datacenter, group and node count as tags; may be repeated";
-        var file = new Option<string>("--file") { Description = "Add the users in a file, one per line, followed by the instance if the user already has data; - for standard input. Existing users are not moved", HelpName = "FILE" };
+        tags.Description =
+            "Only to instances on nodes with this tag, KEY=VALUE; datacenter, group and node count as tags; may be repeated";
+        var file = new Option<string>("--file")
+        {
+            Description =
+                "Add the users in a file, one per line, followed by the instance if the user already has data; - for standard input. Existing users are not moved",
+            HelpName = "FILE",
+        };
         return new Verb(
-            "add", "Give new users a home: an instance that keeps their data", "pryvd user add ana@example.com", "pryvd user add ana --component core --to core/2",
-            "pryvd user add ana --in geneva", "pryvd user add ana --tag datacenter=paris", "pryvd user add --file users.txt") { names, component, to, location, tags, file }
-        .WithAction(globals, async call =>
+            "add",
+            "Give new users a home: an instance that keeps their data",
+            "pryvd user add ana@example.com",
+            "pryvd user add ana --component core --to core/2",
+            "pryvd user add ana --in geneva",
+            "pryvd user add ana --tag datacenter=paris",
+            "pryvd user add --file users.txt"
+        )
+        {
+            names,
+            component,
+            to,
+            location,
+            tags,
+            file,
+        }.WithAction(globals, async call =>
         {
             var request = new AddUsersRequest { Component = call.Value(component) ?? "", Place = call.Value(location) ?? "" };
             foreach (var (key, value) in Pairs.Distinct(call.Value(tags), "--tag"))
@@ -32,7 +64,9 @@ internal static class UserAdd
             var userNames = call.Optional(names) ?? [];
             if (userNames.Length == 0 == call.Value(file) is null || (call.Value(file) is not null && call.Value(to) is not null))
             {
-                throw CliException.Usage("Give either user names or --file. With --file, put the instance after each name instead of using --to.");
+                throw CliException.Usage(
+                    "Give either user names or --file. With --file, put the instance after each name instead of using --to."
+                );
             }
 
             if (call.Value(file) is { } path)
@@ -50,7 +84,11 @@ internal static class UserAdd
     {
         var reply = await call.Write(request, options => call.Daemon.Users.AddUsersAsync(request, options));
         var added = request.Users.Zip(reply.Users, (requested, assigned) => (requested.Name, assigned.Instance)).ToList();
-        var json = new JsonObject { ["index"] = reply.Index, ["users"] = JsonText.Array(added, user => new JsonObject { ["name"] = user.Name, ["instance"] = user.Instance }) };
+        var json = new JsonObject
+        {
+            ["index"] = reply.Index,
+            ["users"] = JsonText.Array(added, user => new JsonObject { ["name"] = user.Name, ["instance"] = user.Instance }),
+        };
         call.Output.Print(json, [.. added.Select(user => $"{Visible.Sanitize(user.Name)} lives in {user.Instance}.")]);
     }
 }

@@ -7,5 +7,10 @@ internal static class UserArguments
 {
     public static Argument<string> Name() => new("USER") { Description = "Name of the user, such as ana or ana@example.com" };
 
-    public static Option<string> Component() => new("--component") { Description = "The component that has the user's data [default: the only one that has users]", HelpName = "COMPONENT" };
+    public static Option<string> Component() =>
+        new("--component")
+        {
+            Description = "The component that has the user's data [default: the only one that has users]",
+            HelpName = "COMPONENT",
+        };
 }

@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Operations;
 
 namespace Pryvd.Cli.Verbs;
@@ -14,12 +14,29 @@ internal static class UserErase
     {
         var (name, component, cause, yes) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause(), Flags.Yes());
         return new Verb(
-            "erase", "Delete all data of a user, in instances and in backups, and report what was deleted, what remains in copies of whole instances, and until when. Safe to run again",
-            "pryvd user erase ana", "pryvd user erase ana --yes -o json") { name, component, cause, yes }
-        .WithAction(globals, async call =>
+            "erase",
+            "Delete all data of a user, in instances and in backups, and report what was deleted, what remains in copies of whole instances, and until when. Safe to run again",
+            "pryvd user erase ana",
+            "pryvd user erase ana --yes -o json"
+        )
         {
-            var request = new EraseUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "", Cause = call.Value(cause) ?? "" };
-            await Question.Confirm(call, call.Value(yes), $"All data of {request.Name} will be deleted permanently, and so will the backups of {request.Name}.");
+            name,
+            component,
+            cause,
+            yes,
+        }.WithAction(globals, async call =>
+        {
+            var request = new EraseUserRequest
+            {
+                Name = call.Value(name),
+                Component = call.Value(component) ?? "",
+                Cause = call.Value(cause) ?? "",
+            };
+            await Question.Confirm(
+                call,
+                call.Value(yes),
+                $"All data of {request.Name} will be deleted permanently, and so will the backups of {request.Name}."
+            );
             var reply = await call.Write(request, options => call.Daemon.Users.EraseUserAsync(request, options));
             var job = await new JobFollow(call, reply.Versions[0], isQuiet: true).Run();
             Print(call, request.Name, job);
@@ -32,13 +49,23 @@ internal static class UserErase
         var (deleted, remains) = (Read(job, UserEraseJob.Deleted), Read(job, UserEraseJob.Remains));
         if (call.Output.IsJson)
         {
-            call.Output.Print(new JsonObject
-            {
-                ["user"] = user,
-                ["job"] = job.Id,
-                ["deleted"] = JsonText.Array(deleted, item => new JsonObject { ["time"] = Times.Rfc3339(item.Ms), ["what"] = item.What }),
-                ["remains"] = JsonText.Array(remains, item => new JsonObject { ["until"] = item.Ms == 0 ? null : Times.Rfc3339(item.Ms), ["what"] = item.What }),
-            });
+            call.Output.Print(
+                new JsonObject
+                {
+                    ["user"] = user,
+                    ["job"] = job.Id,
+                    ["deleted"] = JsonText.Array(deleted, item => new JsonObject
+                    {
+                        ["time"] = Times.Rfc3339(item.Ms),
+                        ["what"] = item.What,
+                    }),
+                    ["remains"] = JsonText.Array(remains, item => new JsonObject
+                    {
+                        ["until"] = item.Ms == 0 ? null : Times.Rfc3339(item.Ms),
+                        ["what"] = item.What,
+                    }),
+                }
+            );
             return;
         }
 
@@ -51,10 +78,17 @@ internal static class UserErase
             remains.ForEach(item => remainsTable.Row(item.Ms == 0 ? "no set time" : call.Output.Time(item.Ms), item.What));
             call.Terminal.Out.WriteLine();
             call.Output.Print(new JsonObject(), remainsTable, "");
-            call.Terminal.Out.WriteLine($"\nIf one of these copies comes back before that, the data of {Visible.Sanitize(user)} is deleted from it before the instance serves. 'pryvd backup forget' deletes backups earlier. A folder with former data may have what its instance has lost; if it has all, 'pryvd data delete' removes it.");
+            call.Terminal.Out.WriteLine(
+                $"\nIf one of these copies comes back before that, the data of {Visible.Sanitize(user)} is deleted from it before the instance serves. 'pryvd backup forget' deletes backups earlier. A folder with former data may have what its instance has lost; if it has all, 'pryvd data delete' removes it."
+            );
         }
     }
 
     private static List<(long Ms, string What)> Read(Job job, string list) =>
-        [.. (job.Values.TryGetValue(list, out var text) ? text : "").Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(' ', 2)).Select(fields => (long.Parse(fields[0], CultureInfo.InvariantCulture), fields[1]))];
+        [
+            .. (job.Values.TryGetValue(list, out var text) ? text : "")
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(line => line.Split(' ', 2))
+                .Select(fields => (long.Parse(fields[0], CultureInfo.InvariantCulture), fields[1])),
+        ];
 }

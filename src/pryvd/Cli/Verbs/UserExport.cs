@@ -4,8 +4,8 @@ using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Users;
@@ -17,9 +17,22 @@ internal static class UserExport
     public static Verb Create(GlobalOptions globals)
     {
         var (name, component) = (UserArguments.Name(), UserArguments.Component());
-        var to = new Option<string>("--to") { Description = "File to create", HelpName = "FILE", Required = true };
-        return new Verb("export", "Write all data of a user to a file, using the component's 'export' hook. Requires root", "pryvd user export ana --to ana.data") { name, component, to }
-        .WithAction(globals, async call =>
+        var to = new Option<string>("--to")
+        {
+            Description = "File to create",
+            HelpName = "FILE",
+            Required = true,
+        };
+        return new Verb(
+            "export",
+            "Write all data of a user to a file, using the component's 'export' hook. Requires root",
+            "pryvd user export ana --to ana.data"
+        )
+        {
+            name,
+            component,
+            to,
+        }.WithAction(globals, async call =>
         {
             var file = Path.GetFullPath(call.Value(to)!);
             if (Path.Exists(file))
@@ -27,15 +40,37 @@ internal static class UserExport
                 throw new CliException(ExitCode.Conflict, $"{file} already exists; nothing was written.", "name a new file");
             }
 
-            var found = await call.Read(options => call.Daemon.Users.GetUserAsync(new GetUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "" }, options));
-            var home = found.Homes is [var only] ? only : throw CliException.Usage($"{call.Value(name)} lives in {Lines.Names([.. found.Homes.Select(item => item.User.Component)])}.", "use --component to choose which data to export");
+            var found = await call.Read(options =>
+                call.Daemon.Users.GetUserAsync(
+                    new GetUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "" },
+                    options
+                )
+            );
+            var home = found.Homes is [var only]
+                ? only
+                : throw CliException.Usage(
+                    $"{call.Value(name)} lives in {Lines.Names([.. found.Homes.Select(item => item.User.Component)])}.",
+                    "use --component to choose which data to export"
+                );
             if (home.Node.Length == 0)
             {
-                throw CliException.Failed($"{home.User.Instance}, which has the data, is not assigned to a node.", $"'pryvd component explain {home.User.Instance}' says why");
+                throw CliException.Failed(
+                    $"{home.User.Instance}, which has the data, is not assigned to a node.",
+                    $"'pryvd component explain {home.User.Instance}' says why"
+                );
             }
 
             var size = await DownloadAsync(call, home, file);
-            call.Output.Print(new JsonObject { ["user"] = home.User.Name, ["instance"] = home.User.Instance, ["file"] = file, ["bytes"] = size }, $"All data of {Visible.Sanitize(home.User.Name)} is in {Visible.Sanitize(file)} ({Quantities.FormatApproximateSize(size)}).");
+            call.Output.Print(
+                new JsonObject
+                {
+                    ["user"] = home.User.Name,
+                    ["instance"] = home.User.Instance,
+                    ["file"] = file,
+                    ["bytes"] = size,
+                },
+                $"All data of {Visible.Sanitize(home.User.Name)} is in {Visible.Sanitize(file)} ({Quantities.FormatApproximateSize(size)})."
+            );
         });
     }
 
@@ -50,7 +85,13 @@ internal static class UserExport
             await using (var into = new FileStream(partialFile, PrivateFile.WriteOptions(FileMode.CreateNew)))
             {
                 using var stream = call.Daemon.Streams.Join(call.StreamOptions(call.ExplicitTimeout));
-                var opening = new StreamOpening { Node = home.Node, What = Operations.UserMove.ExportStream, Job = Random.Shared.NextInt64(), Replica = $"{home.User.Component}/{UserName.KeyOf(home.User.Name)}" };
+                var opening = new StreamOpening
+                {
+                    Node = home.Node,
+                    What = Operations.UserMove.ExportStream,
+                    Job = Random.Shared.NextInt64(),
+                    Replica = $"{home.User.Component}/{UserName.KeyOf(home.User.Name)}",
+                };
                 await stream.RequestStream.WriteAsync(new StreamPiece { Opening = opening }, call.Stop);
                 await stream.RequestStream.CompleteAsync();
                 await ReceiveAsync(stream.ResponseStream, into, call.Stop);
@@ -74,7 +115,9 @@ internal static class UserExport
             {
                 if (end.ExitCode != 0)
                 {
-                    throw CliException.Failed($"The hook {Model.Components.HookNames.Export} exited with code {end.ExitCode}: {end.LastWords}");
+                    throw CliException.Failed(
+                        $"The hook {Model.Components.HookNames.Export} exited with code {end.ExitCode}: {end.LastWords}"
+                    );
                 }
 
                 return;

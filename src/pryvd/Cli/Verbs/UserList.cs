@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -17,8 +17,17 @@ internal static class UserList
         var component = UserArguments.Component();
         component.Description = "Only users of this component [default: all]";
         var instance = new Option<string>("--instance") { Description = "Only users of this instance", HelpName = "INSTANCE" };
-        var prefix = new Option<string>("--prefix") { Description = "Only users whose names start with this text", HelpName = "TEXT" };
-        var limit = new Option<int>("--limit") { Description = "Maximum number of users; 0 for all", HelpName = "N", DefaultValueFactory = _ => DefaultLimit };
+        var prefix = new Option<string>("--prefix")
+        {
+            Description = "Only users whose names start with this text",
+            HelpName = "TEXT",
+        };
+        var limit = new Option<int>("--limit")
+        {
+            Description = "Maximum number of users; 0 for all",
+            HelpName = "N",
+            DefaultValueFactory = _ => DefaultLimit,
+        };
         limit.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var text }] && (!int.TryParse(text, out var number) || number < 0))
@@ -28,11 +37,26 @@ internal static class UserList
         });
         var counts = new Option<bool>("--counts") { Description = "Only how many users each instance has" };
         return new Verb(
-            "list", "List users and the instances that have their data, as this node knows them; no leader is needed",
-            "pryvd user list --prefix ana", "pryvd user list --instance core/1 --limit 0", "pryvd user list --counts") { component, instance, prefix, limit, counts }
-        .WithAction(globals, async call =>
+            "list",
+            "List users and the instances that have their data, as this node knows them; no leader is needed",
+            "pryvd user list --prefix ana",
+            "pryvd user list --instance core/1 --limit 0",
+            "pryvd user list --counts"
+        )
         {
-            var request = new ListUsersRequest { Component = call.Value(component) ?? "", Instance = call.Value(instance) ?? "", Prefix = call.Value(prefix) ?? "" };
+            component,
+            instance,
+            prefix,
+            limit,
+            counts,
+        }.WithAction(globals, async call =>
+        {
+            var request = new ListUsersRequest
+            {
+                Component = call.Value(component) ?? "",
+                Instance = call.Value(instance) ?? "",
+                Prefix = call.Value(prefix) ?? "",
+            };
             if (call.Value(counts))
             {
                 await PrintCounts(call, request);
@@ -43,14 +67,15 @@ internal static class UserList
         });
     }
 
-    public static JsonObject ToJson(User user) => new()
-    {
-        ["name"] = user.Name,
-        ["component"] = user.Component,
-        ["instance"] = user.Instance,
-        ["datacenter"] = JsonText.OrNull(user.Datacenter),
-        ["changed_index"] = user.ChangedIndex,
-    };
+    public static JsonObject ToJson(User user) =>
+        new()
+        {
+            ["name"] = user.Name,
+            ["component"] = user.Component,
+            ["instance"] = user.Instance,
+            ["datacenter"] = JsonText.OrNull(user.Datacenter),
+            ["changed_index"] = user.ChangedIndex,
+        };
 
     private static async Task PrintUsers(Call call, ListUsersRequest request, int limit)
     {
@@ -62,15 +87,26 @@ internal static class UserList
             reply = await call.Read(options => call.Daemon.Users.ListUsersAsync(request, options));
             users.AddRange(reply.Users);
             request.PageToken = reply.NextPageToken;
-        }
-        while (reply.NextPageToken.Length > 0 && users.Count < limit);
+        } while (reply.NextPageToken.Length > 0 && users.Count < limit);
 
         var table = new TextTable("USER", "INSTANCE", "DATACENTER");
         users.ForEach(user => table.Row(user.Name, user.Instance, user.Datacenter));
-        call.Output.Print(new JsonObject { ["users"] = JsonText.Array(users, ToJson), ["info"] = JsonViews.Info(reply.Info), ["more"] = reply.NextPageToken.Length > 0 }, table, "there are no such users; 'pryvd user add' adds some.");
+        call.Output.Print(
+            new JsonObject
+            {
+                ["users"] = JsonText.Array(users, ToJson),
+                ["info"] = JsonViews.Info(reply.Info),
+                ["more"] = reply.NextPageToken.Length > 0,
+            },
+            table,
+            "there are no such users; 'pryvd user add' adds some."
+        );
         if (reply.NextPageToken.Length > 0 && !call.Output.IsJson)
         {
-            Report.Note(call.Terminal, $"only the first {users.Count} users are shown; filter with --prefix or --instance, or list all with --limit 0.");
+            Report.Note(
+                call.Terminal,
+                $"only the first {users.Count} users are shown; filter with --prefix or --instance, or list all with --limit 0."
+            );
         }
     }
 
@@ -80,7 +116,15 @@ internal static class UserList
         var reply = await call.Read(options => call.Daemon.Users.ListUsersAsync(request, options));
         var table = new TextTable("INSTANCE", "USERS");
         reply.Counts.ToList().ForEach(count => table.Row(count.Instance, $"{count.Users}"));
-        var json = new JsonObject { ["instances"] = JsonText.Array(reply.Counts, count => new JsonObject { ["instance"] = count.Instance, ["users"] = count.Users }), ["info"] = JsonViews.Info(reply.Info) };
+        var json = new JsonObject
+        {
+            ["instances"] = JsonText.Array(reply.Counts, count => new JsonObject
+            {
+                ["instance"] = count.Instance,
+                ["users"] = count.Users,
+            }),
+            ["info"] = JsonViews.Info(reply.Info),
+        };
         call.Output.Print(json, table, "no instance has users.");
     }
 }

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -14,17 +14,43 @@ internal static class UserMove
     public static Verb Create(GlobalOptions globals)
     {
         var (name, component, cause) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause());
-        var to = new Option<string>("--to") { Description = "The instance that gets the data [default: the healthy one with the fewest users]", HelpName = "INSTANCE" };
+        var to = new Option<string>("--to")
+        {
+            Description = "The instance that gets the data [default: the healthy one with the fewest users]",
+            HelpName = "INSTANCE",
+        };
         var keep = Flags.Duration("--keep", "How long the previous instance keeps its copy [default: 10m]", isOptional: true);
-        var frozen = Flags.Duration("--max-frozen", "Maximum time for which the user cannot write; if it is exceeded, the move is rolled back [default: 1m]");
+        var frozen = Flags.Duration(
+            "--max-frozen",
+            "Maximum time for which the user cannot write; if it is exceeded, the move is rolled back [default: 1m]"
+        );
         var mayLeave = NodeOperation.MayLeave();
         var detach = new Option<bool>("--detach") { Description = "Do not wait until the user has moved" };
         return new Verb(
-            "move", "Move a user's data to another instance while the user keeps working. Until the user has the new home, a failure or 'job cancel' changes nothing",
-            "pryvd user move ana --to core/2", "pryvd user move ana --keep 1h --detach") { name, component, to, keep, frozen, mayLeave, cause, detach }
-        .WithAction(globals, async call =>
+            "move",
+            "Move a user's data to another instance while the user keeps working. Until the user has the new home, a failure or 'job cancel' changes nothing",
+            "pryvd user move ana --to core/2",
+            "pryvd user move ana --keep 1h --detach"
+        )
         {
-            var request = new MoveUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "", To = call.Value(to) ?? "", MayLeave = call.Value(mayLeave), Cause = call.Value(cause) ?? "" };
+            name,
+            component,
+            to,
+            keep,
+            frozen,
+            mayLeave,
+            cause,
+            detach,
+        }.WithAction(globals, async call =>
+        {
+            var request = new MoveUserRequest
+            {
+                Name = call.Value(name),
+                Component = call.Value(component) ?? "",
+                To = call.Value(to) ?? "",
+                MayLeave = call.Value(mayLeave),
+                Cause = call.Value(cause) ?? "",
+            };
             if (call.Value(keep) is { } retention)
             {
                 request.KeepMs = (long)retention.TotalMilliseconds;

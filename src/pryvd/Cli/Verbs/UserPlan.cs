@@ -1,15 +1,19 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
 internal static class UserPlan
 {
     public static Verb Create(GlobalOptions globals) =>
-        new Verb("plan", "Show from which instances users would be moved automatically because their node is short of resources, and why", "pryvd user plan").WithAction(globals, async call =>
+        new Verb(
+            "plan",
+            "Show from which instances users would be moved automatically because their node is short of resources, and why",
+            "pryvd user plan"
+        ).WithAction(globals, async call =>
         {
             var reply = await call.Read(options => call.Daemon.Users.PlanUserMovesAsync(new PlanUserMovesRequest(), options));
             var table = new TextTable("FROM", "TO", "WHY");
@@ -17,14 +21,22 @@ internal static class UserPlan
             var json = new JsonObject
             {
                 ["moves_per_hour"] = reply.MovesPerHour,
-                ["moves"] = JsonText.Array(reply.Moves, move => new JsonObject { ["from"] = move.From, ["to"] = JsonText.OrNull(move.To), ["reason"] = move.Reason }),
+                ["moves"] = JsonText.Array(reply.Moves, move => new JsonObject
+                {
+                    ["from"] = move.From,
+                    ["to"] = JsonText.OrNull(move.To),
+                    ["reason"] = move.Reason,
+                }),
             };
             call.Output.Print(json, table, "no node with users is short of resources.");
             if (!call.Output.IsJson)
             {
-                Report.Note(call.Terminal, reply.MovesPerHour == 0
-                    ? "automatic moves are off: 'pryvd var set pryvd.users.moves_per_hour=10' allows ten moves an hour."
-                    : $"up to {reply.MovesPerHour} users an hour are moved automatically (pryvd.users.moves_per_hour).");
+                Report.Note(
+                    call.Terminal,
+                    reply.MovesPerHour == 0
+                        ? "automatic moves are off: 'pryvd var set pryvd.users.moves_per_hour=10' allows ten moves an hour."
+                        : $"up to {reply.MovesPerHour} users an hour are moved automatically (pryvd.users.moves_per_hour)."
+                );
             }
         });
 }

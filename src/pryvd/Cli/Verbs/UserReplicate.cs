@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -10,18 +10,47 @@ internal static class UserReplicate
     public static Verb Create(GlobalOptions globals)
     {
         var name = UserArguments.Name();
-        var to = new Option<string>("--to") { Description = "The instance that keeps the copy", HelpName = "INSTANCE", Required = true };
-        var part = new Option<string>("--part") { Description = "Which part of the data, as the component names it [default: all]", HelpName = "PART" };
+        var to = new Option<string>("--to")
+        {
+            Description = "The instance that keeps the copy",
+            HelpName = "INSTANCE",
+            Required = true,
+        };
+        var part = new Option<string>("--part")
+        {
+            Description = "Which part of the data, as the component names it [default: all]",
+            HelpName = "PART",
+        };
         var end = new Option<bool>("--end") { Description = "Delete the copy" };
         return new Verb(
-            "replicate", "Keep a read-only copy of a user's data in another instance; it is updated within seconds",
-            "pryvd user replicate ana --to core/3", "pryvd user replicate ana --to core/3 --part events", "pryvd user replicate ana --to core/3 --end") { name, to, part, end }
-        .WithAction(globals, async call =>
+            "replicate",
+            "Keep a read-only copy of a user's data in another instance; it is updated within seconds",
+            "pryvd user replicate ana --to core/3",
+            "pryvd user replicate ana --to core/3 --part events",
+            "pryvd user replicate ana --to core/3 --end"
+        )
         {
-            var request = new ReplicateUserRequest { Name = call.Value(name), To = call.Value(to)!, Part = call.Value(part) ?? "", Ends = call.Value(end) };
+            name,
+            to,
+            part,
+            end,
+        }.WithAction(globals, async call =>
+        {
+            var request = new ReplicateUserRequest
+            {
+                Name = call.Value(name),
+                To = call.Value(to)!,
+                Part = call.Value(part) ?? "",
+                Ends = call.Value(end),
+            };
             var reply = await call.Write(request, options => call.Daemon.Users.ReplicateUserAsync(request, options));
             var user = Visible.Sanitize(request.Name);
-            call.Output.Print(JsonViews.Write(reply), request.Ends ? $"the copy of {user} in {request.To} is being deleted." : $"{request.To} keeps a copy of {user}; 'pryvd user show {user}' lists all copies.");
+            call.Output.Print(
+                JsonViews.Write(reply),
+                request.Ends
+                    ? $"the copy of {user} in {request.To} is being deleted."
+                    : $"{request.To} keeps a copy of {user}; 'pryvd user show {user}' lists all copies."
+            );
         });
     }
 }

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -11,9 +11,22 @@ internal static class UserShow
     {
         var (name, component) = (UserArguments.Name(), UserArguments.Component());
         component.Description = "Only this component [default: all]";
-        return new Verb("show", "Show which instance has a user's data, as this node knows it; no leader is needed", "pryvd user show ana@example.com") { name, component }.WithAction(globals, async call =>
+        return new Verb(
+            "show",
+            "Show which instance has a user's data, as this node knows it; no leader is needed",
+            "pryvd user show ana@example.com"
+        )
         {
-            var reply = await call.Read(options => call.Daemon.Users.GetUserAsync(new GetUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "" }, options));
+            name,
+            component,
+        }.WithAction(globals, async call =>
+        {
+            var reply = await call.Read(options =>
+                call.Daemon.Users.GetUserAsync(
+                    new GetUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "" },
+                    options
+                )
+            );
             var table = new TextTable("USER", "INSTANCE", "NODE", "ADDRESS", "PORTS", "HEALTHY", "JOB", "COPY OF");
             foreach (var home in reply.Homes)
             {
@@ -21,20 +34,29 @@ internal static class UserShow
                 home.Replicas.ToList().ForEach(copy => table.Row([.. Cells(copy), "", copy.Part.Length > 0 ? copy.Part : "all"]));
             }
 
-            call.Output.Print(new JsonObject { ["homes"] = JsonText.Array(reply.Homes, ToJson), ["info"] = JsonViews.Info(reply.Info) }, table, "");
+            call.Output.Print(
+                new JsonObject { ["homes"] = JsonText.Array(reply.Homes, ToJson), ["info"] = JsonViews.Info(reply.Info) },
+                table,
+                ""
+            );
         });
     }
 
-    private static string[] Cells(UserHome home) => [home.User.Name, home.User.Instance, home.Node, home.Address, Ports(home), home.Healthy ? "yes" : "no"];
+    private static string[] Cells(UserHome home) =>
+        [home.User.Name, home.User.Instance, home.Node, home.Address, Ports(home), home.Healthy ? "yes" : "no"];
 
-    private static string Ports(UserHome home) => string.Join(",", home.Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"));
+    private static string Ports(UserHome home) =>
+        string.Join(",", home.Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"));
 
     private static JsonObject ToJson(UserHome home)
     {
         var json = UserList.ToJson(home.User);
         json["node"] = JsonText.OrNull(home.Node);
         json["address"] = JsonText.OrNull(home.Address);
-        json["ports"] = new JsonObject(home.Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => KeyValuePair.Create(port.Key, (JsonNode?)port.Value)));
+        json["ports"] = new JsonObject(
+            home.Ports.OrderBy(port => port.Key, StringComparer.Ordinal)
+                .Select(port => KeyValuePair.Create(port.Key, (JsonNode?)port.Value))
+        );
         json["healthy"] = home.Healthy;
         json["generation"] = home.Generation;
         json["job"] = home.Job == 0 ? null : home.Job;

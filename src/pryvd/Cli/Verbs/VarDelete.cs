@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -12,8 +12,17 @@ internal static class VarDelete
         var key = new Argument<string>("KEY") { Description = "The variable" };
         var scope = Flags.Scope();
         var ifVersion = Flags.IfVersion();
-        return new Verb("delete", "Delete a variable; its history stays", "pryvd var delete smtp_host", "pryvd var delete --scope node/n1 rack --if-version 2")
-        { key, scope, ifVersion }.WithAction(globals, async call =>
+        return new Verb(
+            "delete",
+            "Delete a variable; its history stays",
+            "pryvd var delete smtp_host",
+            "pryvd var delete --scope node/n1 rack --if-version 2"
+        )
+        {
+            key,
+            scope,
+            ifVersion,
+        }.WithAction(globals, async call =>
         {
             var request = new DeleteVarRequest { Key = call.Value(key), Scope = call.Value(scope) ?? ScopeText.Default };
             if (call.Value(ifVersion) is { } version)

@@ -13,11 +13,23 @@ internal static class VarExport
         var reveal = Flags.Reveal();
         var stale = Flags.Stale();
         return new Verb(
-            "export", "Print variables as YAML for 'var import' and other tools; the values of secrets are omitted unless --reveal is given",
-            "pryvd var export > vars.yaml", "pryvd var export --reveal > secret-vars.yaml") { scope, reveal, stale }
-        .WithAction(globals, async call =>
+            "export",
+            "Print variables as YAML for 'var import' and other tools; the values of secrets are omitted unless --reveal is given",
+            "pryvd var export > vars.yaml",
+            "pryvd var export --reveal > secret-vars.yaml"
+        )
         {
-            var request = new ListVarsRequest { Scope = call.Value(scope) ?? "", Reveal = call.Value(reveal), Mode = call.Mode(stale) };
+            scope,
+            reveal,
+            stale,
+        }.WithAction(globals, async call =>
+        {
+            var request = new ListVarsRequest
+            {
+                Scope = call.Value(scope) ?? "",
+                Reveal = call.Value(reveal),
+                Mode = call.Mode(stale),
+            };
             var reply = await Pages.All(call, request);
             await call.Terminal.Out.WriteAsync(VarFile.Write(reply.Vars));
             call.Output.Age(reply.Info);

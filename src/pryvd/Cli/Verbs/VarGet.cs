@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -14,9 +14,18 @@ internal static class VarGet
         var reveal = Flags.Reveal();
         var stale = Flags.Stale();
         return new Verb(
-            "get", "Print the value of one variable: strings without quotes, anything else as JSON",
-            "pryvd var get smtp_host", "pryvd var get --scope node/n1 rack -o json", "pryvd var get api_key --reveal") { key, scope, reveal, stale }
-        .WithAction(globals, async call =>
+            "get",
+            "Print the value of one variable: strings without quotes, anything else as JSON",
+            "pryvd var get smtp_host",
+            "pryvd var get --scope node/n1 rack -o json",
+            "pryvd var get api_key --reveal"
+        )
+        {
+            key,
+            scope,
+            reveal,
+            stale,
+        }.WithAction(globals, async call =>
         {
             var request = new GetVarRequest
             {

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -15,8 +15,13 @@ internal static class VarList
         var prefix = new Option<string>("--prefix") { Description = "Only keys that start with this text", HelpName = "TEXT" };
         var reveal = Flags.Reveal();
         var stale = Flags.Stale();
-        return new Verb("list", "List variables", "pryvd var list", "pryvd var list --scope group/eu --prefix smtp_") { scope, prefix, reveal, stale }
-        .WithAction(globals, async call =>
+        return new Verb("list", "List variables", "pryvd var list", "pryvd var list --scope group/eu --prefix smtp_")
+        {
+            scope,
+            prefix,
+            reveal,
+            stale,
+        }.WithAction(globals, async call =>
         {
             var request = new ListVarsRequest
             {
@@ -26,7 +31,11 @@ internal static class VarList
                 Mode = call.Mode(stale),
             };
             var reply = await Pages.All(call, request);
-            var json = new JsonObject { ["vars"] = JsonText.Array(reply.Vars, JsonViews.Var), ["info"] = JsonViews.Info(reply.Info) };
+            var json = new JsonObject
+            {
+                ["vars"] = JsonText.Array(reply.Vars, JsonViews.Var),
+                ["info"] = JsonViews.Info(reply.Info),
+            };
             call.Output.Print(json, Table(call, reply.Vars), "there are no variables here.");
             call.Output.Age(reply.Info);
         });
@@ -37,7 +46,14 @@ internal static class VarList
         var table = new TextTable("SCOPE", "KEY", "VALUE", "VERSION", "CHANGED", "BY");
         foreach (var var in vars)
         {
-            table.Row(var.Scope, var.Key, Lines.Value(var.Json, call.Output.IsUntruncated), $"{var.Version}", call.Output.Time(var.TimeMs), Lines.ActorName(var.Actor));
+            table.Row(
+                var.Scope,
+                var.Key,
+                Lines.Value(var.Json, call.Output.IsUntruncated),
+                $"{var.Version}",
+                call.Output.Time(var.TimeMs),
+                Lines.ActorName(var.Actor)
+            );
         }
 
         return table;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -10,14 +10,31 @@ internal static class VarResolve
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var node = new Option<string>("--node") { Description = "Node to resolve the variables for", HelpName = "N", Required = true };
-        var component = new Option<string>("--component") { Description = "Component on that node to resolve them for", HelpName = "C" };
+        var node = new Option<string>("--node")
+        {
+            Description = "Node to resolve the variables for",
+            HelpName = "N",
+            Required = true,
+        };
+        var component = new Option<string>("--component")
+        {
+            Description = "Component on that node to resolve them for",
+            HelpName = "C",
+        };
         var reveal = Flags.Reveal();
         var stale = Flags.Stale();
         return new Verb(
-            "resolve", "Show the values that a component on a node sees, and which values they override (component > node > group > cluster)",
-            "pryvd var resolve --node n1", "pryvd var resolve --node n1 --component core -o json") { node, component, reveal, stale }
-        .WithAction(globals, async call =>
+            "resolve",
+            "Show the values that a component on a node sees, and which values they override (component > node > group > cluster)",
+            "pryvd var resolve --node n1",
+            "pryvd var resolve --node n1 --component core -o json"
+        )
+        {
+            node,
+            component,
+            reveal,
+            stale,
+        }.WithAction(globals, async call =>
         {
             var request = new ResolveVarsRequest
             {
@@ -30,7 +47,15 @@ internal static class VarResolve
             var table = new TextTable("KEY", "VALUE", "FROM", "HIDES");
             foreach (var (var, hidden) in reply.Vars.Select(resolved => (resolved.Var, resolved.Hidden)))
             {
-                table.Row(var.Key, Lines.Value(var.Json, call.Output.IsUntruncated), var.Scope, string.Join(", ", hidden.Select(other => $"{Lines.Value(other.Json, call.Output.IsUntruncated)} ({other.Scope})")));
+                table.Row(
+                    var.Key,
+                    Lines.Value(var.Json, call.Output.IsUntruncated),
+                    var.Scope,
+                    string.Join(
+                        ", ",
+                        hidden.Select(other => $"{Lines.Value(other.Json, call.Output.IsUntruncated)} ({other.Scope})")
+                    )
+                );
             }
 
             var json = new JsonObject { ["vars"] = JsonText.Array(reply.Vars, ToJson), ["info"] = JsonViews.Info(reply.Info) };

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -16,19 +16,42 @@ internal static class VarRollback
         var to = Versions.Option("--to", "Version to restore [default: the last one with a different value]");
         var ifVersion = Flags.IfVersion();
         return new Verb(
-            "rollback", "Restore a previous value of a variable as a new version, even after it was deleted",
-            "pryvd var rollback smtp_host", "pryvd var rollback --scope node/n1 rack --to 2") { key, scope, to, ifVersion }
-        .WithAction(globals, async call =>
+            "rollback",
+            "Restore a previous value of a variable as a new version, even after it was deleted",
+            "pryvd var rollback smtp_host",
+            "pryvd var rollback --scope node/n1 rack --to 2"
+        )
         {
-            var request = new RollbackVarRequest { Key = call.Value(key), Scope = call.Value(scope) ?? ScopeText.Default, Version = call.Value(to) ?? 0 };
+            key,
+            scope,
+            to,
+            ifVersion,
+        }.WithAction(globals, async call =>
+        {
+            var request = new RollbackVarRequest
+            {
+                Key = call.Value(key),
+                Scope = call.Value(scope) ?? ScopeText.Default,
+                Version = call.Value(to) ?? 0,
+            };
             if (call.Value(ifVersion) is { } version)
             {
                 request.IfVersion = version;
             }
 
             var reply = await call.Write(request, options => call.Daemon.Vars.RollbackVarAsync(request, options));
-            var json = new JsonObject { ["index"] = reply.Index, ["key"] = request.Key, ["scope"] = request.Scope, ["version"] = reply.Version, ["former"] = reply.Former };
-            call.Output.Print(json, $"{Visible.Sanitize(request.Key)} has the value of version {reply.Former} again in {request.Scope}, as version {reply.Version}.");
+            var json = new JsonObject
+            {
+                ["index"] = reply.Index,
+                ["key"] = request.Key,
+                ["scope"] = request.Scope,
+                ["version"] = reply.Version,
+                ["former"] = reply.Former,
+            };
+            call.Output.Print(
+                json,
+                $"{Visible.Sanitize(request.Key)} has the value of version {reply.Former} again in {request.Scope}, as version {reply.Version}."
+            );
             VarSet.PrintNotes(call, reply.Notes);
         });
     }

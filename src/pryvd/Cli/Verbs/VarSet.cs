@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -13,21 +13,38 @@ internal static class VarSet
     {
         var pairs = new Argument<string[]>("KEY=VALUE")
         {
-            Description = "VALUE is JSON if it parses as JSON, otherwise a string; @FILE and - (standard input) are replaced by their content, without one trailing newline",
+            Description =
+                "VALUE is JSON if it parses as JSON, otherwise a string; @FILE and - (standard input) are replaced by their content, without one trailing newline",
             Arity = ArgumentArity.OneOrMore,
         };
         pairs.Validators.Add(Flags.CheckPairs);
         var scope = Flags.Scope();
         var text = new Option<bool>("--string") { Description = "Every VALUE is a string, even if it looks like JSON" };
         var json = new Option<bool>("--json") { Description = "Every VALUE must be JSON" };
-        var secret = new Option<bool>("--secret") { Description = "Seal the value; it is masked everywhere except with --reveal, and stays secret when it is set again" };
+        var secret = new Option<bool>("--secret")
+        {
+            Description = "Seal the value; it is masked everywhere except with --reveal, and stays secret when it is set again",
+        };
         var plain = new Option<bool>("--plain") { Description = "Turn a secret into a plain, readable variable" };
         var ifVersion = Flags.IfVersion();
         var verb = new Verb(
-            "set", "Set variables, all or none",
-            "pryvd var set smtp_host=mail.example.com smtp_port=25", "pryvd var set --scope group/eu 'limits={\"users\": 500}'",
-            "pryvd var set --secret api_key=- < key.txt", "pryvd var set --if-version 3 replicas=5",
-            "pryvd var set 'pryvd.discovery.hosts={\"file\": \"/etc/pryvd/machines\"}'") { pairs, scope, text, json, secret, plain, ifVersion };
+            "set",
+            "Set variables, all or none",
+            "pryvd var set smtp_host=mail.example.com smtp_port=25",
+            "pryvd var set --scope group/eu 'limits={\"users\": 500}'",
+            "pryvd var set --secret api_key=- < key.txt",
+            "pryvd var set --if-version 3 replicas=5",
+            "pryvd var set 'pryvd.discovery.hosts={\"file\": \"/etc/pryvd/machines\"}'"
+        )
+        {
+            pairs,
+            scope,
+            text,
+            json,
+            secret,
+            plain,
+            ifVersion,
+        };
         verb.Validators.Add(result =>
         {
             if (result.GetValue(text) && result.GetValue(json))
@@ -40,7 +57,11 @@ internal static class VarSet
                 result.AddError("--secret and --plain cannot be combined.");
             }
 
-            if (result.GetValue(scope) is { } scopeText && scopeText.StartsWith("node/", StringComparison.Ordinal) && scopeText.Any(char.IsAsciiLetterUpper))
+            if (
+                result.GetValue(scope) is { } scopeText
+                && scopeText.StartsWith("node/", StringComparison.Ordinal)
+                && scopeText.Any(char.IsAsciiLetterUpper)
+            )
             {
                 result.AddError($"Node names are lowercase; use --scope {scopeText.ToLowerInvariant()}");
             }
@@ -59,11 +80,25 @@ internal static class VarSet
                 _ => VarText.ValueMode.Guess,
             };
             var assignments = await VarText.Read(call.Value(pairs), format, call.Terminal, call.Stop);
-            await Set(call, call.Value(scope) ?? ScopeText.Default, assignments, call.Value(secret), call.Value(plain), call.Value(ifVersion));
+            await Set(
+                call,
+                call.Value(scope) ?? ScopeText.Default,
+                assignments,
+                call.Value(secret),
+                call.Value(plain),
+                call.Value(ifVersion)
+            );
         });
     }
 
-    private static async Task Set(Call call, string scope, IReadOnlyList<VarAssignment> assignments, bool secret, bool plain, long? ifVersion)
+    private static async Task Set(
+        Call call,
+        string scope,
+        IReadOnlyList<VarAssignment> assignments,
+        bool secret,
+        bool plain,
+        long? ifVersion
+    )
     {
         var request = new SetVarsRequest { Scope = scope };
         foreach (var assignment in assignments)
@@ -80,17 +115,27 @@ internal static class VarSet
         Print(call, request, await Send(call, request));
     }
 
-    public static Task<WriteReply> Send(Call call, SetVarsRequest request) => call.Write(request, options => call.Daemon.Vars.SetVarsAsync(request, options));
+    public static Task<WriteReply> Send(Call call, SetVarsRequest request) =>
+        call.Write(request, options => call.Daemon.Vars.SetVarsAsync(request, options));
 
     private static void Print(Call call, SetVarsRequest request, WriteReply reply)
     {
         var versions = request.Vars.Zip(reply.Versions, (var, version) => (var.Key, Version: version)).ToList();
         var json = JsonViews.Write(reply);
-        json["vars"] = JsonText.Array(versions, set => new JsonObject { ["key"] = set.Key, ["scope"] = request.Scope, ["version"] = set.Version });
-        call.Output.Print(json, [.. versions.Select(set => $"{Visible.Sanitize(set.Key)} is set in {request.Scope}, version {set.Version}.")]);
+        json["vars"] = JsonText.Array(versions, set => new JsonObject
+        {
+            ["key"] = set.Key,
+            ["scope"] = request.Scope,
+            ["version"] = set.Version,
+        });
+        call.Output.Print(
+            json,
+            [.. versions.Select(set => $"{Visible.Sanitize(set.Key)} is set in {request.Scope}, version {set.Version}.")]
+        );
         PrintNotes(call, reply.Notes);
     }
 
     /// <summary>Prints the notes that the daemon returned for a write.</summary>
-    public static void PrintNotes(Call call, IEnumerable<string> notes) => notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
+    public static void PrintNotes(Call call, IEnumerable<string> notes) =>
+        notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
 }

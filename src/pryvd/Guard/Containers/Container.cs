@@ -41,8 +41,13 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         {
             RemovePrevious(ContainerRequests.InstanceOf(request));
             Volumes.Create(request.Volumes);
-            _id = engine.Post($"/containers/create?name={name}", ContainerRequests.Json(request, guard, marker, shared, network, name)).GetProperty("Id").GetString();
-            return isWanted() ? StartCreated() : throw new EngineException("It was stopped, or its lease expired, before the container engine could start it.");
+            _id = engine
+                .Post($"/containers/create?name={name}", ContainerRequests.Json(request, guard, marker, shared, network, name))
+                .GetProperty("Id")
+                .GetString();
+            return isWanted()
+                ? StartCreated()
+                : throw new EngineException("It was stopped, or its lease expired, before the container engine could start it.");
         }
         finally
         {
@@ -137,7 +142,9 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     {
         if (Read() is { } previous && (previous.Guard != guard || (previous.Instance is { } other && other != instance)))
         {
-            throw new EngineException($"A container named {name} already exists {(previous.Guard == guard ? $"for {previous.Instance}" : "that was not started by this guard")}. Rename or remove it.");
+            throw new EngineException(
+                $"A container named {name} already exists {(previous.Guard == guard ? $"for {previous.Instance}" : "that was not started by this guard")}. Rename or remove it."
+            );
         }
 
         Remove();

@@ -46,7 +46,11 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
         {
             var id = Json("POST", $"{container.Path}/exec", ExecBody()).GetProperty("Id").GetString()!;
             _pendingExecId = id;
-            using var answer = Send("POST", $"/exec/{id}/start", Bytes(new JsonObject { ["Detach"] = false, ["Tty"] = HasTerminal }));
+            using var answer = Send(
+                "POST",
+                $"/exec/{id}/start",
+                Bytes(new JsonObject { ["Detach"] = false, ["Tty"] = HasTerminal })
+            );
             answer.EnsureSuccess();
             if (HasTerminal)
             {
@@ -79,20 +83,30 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     public void Cancel() => _connection.Abort();
 
     /// <summary>Resizes the command's terminal on a separate thread. Callable from any thread.</summary>
-    public void Resize(GuardSize size) => new Thread(() =>
-    {
-        try
-        {
-            if (_pendingExecId is { Length: > 0 } id)
+    public void Resize(GuardSize size) =>
+        new Thread(
+            () =>
             {
-                container.Engine.Post(string.Create(CultureInfo.InvariantCulture, $"/exec/{id}/resize?h={size.Rows}&w={size.Columns}"));
-            }
-        }
-        catch (GuardException)
+                try
+                {
+                    if (_pendingExecId is { Length: > 0 } id)
+                    {
+                        container.Engine.Post(
+                            string.Create(CultureInfo.InvariantCulture, $"/exec/{id}/resize?h={size.Rows}&w={size.Columns}")
+                        );
+                    }
+                }
+                catch (GuardException)
+                {
+                    // The command has just exited, or keeps its current size.
+                }
+            },
+            StackBytes
+        )
         {
-            // The command has just exited, or keeps its current size.
-        }
-    }, StackBytes) { Name = ContainerName, IsBackground = true }.Start();
+            Name = ContainerName,
+            IsBackground = true,
+        }.Start();
 
     /// <summary>Waits until the command can no longer start. An engine that did not answer may still have it queued.</summary>
     public void Finish()
@@ -108,7 +122,10 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     {
         try
         {
-            if (container.Engine.Find($"/exec/{_pendingExecId}/json") is not { } exec || !exec.GetProperty("Running").GetBoolean())
+            if (
+                container.Engine.Find($"/exec/{_pendingExecId}/json") is not { } exec
+                || !exec.GetProperty("Running").GetBoolean()
+            )
             {
                 return true;
             }
@@ -137,16 +154,19 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
 
     private static byte[] Bytes(JsonObject json) => System.Text.Encoding.UTF8.GetBytes(json.ToJsonString());
 
-    private byte[] ExecBody() => Bytes(new JsonObject
-    {
-        ["Tty"] = HasTerminal,
-        ["User"] = request.User,
-        ["AttachStdin"] = request.Input.Length > 0,
-        ["AttachStdout"] = true,
-        ["AttachStderr"] = true,
-        ["Env"] = new JsonArray([.. request.Environment.Append(marker).Select(line => (JsonNode)line)]),
-        ["Cmd"] = new JsonArray([.. request.Command.Select(word => (JsonNode)word)]),
-    });
+    private byte[] ExecBody() =>
+        Bytes(
+            new JsonObject
+            {
+                ["Tty"] = HasTerminal,
+                ["User"] = request.User,
+                ["AttachStdin"] = request.Input.Length > 0,
+                ["AttachStdout"] = true,
+                ["AttachStderr"] = true,
+                ["Env"] = new JsonArray([.. request.Environment.Append(marker).Select(line => (JsonNode)line)]),
+                ["Cmd"] = new JsonArray([.. request.Command.Select(word => (JsonNode)word)]),
+            }
+        );
 
     private JsonElement Json(string method, string target, byte[]? json = null)
     {
@@ -155,7 +175,13 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     }
 
     private EngineResponse Send(string method, string target, byte[]? json) =>
-        container.Engine.Send(method, target, json is null ? null : new MemoryStream(json), timeoutMs: Math.Max(1, RemainingMs), connected: _connection.Attach);
+        container.Engine.Send(
+            method,
+            target,
+            json is null ? null : new MemoryStream(json),
+            timeoutMs: Math.Max(1, RemainingMs),
+            connected: _connection.Attach
+        );
 
     private void Copy(EngineResponse answer)
     {
@@ -205,7 +231,8 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
 
             socket.Shutdown(SocketShutdown.Send);
         }
-        catch (Exception closed) when (closed is IOException or UnauthorizedAccessException or SocketException or ObjectDisposedException)
+        catch (Exception closed)
+            when (closed is IOException or UnauthorizedAccessException or SocketException or ObjectDisposedException)
         {
             // The command stopped reading or the input was closed. The exit code reports any failure.
         }
@@ -214,8 +241,15 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     // The paths are pipes of the caller, so .NET must not lock them.
     private static FileStream Open(string path, ulong inode, FileAccess access)
     {
-        using var found = inode == 0 ? null : CallerFile.Find(path, inode) ?? throw new IOException($"{path} now refers to a different file");
-        return new FileStream(found is null ? path : CallerFile.PathOf(found), FileMode.Open, access, FileShare.ReadWrite, bufferSize: 0);
+        using var found =
+            inode == 0 ? null : CallerFile.Find(path, inode) ?? throw new IOException($"{path} now refers to a different file");
+        return new FileStream(
+            found is null ? path : CallerFile.PathOf(found),
+            FileMode.Open,
+            access,
+            FileShare.ReadWrite,
+            bufferSize: 0
+        );
     }
 
     private int ExitCodeOf(string id)
@@ -230,7 +264,12 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
 
             if (_connection.IsAborted || RemainingMs == 0)
             {
-                throw new EngineUnresponsiveException(string.Create(CultureInfo.InvariantCulture, $"The container engine at {container.Engine.Path} did not report the exit code of a command in {ContainerName} within {request.TimeoutMs} ms."));
+                throw new EngineUnresponsiveException(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"The container engine at {container.Engine.Path} did not report the exit code of a command in {ContainerName} within {request.TimeoutMs} ms."
+                    )
+                );
             }
 
             _ = Sys.Poll([], 0, backoffMs);

@@ -50,7 +50,11 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
     {
         position.BeginRead();
         using var answer = container.Engine.Send(
-            "GET", $"{container.Path}/logs?stdout=1&stderr=1&timestamps=1&since={position.Since}{extraQuery}", timeoutMs: timeoutMs, connected: connected);
+            "GET",
+            $"{container.Path}/logs?stdout=1&stderr=1&timestamps=1&since={position.Since}{extraQuery}",
+            timeoutMs: timeoutMs,
+            connected: connected
+        );
         answer.EnsureSuccess();
         var frames = new LogFrames(container.Read()?.HasTerminal == true);
         while (answer.Read(frames.FreeBuffer) is var length and > 0)

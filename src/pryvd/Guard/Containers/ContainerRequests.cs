@@ -27,10 +27,25 @@ internal static class ContainerRequests
     /// <param name="network">The network that the instance's containers share, or null.</param>
     /// <param name="name">The name of that network.</param>
     /// <param name="container">The name of the container.</param>
-    public static byte[] Json(GuardContainerOrder request, string guard, string marker, InstanceNetwork? network = null, string name = "", string container = "") => Json(request, guard, marker, _hasSeLinux, network, name, container);
+    public static byte[] Json(
+        GuardContainerOrder request,
+        string guard,
+        string marker,
+        InstanceNetwork? network = null,
+        string name = "",
+        string container = ""
+    ) => Json(request, guard, marker, _hasSeLinux, network, name, container);
 
     /// <param name="hasSeLinux">Whether mounted folders need SELinux labels.</param>
-    internal static byte[] Json(GuardContainerOrder request, string guard, string marker, bool hasSeLinux, InstanceNetwork? network = null, string name = "", string container = "")
+    internal static byte[] Json(
+        GuardContainerOrder request,
+        string guard,
+        string marker,
+        bool hasSeLinux,
+        InstanceNetwork? network = null,
+        string name = "",
+        string container = ""
+    )
     {
         var start = request.Order;
         var body = new JsonObject
@@ -56,39 +71,78 @@ internal static class ContainerRequests
 
         if (request.Volumes.Count > 0)
         {
-            Merge(body, new JsonObject { ["HostConfig"] = new JsonObject { ["Mounts"] = new JsonArray([.. ContainerVolumes.Mounts(container, request.Volumes)]) } });
+            Merge(
+                body,
+                new JsonObject
+                {
+                    ["HostConfig"] = new JsonObject
+                    {
+                        ["Mounts"] = new JsonArray([.. ContainerVolumes.Mounts(container, request.Volumes)]),
+                    },
+                }
+            );
         }
 
         return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());
     }
 
     /// <summary>Returns the value of the <see cref="Instance"/> label.</summary>
-    public static string InstanceOf(GuardContainerOrder request) => $"{InstanceId.FromNumber(request.Order.Component, request.Order.Ordinal) with { Part = request.Order.Part }}";
+    public static string InstanceOf(GuardContainerOrder request) =>
+        $"{InstanceId.FromNumber(request.Order.Component, request.Order.Ordinal) with { Part = request.Order.Part }}";
 
     /// <summary>A request for a container that never runs, used to read files from an image.</summary>
     public static byte[] Empty(string image) =>
-        System.Text.Encoding.UTF8.GetBytes(new JsonObject { ["Image"] = image, ["Cmd"] = StringArray(["-"]), ["Labels"] = new JsonObject { [Label] = "-" } }.ToJsonString());
+        System.Text.Encoding.UTF8.GetBytes(
+            new JsonObject
+            {
+                ["Image"] = image,
+                ["Cmd"] = StringArray(["-"]),
+                ["Labels"] = new JsonObject { [Label] = "-" },
+            }.ToJsonString()
+        );
 
     /// <summary>
     /// Size of each of the engine's two log files. The engine needs to keep output only until it is copied to the instance's log,
     /// but may lose lines when it rotates. To make rotation rare, both files together are as large as the instance's log, with a
     /// minimum so that a program cannot quickly outrun the copy.
     /// </summary>
-    private static long LogBytes(GuardOrder request) => Math.Max(MinLogBytes, request.LogFileBytes * Math.Max(2, request.LogFiles) / 2);
+    private static long LogBytes(GuardOrder request) =>
+        Math.Max(MinLogBytes, request.LogFileBytes * Math.Max(2, request.LogFiles) / 2);
 
-    private static JsonObject Host(GuardContainerOrder request, bool hasSeLinux) => new()
-    {
-        ["RestartPolicy"] = new JsonObject { ["Name"] = "no" },
-        ["LogConfig"] = new JsonObject { ["Type"] = "json-file", ["Config"] = new JsonObject { ["max-size"] = $"{LogBytes(request.Order)}", ["max-file"] = "2" } },
-        ["Mounts"] = hasSeLinux ? null : new JsonArray([.. request.Mounts.Select(mount => new JsonObject { ["Type"] = "bind", ["Source"] = mount.Source, ["Target"] = mount.Target, ["ReadOnly"] = mount.ReadOnly })]),
+    private static JsonObject Host(GuardContainerOrder request, bool hasSeLinux) =>
+        new()
+        {
+            ["RestartPolicy"] = new JsonObject { ["Name"] = "no" },
+            ["LogConfig"] = new JsonObject
+            {
+                ["Type"] = "json-file",
+                ["Config"] = new JsonObject { ["max-size"] = $"{LogBytes(request.Order)}", ["max-file"] = "2" },
+            },
+            ["Mounts"] = hasSeLinux
+                ? null
+                : new JsonArray([
+                    .. request.Mounts.Select(mount => new JsonObject
+                    {
+                        ["Type"] = "bind",
+                        ["Source"] = mount.Source,
+                        ["Target"] = mount.Target,
+                        ["ReadOnly"] = mount.ReadOnly,
+                    }),
+                ]),
 
-        // Only the older Binds form supports SELinux labels. Z is private to one container; parts use z, because they may share a
-        // folder.
-        ["Binds"] = hasSeLinux ? StringArray(request.Mounts.Select(mount => $"{mount.Source}:{mount.Target}:{(mount.ReadOnly ? "ro," : "")}{(request.Order.Part.Length > 0 ? "z" : "Z")}")) : null,
-        ["Memory"] = request.MemoryBytes,
-        ["NanoCpus"] = request.CpuMillis * NanosPerMilli,
-        ["PidsLimit"] = request.Tasks,
-    };
+            // Only the older Binds form supports SELinux labels. Z is private to one container; parts use z, because they may share a
+            // folder.
+            ["Binds"] = hasSeLinux
+                ? StringArray(
+                    request.Mounts.Select(mount =>
+                        $"{mount.Source}:{mount.Target}:{(mount.ReadOnly ? "ro," : "")}{(request.Order.Part.Length > 0 ? "z" : "Z")}"
+                    )
+                )
+                : null,
+            ["Memory"] = request.MemoryBytes,
+            ["NanoCpus"] = request.CpuMillis * NanosPerMilli,
+            ["PidsLimit"] = request.Tasks,
+        };
 
     /// <summary>Merges objects recursively and appends to arrays. Any other value replaces the existing one.</summary>
     private static void Merge(JsonObject into, JsonObject more)
@@ -101,7 +155,10 @@ internal static class ContainerRequests
             }
             else
             {
-                into[name] = into[name] is JsonArray list && value is JsonArray items ? new JsonArray([.. list.Concat(items).Select(item => item?.DeepClone())]) : value?.DeepClone();
+                into[name] =
+                    into[name] is JsonArray list && value is JsonArray items
+                        ? new JsonArray([.. list.Concat(items).Select(item => item?.DeepClone())])
+                        : value?.DeepClone();
             }
         }
     }

@@ -29,7 +29,8 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
 
     public bool IsPaused => Status == "paused";
 
-    public (int? ExitCode, int Signal) Exit => ExitCode is > BySignal and <= BySignal + LastSignal ? (null, ExitCode - BySignal) : (ExitCode, 0);
+    public (int? ExitCode, int Signal) Exit =>
+        ExitCode is > BySignal and <= BySignal + LastSignal ? (null, ExitCode - BySignal) : (ExitCode, 0);
 
     /// <summary>Parses the response to an inspect request.</summary>
     public static ContainerState Parse(JsonElement container)
@@ -42,11 +43,16 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
             state.GetProperty("Pid").GetInt32(),
             state.GetProperty("ExitCode").GetInt32(),
             state.GetProperty("OOMKilled").GetBoolean(),
-            LabelOf(labels, ContainerRequests.Label)) 
+            LabelOf(labels, ContainerRequests.Label)
+        )
         {
-            Instance = LabelOf(labels, ContainerRequests.Instance), Volumes = ContainerVolumes.NamesIn(container), HasTerminal = container.GetProperty("Config").TryGetProperty("Tty", out var tty) && tty.ValueKind == JsonValueKind.True,
+            Instance = LabelOf(labels, ContainerRequests.Instance),
+            Volumes = ContainerVolumes.NamesIn(container),
+            HasTerminal =
+                container.GetProperty("Config").TryGetProperty("Tty", out var tty) && tty.ValueKind == JsonValueKind.True,
         };
     }
 
-    private static string? LabelOf(JsonElement labels, string name) => labels.ValueKind == JsonValueKind.Object && labels.TryGetProperty(name, out var value) ? value.GetString() : null;
+    private static string? LabelOf(JsonElement labels, string name) =>
+        labels.ValueKind == JsonValueKind.Object && labels.TryGetProperty(name, out var value) ? value.GetString() : null;
 }

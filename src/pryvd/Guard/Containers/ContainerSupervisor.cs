@@ -26,28 +26,30 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
     /// <summary>Creates the container, starts it and watches it.</summary>
     /// <param name="marker">NAME=VALUE that marks all processes of the run.</param>
     /// <param name="previous">Earlier supervisors of the same instance, which may still be removing their containers.</param>
-    public void Start(GuardContainerOrder request, string marker, IReadOnlyList<ContainerSupervisor> previous) => StartThread(() =>
-    {
-        foreach (var supervisor in previous)
+    public void Start(GuardContainerOrder request, string marker, IReadOnlyList<ContainerSupervisor> previous) =>
+        StartThread(() =>
         {
-            supervisor._thread?.Join();
-        }
+            foreach (var supervisor in previous)
+            {
+                supervisor._thread?.Join();
+            }
 
-        if (TryStart(request, marker) is { } pid)
-        {
-            Watch(pid);
-        }
-    });
+            if (TryStart(request, marker) is { } pid)
+            {
+                Watch(pid);
+            }
+        });
 
     /// <summary>Watches a container that an earlier guard has started.</summary>
     public void Adopt(int pid) => StartThread(() => Watch(pid));
 
     /// <summary>Removes what an earlier guard, or an earlier boot of the machine, has left of the run.</summary>
-    public void Discard() => StartThread(() =>
-    {
-        RemoveWithRetries();
-        inbox.Invoke(() => runs.ContainerEnded(run, null));
-    });
+    public void Discard() =>
+        StartThread(() =>
+        {
+            RemoveWithRetries();
+            inbox.Invoke(() => runs.ContainerEnded(run, null));
+        });
 
     /// <summary>Called when the main process has exited.</summary>
     public void ProcessEnded()
@@ -139,7 +141,8 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
     }
 
     /// <summary>Removes the network that the container shared with the other parts.</summary>
-    public void LeaveNetwork() => new Thread(container.LeaveNetwork, StackBytes) { Name = container.Name, IsBackground = true }.Start();
+    public void LeaveNetwork() =>
+        new Thread(container.LeaveNetwork, StackBytes) { Name = container.Name, IsBackground = true }.Start();
 
     /// <returns>Whether the run is over. The state is null if the exit status is unknown.</returns>
     private bool TryReadEnd(int pid, out ContainerState? state)

@@ -25,7 +25,11 @@ internal sealed class ContainerVolumes(Engine engine, string container)
             RequireOptions(volumes[number]);
             var body = new JsonObject
             {
-                ["Name"] = NameOf(container, number), ["Driver"] = "local", ["DriverOpts"] = new JsonObject(volumes[number].Options.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
+                ["Name"] = NameOf(container, number),
+                ["Driver"] = "local",
+                ["DriverOpts"] = new JsonObject(
+                    volumes[number].Options.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))
+                ),
             };
 
             // Delete first, because the engine would reuse an existing volume with its old options.
@@ -37,13 +41,25 @@ internal sealed class ContainerVolumes(Engine engine, string container)
 
     /// <summary>Returns the mount entries for the container's create request.</summary>
     public static IEnumerable<JsonNode> Mounts(string container, IEnumerable<GuardVolume> volumes) =>
-        volumes.Select((volume, number) => new JsonObject { ["Type"] = "volume", ["Source"] = NameOf(container, number), ["Target"] = volume.Target });
+        volumes.Select(
+            (volume, number) =>
+                new JsonObject
+                {
+                    ["Type"] = "volume",
+                    ["Source"] = NameOf(container, number),
+                    ["Target"] = volume.Target,
+                }
+        );
 
     /// <summary>Removes the volumes of a removed container.</summary>
     /// <param name="names">All known volume names of the container.</param>
     public void Remove(IEnumerable<string> names)
     {
-        foreach (var volume in names.Where(volume => volume.StartsWith(NameOf(container, null), StringComparison.Ordinal)).Union(Enumerable.Range(0, _createdCount).Select(number => NameOf(container, number)), StringComparer.Ordinal))
+        foreach (
+            var volume in names
+                .Where(volume => volume.StartsWith(NameOf(container, null), StringComparison.Ordinal))
+                .Union(Enumerable.Range(0, _createdCount).Select(number => NameOf(container, number)), StringComparer.Ordinal)
+        )
         {
             try
             {
@@ -57,8 +73,16 @@ internal sealed class ContainerVolumes(Engine engine, string container)
     }
 
     /// <summary>Returns the volume names from a container's inspect response.</summary>
-    public static IReadOnlyList<string> NamesIn(JsonElement found) => found.TryGetProperty("Mounts", out var mounts) && mounts.ValueKind == JsonValueKind.Array
-        ? [.. mounts.EnumerateArray().Select(mount => mount.TryGetProperty("Name", out var name) ? name.GetString() ?? "" : "").Where(name => name.Length > 0)] : [];
+    public static IReadOnlyList<string> NamesIn(JsonElement found) =>
+        found.TryGetProperty("Mounts", out var mounts) && mounts.ValueKind == JsonValueKind.Array
+            ?
+            [
+                .. mounts
+                    .EnumerateArray()
+                    .Select(mount => mount.TryGetProperty("Name", out var name) ? name.GetString() ?? "" : "")
+                    .Where(name => name.Length > 0),
+            ]
+            : [];
 
     private static string NameOf(string container, int? number) => $"{container}-share-{number}";
 
@@ -67,10 +91,14 @@ internal sealed class ContainerVolumes(Engine engine, string container)
     /// </summary>
     private void RequireOptions(GuardVolume volume)
     {
-        if (volume.Options.Values.Any(text => text.Contains(EscapedComma, StringComparison.Ordinal)) && engine.Find("/version")?.ToString().Contains("podman", StringComparison.OrdinalIgnoreCase) == true)
+        if (
+            volume.Options.Values.Any(text => text.Contains(EscapedComma, StringComparison.Ordinal))
+            && engine.Find("/version")?.ToString().Contains("podman", StringComparison.OrdinalIgnoreCase) == true
+        )
         {
             throw new EngineException(
-                $"podman cannot mount {volume.Target} with a password that has a comma. Write username=NAME and password=... into a file that each node has, such as /etc/nas.credentials, and name it in the options: credentials=/etc/nas.credentials.");
+                $"podman cannot mount {volume.Target} with a password that has a comma. Write username=NAME and password=... into a file that each node has, such as /etc/nas.credentials, and name it in the options: credentials=/etc/nas.credentials."
+            );
         }
     }
 }

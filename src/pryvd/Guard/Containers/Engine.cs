@@ -37,7 +37,8 @@ internal sealed class Engine(string path)
                 // podman returns this error while it is removing a container.
                 return null;
             }
-            catch (EngineException ending) when (tries < MaxAttempts && ending.Message.Contains("no such process", StringComparison.Ordinal))
+            catch (EngineException ending)
+                when (tries < MaxAttempts && ending.Message.Contains("no such process", StringComparison.Ordinal))
             {
                 // podman returns this error if the container's process exits during the inspection.
                 _ = Sys.Poll([], 0, RetryDelayMs);
@@ -73,7 +74,15 @@ internal sealed class Engine(string path)
     /// <returns>The response, whose body can be streamed.</returns>
     /// <exception cref="EngineException">There is no engine.</exception>
     /// <exception cref="EngineUnresponsiveException">The engine did not answer.</exception>
-    public EngineResponse Send(string method, string target, Stream? body = null, string type = "application/json", int timeoutMs = TimeoutMs, Action<Socket>? connected = null, string login = "")
+    public EngineResponse Send(
+        string method,
+        string target,
+        Stream? body = null,
+        string type = "application/json",
+        int timeoutMs = TimeoutMs,
+        Action<Socket>? connected = null,
+        string login = ""
+    )
     {
         var socket = Connect(timeoutMs);
         connected?.Invoke(socket);
@@ -86,19 +95,26 @@ internal sealed class Engine(string path)
         catch (Exception failure) when (failure is IOException or SocketException)
         {
             socket.Dispose();
-            throw new EngineUnresponsiveException($"The container engine at {path} does not answer: {Reason(failure, timeoutMs)}. Check its service: systemctl status docker podman.");
+            throw new EngineUnresponsiveException(
+                $"The container engine at {path} does not answer: {Reason(failure, timeoutMs)}. Check its service: systemctl status docker podman."
+            );
         }
     }
 
-    private static string Reason(Exception failure, int timeoutMs) => (failure as SocketException ?? failure.InnerException as SocketException)?.SocketErrorCode switch
-    {
-        SocketError.TimedOut or SocketError.WouldBlock => $"no response within {timeoutMs / 1000} s",
-        _ => failure.Message.TrimEnd('.'),
-    };
+    private static string Reason(Exception failure, int timeoutMs) =>
+        (failure as SocketException ?? failure.InnerException as SocketException)?.SocketErrorCode switch
+        {
+            SocketError.TimedOut or SocketError.WouldBlock => $"no response within {timeoutMs / 1000} s",
+            _ => failure.Message.TrimEnd('.'),
+        };
 
     private Socket Connect(int timeoutMs)
     {
-        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { SendTimeout = TimeoutMs, ReceiveTimeout = timeoutMs };
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+        {
+            SendTimeout = TimeoutMs,
+            ReceiveTimeout = timeoutMs,
+        };
         try
         {
             socket.Connect(new UnixDomainSocketEndPoint(path));
@@ -108,7 +124,8 @@ internal sealed class Engine(string path)
         {
             socket.Dispose();
             throw new EngineMissingException(
-                $"No container engine listens at {path} on this node: {(File.Exists(path) ? missing.Message : "there is no such socket")}. Install docker or podman and start it ('systemctl enable --now podman.socket'), or set container_engine.");
+                $"No container engine listens at {path} on this node: {(File.Exists(path) ? missing.Message : "there is no such socket")}. Install docker or podman and start it ('systemctl enable --now podman.socket'), or set container_engine."
+            );
         }
     }
 

@@ -26,11 +26,16 @@ internal sealed class EngineResponse : IDisposable
         var head = new StringBuilder();
         while (!EndsWithEmptyLine(head))
         {
-            head.Append(stream.ReadByte() is var next and >= 0 && head.Length < MaxHeaderBytes ? (char)next : throw new IOException("it closed the connection"));
+            head.Append(
+                stream.ReadByte() is var next and >= 0 && head.Length < MaxHeaderBytes
+                    ? (char)next
+                    : throw new IOException("it closed the connection")
+            );
         }
 
         var statusLine = head.ToString().Split(' ', 3);
-        return statusLine.Length == 3 && int.TryParse(statusLine[1], NumberStyles.None, CultureInfo.InvariantCulture, out var status)
+        return
+            statusLine.Length == 3 && int.TryParse(statusLine[1], NumberStyles.None, CultureInfo.InvariantCulture, out var status)
             ? new EngineResponse(stream, engine, status)
             : throw new IOException("its response is not HTTP");
     }
@@ -86,19 +91,24 @@ internal sealed class EngineResponse : IDisposable
         }
         catch (IOException broken)
         {
-            throw new EngineUnresponsiveException($"The response of the container engine at {_engine} was cut off: {broken.Message}");
+            throw new EngineUnresponsiveException(
+                $"The response of the container engine at {_engine} was cut off: {broken.Message}"
+            );
         }
     }
 
     public void Dispose() => _body.Dispose();
 
-    private static bool EndsWithEmptyLine(StringBuilder head) => head.Length >= 4 && head[^1] == '\n' && head[^2] == '\r' && head[^3] == '\n';
+    private static bool EndsWithEmptyLine(StringBuilder head) =>
+        head.Length >= 4 && head[^1] == '\n' && head[^2] == '\r' && head[^3] == '\n';
 
     private static string ErrorMessage(string text)
     {
         try
         {
-            return JsonElement.Parse(text) is { ValueKind: JsonValueKind.Object } error && error.TryGetProperty("message", out var message)
+            return
+                JsonElement.Parse(text) is { ValueKind: JsonValueKind.Object } error
+                && error.TryGetProperty("message", out var message)
                 ? message.GetString() ?? text
                 : text;
         }

@@ -61,8 +61,15 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             var found = requested.Range.Length > 0 ? WithRange(requested, component) : Find() ?? Create();
             var range = RangeOf(found);
             var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(range.Subnet).BaseAddress.GetAddressBytes()) + 1;
-            var free = Enumerable.Range(0, requested.Containers.Count + requested.Addresses.Count + 1).Select(step => TextOf(first + (uint)step)).Where(address => address != range.Gateway && !requested.Addresses.Values.Contains(address));
-            var parts = requested.Containers.Where(part => !requested.Addresses.ContainsKey(part)).Zip(free).Select(item => KeyValuePair.Create(item.First, item.Second)).Concat(requested.Addresses);
+            var free = Enumerable
+                .Range(0, requested.Containers.Count + requested.Addresses.Count + 1)
+                .Select(step => TextOf(first + (uint)step))
+                .Where(address => address != range.Gateway && !requested.Addresses.Values.Contains(address));
+            var parts = requested
+                .Containers.Where(part => !requested.Addresses.ContainsKey(part))
+                .Zip(free)
+                .Select(item => KeyValuePair.Create(item.First, item.Second))
+                .Concat(requested.Addresses);
             return (NameOf(found), parts.ToDictionary(StringComparer.Ordinal), range.Gateway);
         }
     }
@@ -93,7 +100,11 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             return null;
         }
 
-        return LabelOf(found, ContainerRequests.Label) == guard ? found : throw new EngineException($"A network named {name} already exists that was not created by this guard. Rename or remove it.");
+        return LabelOf(found, ContainerRequests.Label) == guard
+            ? found
+            : throw new EngineException(
+                $"A network named {name} already exists that was not created by this guard. Rename or remove it."
+            );
     }
 
     /// <summary>Finds or creates the network with the subnet that the parts' fixed addresses require.</summary>
@@ -112,7 +123,10 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
 
         var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(requested.Range).BaseAddress.GetAddressBytes()) + 1;
-        var gateway = Enumerable.Range(0, requested.Addresses.Count + 1).Select(step => TextOf(first + (uint)step)).First(address => !requested.Addresses.Values.Contains(address));
+        var gateway = Enumerable
+            .Range(0, requested.Addresses.Count + 1)
+            .Select(step => TextOf(first + (uint)step))
+            .First(address => !requested.Addresses.Values.Contains(address));
         try
         {
             engine.Post("/networks/create", CreateBody(IpamConfig(requested.Range, gateway)));
@@ -120,8 +134,11 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
         catch (EngineException) when (FindOverlapping(requested.Range) is { } other)
         {
-            return IsFromComposeProject(component, other, requested.Range) ? other : throw new EngineException(
-                $"The parts have fixed addresses in {requested.Range}, and the network {NameOf(other)} of this container engine, which is not theirs, has {RangeOf(other).Subnet}. Remove that network if nothing needs it ('docker network rm {NameOf(other)}'), or give the parts another 'address', or none.");
+            return IsFromComposeProject(component, other, requested.Range)
+                ? other
+                : throw new EngineException(
+                    $"The parts have fixed addresses in {requested.Range}, and the network {NameOf(other)} of this container engine, which is not theirs, has {RangeOf(other).Subnet}. Remove that network if nothing needs it ('docker network rm {NameOf(other)}'), or give the parts another 'address', or none."
+                );
         }
     }
 
@@ -129,11 +146,21 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     private JsonElement? FindOverlapping(string range)
     {
         var wanted = IPNetwork.Parse(range);
-        var id = (engine.Find("/networks")?.EnumerateArray().Where(HasRange) ?? []).Select(network => network.GetProperty("Id").GetString()).FirstOrDefault();
+        var id = (engine.Find("/networks")?.EnumerateArray().Where(HasRange) ?? [])
+            .Select(network => network.GetProperty("Id").GetString())
+            .FirstOrDefault();
         return id is null ? null : engine.Find($"/networks/{id}");
 
-        bool HasRange(JsonElement network) => network.GetProperty("IPAM").TryGetProperty("Config", out var config) && config.ValueKind == JsonValueKind.Array && config.EnumerateArray()
-            .Any(item => item.TryGetProperty("Subnet", out var text) && IPNetwork.TryParse(text.GetString(), out var subnet) && (wanted.Contains(subnet.BaseAddress) || subnet.Contains(wanted.BaseAddress)));
+        bool HasRange(JsonElement network) =>
+            network.GetProperty("IPAM").TryGetProperty("Config", out var config)
+            && config.ValueKind == JsonValueKind.Array
+            && config
+                .EnumerateArray()
+                .Any(item =>
+                    item.TryGetProperty("Subnet", out var text)
+                    && IPNetwork.TryParse(text.GetString(), out var subnet)
+                    && (wanted.Contains(subnet.BaseAddress) || subnet.Contains(wanted.BaseAddress))
+                );
     }
 
     /// <summary>
@@ -142,16 +169,26 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     /// </summary>
     private bool IsFromComposeProject(string project, JsonElement network, string range)
     {
-        var inside = network.TryGetProperty("Containers", out var containers) && containers.ValueKind == JsonValueKind.Object ? containers.EnumerateObject().Select(item => item.Value.GetProperty("Name").GetString()!) : [];
-        return LabelOf(network, ProjectLabel) == project && RangeOf(network).Subnet == range && inside.All(container => container.StartsWith($"{name}-", StringComparison.Ordinal));
+        var inside =
+            network.TryGetProperty("Containers", out var containers) && containers.ValueKind == JsonValueKind.Object
+                ? containers.EnumerateObject().Select(item => item.Value.GetProperty("Name").GetString()!)
+                : [];
+        return LabelOf(network, ProjectLabel) == project
+            && RangeOf(network).Subnet == range
+            && inside.All(container => container.StartsWith($"{name}-", StringComparison.Ordinal));
     }
 
     private static string? LabelOf(JsonElement network, string label) =>
-        network.TryGetProperty("Labels", out var labels) && labels.ValueKind == JsonValueKind.Object && labels.TryGetProperty(label, out var value) ? value.GetString() : null;
+        network.TryGetProperty("Labels", out var labels)
+        && labels.ValueKind == JsonValueKind.Object
+        && labels.TryGetProperty(label, out var value)
+            ? value.GetString()
+            : null;
 
     private static string NameOf(JsonElement network) => network.GetProperty("Name").GetString()!;
 
-    private static JsonObject IpamConfig(string subnet, string gateway) => new() { ["Config"] = new JsonArray(new JsonObject { ["Subnet"] = subnet, ["Gateway"] = gateway }) };
+    private static JsonObject IpamConfig(string subnet, string gateway) =>
+        new() { ["Config"] = new JsonArray(new JsonObject { ["Subnet"] = subnet, ["Gateway"] = gateway }) };
 
     /// <summary>
     /// Engines allow fixed addresses only in an explicitly specified subnet. So let the engine pick a free subnet, then recreate
@@ -185,13 +222,20 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         catch (EngineException rejection) when (rejection.Message.Contains(PoolErrorKeyword, StringComparison.Ordinal))
         {
             throw new EngineException(
-                $"{rejection.Message.TrimEnd('.', '\n')}. No subnet is left for the containers of the instance. Remove unused networks ('docker network prune' or 'podman network prune'), or give the engine more subnets: 'default-address-pools' in /etc/docker/daemon.json, 'default_subnet_pools' in containers.conf.");
+                $"{rejection.Message.TrimEnd('.', '\n')}. No subnet is left for the containers of the instance. Remove unused networks ('docker network prune' or 'podman network prune'), or give the engine more subnets: 'default-address-pools' in /etc/docker/daemon.json, 'default_subnet_pools' in containers.conf."
+            );
         }
     }
 
     private byte[] CreateBody(JsonObject? range)
     {
-        var body = new JsonObject { ["Name"] = name, ["CheckDuplicate"] = true, ["Driver"] = "bridge", ["Labels"] = new JsonObject { [ContainerRequests.Label] = guard } };
+        var body = new JsonObject
+        {
+            ["Name"] = name,
+            ["CheckDuplicate"] = true,
+            ["Driver"] = "bridge",
+            ["Labels"] = new JsonObject { [ContainerRequests.Label] = guard },
+        };
         if (range is not null)
         {
             body["IPAM"] = range;
@@ -200,10 +244,25 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());
     }
 
-    private static (string Subnet, string Gateway) RangeOf(JsonElement network) => network.GetProperty("IPAM").GetProperty("Config").EnumerateArray()
-        .Select(item => (Subnet: item.GetProperty("Subnet").GetString()!, Gateway: item.TryGetProperty("Gateway", out var gateway) ? gateway.GetString()! : ""))
-        .First(item => !item.Subnet.Contains(':', StringComparison.Ordinal)) is var range && range.Gateway.Length > 0 ? range
-        : (range.Subnet, TextOf(BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(range.Subnet).BaseAddress.GetAddressBytes()) + 1));
+    private static (string Subnet, string Gateway) RangeOf(JsonElement network) =>
+        network
+            .GetProperty("IPAM")
+            .GetProperty("Config")
+            .EnumerateArray()
+            .Select(item =>
+                (
+                    Subnet: item.GetProperty("Subnet").GetString()!,
+                    Gateway: item.TryGetProperty("Gateway", out var gateway) ? gateway.GetString()! : ""
+                )
+            )
+            .First(item => !item.Subnet.Contains(':', StringComparison.Ordinal))
+            is var range
+        && range.Gateway.Length > 0
+            ? range
+            : (
+                range.Subnet,
+                TextOf(BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(range.Subnet).BaseAddress.GetAddressBytes()) + 1)
+            );
 
     private static string TextOf(uint address)
     {

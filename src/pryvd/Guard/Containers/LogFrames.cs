@@ -89,7 +89,9 @@ internal sealed class LogFrames(bool isTerminal = false)
             var size = BinaryPrimitives.ReadInt32BigEndian(_bytes.AsSpan(at + LengthOffset));
             if (size is < 0 or > MaxEntryBytes)
             {
-                throw new EngineException($"The container engine announced an entry of {size} bytes in the output of a container.");
+                throw new EngineException(
+                    $"The container engine announced an entry of {size} bytes in the output of a container."
+                );
             }
 
             if (_length - at - HeaderBytes < size)

@@ -26,8 +26,12 @@ internal sealed class LogPosition(string path, TimeProvider clock)
     /// <summary>Loads the position that an earlier guard saved.</summary>
     public LogPosition Load()
     {
-        if (File.Exists(path) && File.ReadAllText(path).Split(' ') is [{ Length: SecondCharacters or TimeCharacters } time, var taken]
-            && DateTime.TryParse(time, CultureInfo.InvariantCulture, out _) && int.TryParse(taken, NumberStyles.None, CultureInfo.InvariantCulture, out var count))
+        if (
+            File.Exists(path)
+            && File.ReadAllText(path).Split(' ') is [{ Length: SecondCharacters or TimeCharacters } time, var taken]
+            && DateTime.TryParse(time, CultureInfo.InvariantCulture, out _)
+            && int.TryParse(taken, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+        )
         {
             (_time, _copiedAtTime) = (time, count);
         }
@@ -57,7 +61,12 @@ internal sealed class LogPosition(string path, TimeProvider clock)
         }
 
         // Docker repeats entries when it rotates its log file. An older timestamp is a new entry only if the clock was set back.
-        if (comparison < 0 && time.Length > SecondCharacters + 1 && time[SecondCharacters] == '.' && SecondOf(_time) <= clock.GetUtcNow())
+        if (
+            comparison < 0
+            && time.Length > SecondCharacters + 1
+            && time[SecondCharacters] == '.'
+            && SecondOf(_time) <= clock.GetUtcNow()
+        )
         {
             return false;
         }
@@ -88,13 +97,19 @@ internal sealed class LogPosition(string path, TimeProvider clock)
 
     private static string InUtc(string time)
     {
-        var end = time.AsSpan(Math.Min(time.Length, SecondCharacters)).IndexOfAny('Z', '+', '-') is >= 0 and var zone ? SecondCharacters + zone : time.Length;
-        var second = time.EndsWith('Z') || !DateTimeOffset.TryParse(time, CultureInfo.InvariantCulture, out var known) ? time[..Math.Min(end, SecondCharacters)] : Text(known.ToUniversalTime());
+        var end = time.AsSpan(Math.Min(time.Length, SecondCharacters)).IndexOfAny('Z', '+', '-') is >= 0 and var zone
+            ? SecondCharacters + zone
+            : time.Length;
+        var second =
+            time.EndsWith('Z') || !DateTimeOffset.TryParse(time, CultureInfo.InvariantCulture, out var known)
+                ? time[..Math.Min(end, SecondCharacters)]
+                : Text(known.ToUniversalTime());
         var fraction = end > SecondCharacters ? time[SecondCharacters..end] : ".";
         return (second + fraction).PadRight(TimeCharacters, '0');
     }
 
-    private static DateTimeOffset SecondOf(string time) => DateTimeOffset.Parse(time.AsSpan(0, SecondCharacters), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+    private static DateTimeOffset SecondOf(string time) =>
+        DateTimeOffset.Parse(time.AsSpan(0, SecondCharacters), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
 
     private static string Text(DateTimeOffset time) => time.ToString("yyyy-MM-ddTHH:mm:ss", CultureInfo.InvariantCulture);
 }

@@ -44,40 +44,68 @@ internal static class NetworkSettings
         if (settings["HostConfig"]?["ExtraHosts"] is JsonArray own && body["HostConfig"]!["ExtraHosts"] is JsonArray names)
         {
             var overridden = own.Select(NameOf).ToList();
-            body["HostConfig"]!["ExtraHosts"] = new JsonArray([.. names.Where(name => !overridden.Contains(NameOf(name))).Select(name => name!.DeepClone())]);
+            body["HostConfig"]!["ExtraHosts"] = new JsonArray([
+                .. names.Where(name => !overridden.Contains(NameOf(name))).Select(name => name!.DeepClone()),
+            ]);
         }
 
         static string NameOf(JsonNode? host) => host!.GetValue<string>().Split(':')[0];
     }
 
-    private static void Join(JsonObject body, JsonObject host, GuardContainerOrder request, (string Name, IReadOnlyDictionary<string, string> Parts, string Node) addresses)
+    private static void Join(
+        JsonObject body,
+        JsonObject host,
+        GuardContainerOrder request,
+        (string Name, IReadOnlyDictionary<string, string> Parts, string Node) addresses
+    )
     {
         var (part, ports) = (request.Order.Part, request.Network.Ports);
         body["Hostname"] = part;
         host["NetworkMode"] = addresses.Name;
         host["ExtraHosts"] = new JsonArray([
             .. addresses.Parts.Select(item => (JsonNode)$"{item.Key}:{item.Value}"),
-            .. request.Network.Names.Where(name => addresses.Parts.ContainsKey(name.Value)).Select(name => (JsonNode)$"{name.Key}:{addresses.Parts[name.Value]}"),
-            .. request.Network.Programs.Select(program => (JsonNode)$"{program}:{(request.Network.Node.Length > 0 ? request.Network.Node : addresses.Node)}"),
-            $"{HostAlias}:{addresses.Node}"]);
+            .. request
+                .Network.Names.Where(name => addresses.Parts.ContainsKey(name.Value))
+                .Select(name => (JsonNode)$"{name.Key}:{addresses.Parts[name.Value]}"),
+            .. request.Network.Programs.Select(program =>
+                (JsonNode)$"{program}:{(request.Network.Node.Length > 0 ? request.Network.Node : addresses.Node)}"
+            ),
+            $"{HostAlias}:{addresses.Node}",
+        ]);
         body["NetworkingConfig"] = new JsonObject
         {
             ["EndpointsConfig"] = new JsonObject
             {
-                [addresses.Name] = new JsonObject { ["Aliases"] = new JsonArray(part), ["IPAMConfig"] = new JsonObject { ["IPv4Address"] = addresses.Parts[part] }, ["MacAddress"] = MacAddressOf(addresses.Parts[part]) },
+                [addresses.Name] = new JsonObject
+                {
+                    ["Aliases"] = new JsonArray(part),
+                    ["IPAMConfig"] = new JsonObject { ["IPv4Address"] = addresses.Parts[part] },
+                    ["MacAddress"] = MacAddressOf(addresses.Parts[part]),
+                },
             },
         };
-        body["ExposedPorts"] = new JsonObject(ports.DistinctBy(ContainerPortOf).Select(port => KeyValuePair.Create(ContainerPortOf(port), (JsonNode?)new JsonObject())));
-        host["PortBindings"] = new JsonObject(ports.GroupBy(ContainerPortOf).Select(port => KeyValuePair.Create(port.Key, (JsonNode?)new JsonArray([.. port.Select(Binding)]))));
+        body["ExposedPorts"] = new JsonObject(
+            ports
+                .DistinctBy(ContainerPortOf)
+                .Select(port => KeyValuePair.Create(ContainerPortOf(port), (JsonNode?)new JsonObject()))
+        );
+        host["PortBindings"] = new JsonObject(
+            ports
+                .GroupBy(ContainerPortOf)
+                .Select(port => KeyValuePair.Create(port.Key, (JsonNode?)new JsonArray([.. port.Select(Binding)])))
+        );
     }
 
     /// <summary>
     /// Derives a stable MAC address. Otherwise other containers would keep sending to the previous container's MAC for half a
     /// minute. Docker handles this itself, but podman does not.
     /// </summary>
-    private static string MacAddressOf(string address) => $"02:42:{string.Join(':', IPAddress.Parse(address).GetAddressBytes().Select(part => part.ToString("x2", CultureInfo.InvariantCulture)))}";
+    private static string MacAddressOf(string address) =>
+        $"02:42:{string.Join(':', IPAddress.Parse(address).GetAddressBytes().Select(part => part.ToString("x2", CultureInfo.InvariantCulture)))}";
 
-    private static string ContainerPortOf(GuardPublished port) => string.Create(CultureInfo.InvariantCulture, $"{port.Inside}/{port.Protocol}");
+    private static string ContainerPortOf(GuardPublished port) =>
+        string.Create(CultureInfo.InvariantCulture, $"{port.Inside}/{port.Protocol}");
 
-    private static JsonNode Binding(GuardPublished port) => new JsonObject { ["HostIp"] = port.Host, ["HostPort"] = port.Node.ToString(CultureInfo.InvariantCulture) };
+    private static JsonNode Binding(GuardPublished port) =>
+        new JsonObject { ["HostIp"] = port.Host, ["HostPort"] = port.Node.ToString(CultureInfo.InvariantCulture) };
 }

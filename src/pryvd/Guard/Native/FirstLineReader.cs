@@ -13,7 +13,9 @@ internal static class FirstLineReader
         var text = new byte[MaxBytes];
         var length = 0;
         Sys.PollItem[] items = [new() { Descriptor = pipe, Events = Sys.Readable }];
-        while (!text.AsSpan(0, length).Contains((byte)'\n') && length < text.Length && Sys.PollUninterrupted(items, timeoutMs) > 0)
+        while (
+            !text.AsSpan(0, length).Contains((byte)'\n') && length < text.Length && Sys.PollUninterrupted(items, timeoutMs) > 0
+        )
         {
             var chunk = new byte[text.Length - length];
             var read = (int)Sys.Read(pipe, chunk, chunk.Length);

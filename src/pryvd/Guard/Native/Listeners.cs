@@ -28,15 +28,23 @@ internal static class Listeners
         }
 
         var all = ProcessTable.All().ToLookup(process => process.Facts.StartTicks >= ticks, process => process.Pid);
-        return all[true].Any(pid => Holds(pid, sockets)) ? null : all[false].Select(pid => (int?)pid).FirstOrDefault(pid => Holds(pid!.Value, sockets));
+        return all[true].Any(pid => Holds(pid, sockets))
+            ? null
+            : all[false].Select(pid => (int?)pid).FirstOrDefault(pid => Holds(pid!.Value, sockets));
     }
 
     private static HashSet<string> SocketsOf(int port)
     {
         var end = port.ToString("X4", CultureInfo.InvariantCulture);
-        return _tables.Where(File.Exists).SelectMany(File.ReadLines)
+        return _tables
+            .Where(File.Exists)
+            .SelectMany(File.ReadLines)
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-            .Where(fields => fields.Length > InodeAt && fields[StateAt] == Listening && fields[LocalAt].EndsWith(':' + end, StringComparison.Ordinal))
+            .Where(fields =>
+                fields.Length > InodeAt
+                && fields[StateAt] == Listening
+                && fields[LocalAt].EndsWith(':' + end, StringComparison.Ordinal)
+            )
             .Select(fields => $"socket:[{fields[InodeAt]}]")
             .ToHashSet(StringComparer.Ordinal);
     }
@@ -45,7 +53,9 @@ internal static class Listeners
     {
         try
         {
-            return Directory.EnumerateFiles($"/proc/{pid}/fd").Any(file => new FileInfo(file).LinkTarget is { } target && sockets.Contains(target));
+            return Directory
+                .EnumerateFiles($"/proc/{pid}/fd")
+                .Any(file => new FileInfo(file).LinkTarget is { } target && sockets.Contains(target));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

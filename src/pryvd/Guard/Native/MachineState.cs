@@ -12,8 +12,13 @@ internal static class MachineState
     /// True if systemd is powering off, halting, rebooting or running kexec, or if this is PID 1 of a container, which ends with
     /// it. False if this cannot be determined.
     /// </summary>
-    public static bool IsShuttingDown() => Environment.ProcessId == FirstProcess
-        || (Directory.Exists(Systemd) && _systemctlPaths.FirstOrDefault(File.Exists) is { } systemctl && QuerySystemState(systemctl) == "stopping");
+    public static bool IsShuttingDown() =>
+        Environment.ProcessId == FirstProcess
+        || (
+            Directory.Exists(Systemd)
+            && _systemctlPaths.FirstOrDefault(File.Exists) is { } systemctl
+            && QuerySystemState(systemctl) == "stopping"
+        );
 
     // Uses systemctl, which can reach systemd without the system bus.
     private static string QuerySystemState(string systemctl)

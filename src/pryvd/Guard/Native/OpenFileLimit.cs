@@ -26,7 +26,8 @@ internal static class OpenFileLimit
     /// The command prefix for an instance: prlimit (util-linux) sets its own limit and then execs the program. posix_spawn cannot
     /// set limits, and the guard's limits apply to all its threads. Without prlimit, the program inherits the guard's limit.
     /// </summary>
-    public static IReadOnlyList<string> WrapperCommand { get; } = _prlimitPaths.FirstOrDefault(File.Exists) is { } prlimit && Sys.GetLimits(NoFileResource, out var own) == 0
-        ? [prlimit, $"--nofile={Math.Min(LoginSoftLimit, own.Hard)}:"]
-        : [];
+    public static IReadOnlyList<string> WrapperCommand { get; } =
+        _prlimitPaths.FirstOrDefault(File.Exists) is { } prlimit && Sys.GetLimits(NoFileResource, out var own) == 0
+            ? [prlimit, $"--nofile={Math.Min(LoginSoftLimit, own.Hard)}:"]
+            : [];
 }

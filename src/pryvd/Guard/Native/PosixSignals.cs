@@ -16,8 +16,38 @@ internal static class PosixSignals
 
     private static readonly string[] _names =
     [
-        "", "HUP", "INT", "QUIT", "ILL", "TRAP", "ABRT", "BUS", "FPE", "KILL", "USR1", "SEGV", "USR2", "PIPE", "ALRM", "TERM", "STKFLT",
-        "CHLD", "CONT", "STOP", "TSTP", "TTIN", "TTOU", "URG", "XCPU", "XFSZ", "VTALRM", "PROF", "WINCH", "IO", "PWR", "SYS",
+        "",
+        "HUP",
+        "INT",
+        "QUIT",
+        "ILL",
+        "TRAP",
+        "ABRT",
+        "BUS",
+        "FPE",
+        "KILL",
+        "USR1",
+        "SEGV",
+        "USR2",
+        "PIPE",
+        "ALRM",
+        "TERM",
+        "STKFLT",
+        "CHLD",
+        "CONT",
+        "STOP",
+        "TSTP",
+        "TTIN",
+        "TTOU",
+        "URG",
+        "XCPU",
+        "XFSZ",
+        "VTALRM",
+        "PROF",
+        "WINCH",
+        "IO",
+        "PWR",
+        "SYS",
     ];
 
     /// <summary>Parses a signal given as SIGTERM, TERM or 15. Returns 0 if it is not a valid signal.</summary>
@@ -31,7 +61,9 @@ internal static class PosixSignals
         var name = signal.StartsWith("SIG", StringComparison.Ordinal) ? signal[3..] : signal;
         if (name.StartsWith(RealTime, StringComparison.Ordinal))
         {
-            return int.TryParse(name[RealTime.Length..], out var above) && above is > 0 and <= Highest - FirstRealTime ? FirstRealTime + above : 0;
+            return int.TryParse(name[RealTime.Length..], out var above) && above is > 0 and <= Highest - FirstRealTime
+                ? FirstRealTime + above
+                : 0;
         }
 
         return Math.Max(0, Array.IndexOf(_names, name, 1));

@@ -38,7 +38,9 @@ internal sealed class ProcessHandle : IDisposable
             return null;
         }
 
-        throw new GuardException($"Process {pid} cannot be monitored: {Sys.LastError()}. Linux 5.3 or later is required (pidfd_open).");
+        throw new GuardException(
+            $"Process {pid} cannot be monitored: {Sys.LastError()}. Linux 5.3 or later is required (pidfd_open)."
+        );
     }
 
     /// <summary>Returns whether the process exited within the timeout.</summary>

@@ -28,7 +28,8 @@ internal static class ProcessTable
     /// <summary>
     /// Returns all processes whose initial environment contains one of these NAME=VALUE entries, with the entry.
     /// </summary>
-    public static IEnumerable<(int Pid, string Line)> WithVariable(string name, IReadOnlySet<string> lines) => WithVariable(name, lines.Contains);
+    public static IEnumerable<(int Pid, string Line)> WithVariable(string name, IReadOnlySet<string> lines) =>
+        WithVariable(name, lines.Contains);
 
     /// <summary>
     /// Returns all live processes whose initial environment has a matching entry for this variable, with the entry.
@@ -132,9 +133,23 @@ internal static class ProcessTable
         const int stop = 19;
         try
         {
-            return signal is not (PosixSignals.Kill or stop) && pid > 0
-                && File.ReadLines($"/proc/{pid}/status").Where(line => line.StartsWith("SigIgn:", StringComparison.Ordinal) || line.StartsWith("SigCgt:", StringComparison.Ordinal))
-                    .All(line => (ulong.Parse(line.AsSpan(line.IndexOf('\t', StringComparison.Ordinal) + 1), NumberStyles.HexNumber, CultureInfo.InvariantCulture) >> (signal - 1) & 1) == 0);
+            return signal is not (PosixSignals.Kill or stop)
+                && pid > 0
+                && File.ReadLines($"/proc/{pid}/status")
+                    .Where(line =>
+                        line.StartsWith("SigIgn:", StringComparison.Ordinal)
+                        || line.StartsWith("SigCgt:", StringComparison.Ordinal)
+                    )
+                    .All(line =>
+                        (
+                            ulong.Parse(
+                                line.AsSpan(line.IndexOf('\t', StringComparison.Ordinal) + 1),
+                                NumberStyles.HexNumber,
+                                CultureInfo.InvariantCulture
+                            ) >> (signal - 1)
+                            & 1
+                        ) == 0
+                    );
         }
         catch (IOException)
         {
@@ -152,7 +167,8 @@ internal static class ProcessTable
                 int.Parse(fields[1], CultureInfo.InvariantCulture),
                 int.Parse(fields[2], CultureInfo.InvariantCulture),
                 int.Parse(fields[3], CultureInfo.InvariantCulture),
-                long.Parse(fields[19], CultureInfo.InvariantCulture));
+                long.Parse(fields[19], CultureInfo.InvariantCulture)
+            );
     }
 
     /// <summary>Returns the NAME=VALUE entry from the initial environment of the process, or null if there is none.</summary>
@@ -180,7 +196,13 @@ internal static class ProcessTable
     {
         try
         {
-            using var file = new FileStream($"/proc/{pid}/environ", FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
+            using var file = new FileStream(
+                $"/proc/{pid}/environ",
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite,
+                bufferSize: 0
+            );
             using var content = new MemoryStream();
             var chunk = new byte[16 << 10];
             while (content.Length < EnvironmentLimit && file.Read(chunk) is var length and > 0)

@@ -74,7 +74,14 @@ internal sealed class SpawnAction : IDisposable
     }
 
     [DllImport(Library, EntryPoint = "posix_spawn")]
-    private static extern int Spawn(out int pid, [MarshalAs(UnmanagedType.LPUTF8Str)] string path, nint files, nint attributes, nint arguments, nint environment);
+    private static extern int Spawn(
+        out int pid,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
+        nint files,
+        nint attributes,
+        nint arguments,
+        nint environment
+    );
 
     [DllImport(Library, EntryPoint = "posix_spawnattr_init")]
     private static extern int InitializeAttributes(nint attributes);
@@ -98,7 +105,13 @@ internal sealed class SpawnAction : IDisposable
     private static extern int DestroyFiles(nint files);
 
     [DllImport(Library, EntryPoint = "posix_spawn_file_actions_addopen")]
-    private static extern int AddOpen(nint files, int descriptor, [MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags, uint mode);
+    private static extern int AddOpen(
+        nint files,
+        int descriptor,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
+        int flags,
+        uint mode
+    );
 
     [DllImport(Library, EntryPoint = "posix_spawn_file_actions_adddup2")]
     private static extern int AddDuplicate(nint files, int from, int to);

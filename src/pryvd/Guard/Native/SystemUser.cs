@@ -22,6 +22,12 @@ internal sealed record SystemUser(string Name, uint Uid, uint Gid)
             record = Sys.FindUser(number);
         }
 
-        return record == 0 ? null : new SystemUser(Marshal.PtrToStringUTF8(Marshal.ReadIntPtr(record))!, (uint)Marshal.ReadInt32(record, UidOffset), (uint)Marshal.ReadInt32(record, GidOffset));
+        return record == 0
+            ? null
+            : new SystemUser(
+                Marshal.PtrToStringUTF8(Marshal.ReadIntPtr(record))!,
+                (uint)Marshal.ReadInt32(record, UidOffset),
+                (uint)Marshal.ReadInt32(record, GidOffset)
+            );
     }
 }

@@ -22,7 +22,12 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
     public const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
 
     private const uint OwnerAndGroup = 0b110_100_000;
-    private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
+    private const UnixFileMode FolderMode =
+        UnixFileMode.UserRead
+        | UnixFileMode.UserWrite
+        | UnixFileMode.UserExecute
+        | UnixFileMode.GroupRead
+        | UnixFileMode.GroupExecute;
     private const int SeekEnd = 2;
 
     private readonly ArrayBufferWriter<byte> _pending = new();

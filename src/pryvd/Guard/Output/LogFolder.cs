@@ -17,12 +17,19 @@ internal static class LogFolder
 
     /// <summary>Returns the rotated files, oldest first.</summary>
     public static IReadOnlyList<(long Number, string Path)> Older(string folder) =>
-        !Directory.Exists(folder) ? [] :
-        [.. Directory.EnumerateFiles(folder, "*" + Extension)
-            .Select(path => (Number: NumberOf(path), Path: path))
-            .Where(file => file.Number > 0)
-            .OrderBy(file => file.Number)];
+        !Directory.Exists(folder)
+            ? []
+            :
+            [
+                .. Directory
+                    .EnumerateFiles(folder, "*" + Extension)
+                    .Select(path => (Number: NumberOf(path), Path: path))
+                    .Where(file => file.Number > 0)
+                    .OrderBy(file => file.Number),
+            ];
 
     private static long NumberOf(string path) =>
-        long.TryParse(Path.GetFileNameWithoutExtension(path), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        long.TryParse(Path.GetFileNameWithoutExtension(path), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : 0;
 }

@@ -31,37 +31,40 @@ internal sealed class OutputPump : IDisposable
     }
 
     /// <summary>Marks the start of a new run in the log.</summary>
-    public void BeginRun(LogDestination destination) => Post(() =>
-    {
-        var log = LogOf(destination);
-        log.Writers++;
-        log.MarkRunStart(_time.GetUtcNow());
-        Release(log);
-    });
+    public void BeginRun(LogDestination destination) =>
+        Post(() =>
+        {
+            var log = LogOf(destination);
+            log.Writers++;
+            log.MarkRunStart(_time.GetUtcNow());
+            Release(log);
+        });
 
-    public void Add(RunKey run, OutputPipes pipes, LogDestination destination) => Post(() =>
-    {
-        var log = LogOf(destination);
-        log.Writers++;
-        _outputs.Add(new RunOutput(run, pipes.Output, "stdout", log));
-        _outputs.Add(new RunOutput(run, pipes.Error, "stderr", log));
-        _items = [];
-    });
+    public void Add(RunKey run, OutputPipes pipes, LogDestination destination) =>
+        Post(() =>
+        {
+            var log = LogOf(destination);
+            log.Writers++;
+            _outputs.Add(new RunOutput(run, pipes.Output, "stdout", log));
+            _outputs.Add(new RunOutput(run, pipes.Error, "stderr", log));
+            _items = [];
+        });
 
     /// <summary>Handles the end of a run: reads the rest of its pipes, then closes and removes them.</summary>
-    public void Finish(RunKey run, OutputPipes pipes) => Post(() =>
-    {
-        var ended = _outputs.FindAll(o => o.Run == run);
-        foreach (var output in ended)
+    public void Finish(RunKey run, OutputPipes pipes) =>
+        Post(() =>
         {
-            Drain(output);
-            _outputs.Remove(output);
-        }
+            var ended = _outputs.FindAll(o => o.Run == run);
+            foreach (var output in ended)
+            {
+                Drain(output);
+                _outputs.Remove(output);
+            }
 
-        Release(ended.Count > 0 ? ended[0].Log : null);
-        pipes.Remove();
-        _items = [];
-    });
+            Release(ended.Count > 0 ? ended[0].Log : null);
+            pipes.Remove();
+            _items = [];
+        });
 
     /// <summary>Opens a log for lines that do not come through pipes, such as container output.</summary>
     public void Open(LogDestination destination) => Post(() => LogOf(destination).Writers++);
@@ -130,7 +133,11 @@ internal sealed class OutputPump : IDisposable
     {
         if (_items.Length == 0)
         {
-            _items = [new() { Descriptor = _wake.Descriptor, Events = Sys.Readable }, .. _outputs.Select(o => new Sys.PollItem { Descriptor = o.Descriptor, Events = Sys.Readable })];
+            _items =
+            [
+                new() { Descriptor = _wake.Descriptor, Events = Sys.Readable },
+                .. _outputs.Select(o => new Sys.PollItem { Descriptor = o.Descriptor, Events = Sys.Readable }),
+            ];
         }
 
         _ = Sys.Poll(_items, (nuint)_items.Length, _logs.Values.Any(l => l.HasUnreportedLoss) ? LossRetryIntervalMs : -1);

@@ -33,7 +33,9 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
 
         if (_all.Count(freeze => !freeze.IsOver) >= MaxConcurrent || _all.Any(freeze => freeze.Instance == key && !freeze.IsOver))
         {
-            throw new GuardBusyException($"{key.Instance} is already paused by another request, or too many instances are paused.");
+            throw new GuardBusyException(
+                $"{key.Instance} is already paused by another request, or too many instances are paused."
+            );
         }
 
         var alive = runs.Alive.Where(run => run.Key.Instance.Parent == key.Instance).ToList();
@@ -43,8 +45,17 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
         }
 
         var running = alive.Where(run => run.Process is not null).ToList();
-        var processes = new InstanceProcesses(running.ToDictionary(run => run.Record.Run.Pid, run => runs.MarkerOf(run.Key)), [.. running.Where(run => run.IsUnit).Select(run => run.Record.Run.Pid)]);
-        var freeze = new ActiveFreeze(key, caller, id, running, new ProcessFreezer(processes, folder.FrozenFileOf(key), request.LongestMs));
+        var processes = new InstanceProcesses(
+            running.ToDictionary(run => run.Record.Run.Pid, run => runs.MarkerOf(run.Key)),
+            [.. running.Where(run => run.IsUnit).Select(run => run.Record.Run.Pid)]
+        );
+        var freeze = new ActiveFreeze(
+            key,
+            caller,
+            id,
+            running,
+            new ProcessFreezer(processes, folder.FrozenFileOf(key), request.LongestMs)
+        );
         _all.Add(freeze);
         running.ForEach(run => run.Record.Run.HeldUntilBootMs = BootClock.NowMs() + SearchMs + request.LongestMs);
         new Thread(() => Run(freeze), StackBytes) { Name = $"hold {key.Instance}", IsBackground = true }.Start();
@@ -53,7 +64,8 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
     /// <summary>The reply is sent when the processes have resumed.</summary>
     public void Thaw(GuardCaller caller, ulong freezeId, ulong id)
     {
-        var freeze = _all.Find(freeze => freeze.Caller == caller && freeze.Id == freezeId) ?? throw new GuardException("Nothing is paused for this request.");
+        var freeze = _all.Find(freeze => freeze.Caller == caller && freeze.Id == freezeId)
+            ?? throw new GuardException("Nothing is paused for this request.");
         freeze.ThawRequestId = id;
         freeze.Freezer.End();
         Finish(freeze);
@@ -61,7 +73,9 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
 
     /// <summary>Thaws an instance early, because another operation needs it.</summary>
     public void Abort(string component, int ordinal, string reason) =>
-        _all.Where(freeze => freeze.Instance.Component == component && freeze.Instance.Ordinal == ordinal).ToList().ForEach(freeze => freeze.Freezer.End(reason));
+        _all.Where(freeze => freeze.Instance.Component == component && freeze.Instance.Ordinal == ordinal)
+            .ToList()
+            .ForEach(freeze => freeze.Freezer.End(reason));
 
     /// <summary>Thaws the instances that a disconnected caller froze, or all if the caller is null.</summary>
     public void EndAll(GuardCaller? caller = null)
@@ -100,11 +114,23 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
         {
             // No thaw request will come, because the freeze failed.
             freeze.ThawRequestId ??= 0;
-            Answer(freeze.Caller, new GuardReply { Id = freeze.Id, Refusal = new GuardRefusal { Message = $"{freeze.Instance.Instance} could not be paused: {freeze.Freezer.AbortReason}." } });
+            Answer(
+                freeze.Caller,
+                new GuardReply
+                {
+                    Id = freeze.Id,
+                    Refusal = new GuardRefusal
+                    {
+                        Message = $"{freeze.Instance.Instance} could not be paused: {freeze.Freezer.AbortReason}.",
+                    },
+                }
+            );
         }
 
         freeze.Runs.ForEach(run => run.Record.Run.HeldUntilBootMs = BootClock.NowMs());
-        log.Log($"{freeze.Instance.Instance}: {freeze.Freezer.Processes} processes were paused for {freeze.Freezer.FrozenMs} ms{(freeze.Freezer.AbortReason.Length > 0 ? $"; {freeze.Freezer.AbortReason}" : "")}");
+        log.Log(
+            $"{freeze.Instance.Instance}: {freeze.Freezer.Processes} processes were paused for {freeze.Freezer.FrozenMs} ms{(freeze.Freezer.AbortReason.Length > 0 ? $"; {freeze.Freezer.AbortReason}" : "")}"
+        );
         Finish(freeze);
     }
 
@@ -117,7 +143,16 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
     }
 
     private static GuardReply ReplyOf(ActiveFreeze freeze, ulong id) =>
-        new() { Id = id, Held = new GuardHeld { Processes = freeze.Freezer.Processes, HeldMs = freeze.Freezer.FrozenMs, Broken = freeze.Freezer.AbortReason } };
+        new()
+        {
+            Id = id,
+            Held = new GuardHeld
+            {
+                Processes = freeze.Freezer.Processes,
+                HeldMs = freeze.Freezer.FrozenMs,
+                Broken = freeze.Freezer.AbortReason,
+            },
+        };
 
     private sealed class ActiveFreeze(RunKey instance, GuardCaller caller, ulong id, List<Run> runs, ProcessFreezer freezer)
     {

@@ -20,9 +20,13 @@ internal sealed class InstanceProcesses(IReadOnlyDictionary<int, string> runs, I
     /// <summary>Returns the instance's current processes.</summary>
     public IReadOnlyDictionary<int, ProcessStat> Find()
     {
-        var all = ProcessTable.All().Where(process => process.Pid != Environment.ProcessId).ToDictionary(process => process.Pid, process => process.Facts);
-        var family = all.Where(process => runs.ContainsKey(process.Key) || HasMarkerOrCgroup(process.Key, process.Value)).ToDictionary();
-        for (var before = -1; before != family.Count;)
+        var all = ProcessTable
+            .All()
+            .Where(process => process.Pid != Environment.ProcessId)
+            .ToDictionary(process => process.Pid, process => process.Facts);
+        var family = all.Where(process => runs.ContainsKey(process.Key) || HasMarkerOrCgroup(process.Key, process.Value))
+            .ToDictionary();
+        for (var before = -1; before != family.Count; )
         {
             before = family.Count;
             foreach (var (pid, stat) in all)
@@ -42,7 +46,8 @@ internal sealed class InstanceProcesses(IReadOnlyDictionary<int, string> runs, I
         if (!_membershipCache.TryGetValue((pid, stat.StartTicks), out var isMember))
         {
             _membershipCache[(pid, stat.StartTicks)] = isMember =
-                (ProcessTable.VariableOf(pid, Runs.MarkerVariable) is { } marker && _markers.Contains(marker)) || (_groups.Count > 0 && _groups.Contains(ProcessTable.ControlGroupsOf(pid)));
+                (ProcessTable.VariableOf(pid, Runs.MarkerVariable) is { } marker && _markers.Contains(marker))
+                || (_groups.Count > 0 && _groups.Contains(ProcessTable.ControlGroupsOf(pid)));
         }
 
         return isMember;

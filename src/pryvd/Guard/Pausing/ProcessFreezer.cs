@@ -80,7 +80,10 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
         {
             foreach (var line in File.ReadLines(file))
             {
-                _ = int.TryParse(line, NumberStyles.None, CultureInfo.InvariantCulture, out var pid) && pid > 1 ? Sys.Kill(pid, PosixSignals.Continue) : 0;
+                _ =
+                    int.TryParse(line, NumberStyles.None, CultureInfo.InvariantCulture, out var pid) && pid > 1
+                        ? Sys.Kill(pid, PosixSignals.Continue)
+                        : 0;
             }
 
             File.Delete(file);
@@ -92,7 +95,7 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
     {
         // A stopped process cannot fork. So the set is complete once all known processes are stopped and a new scan finds no
         // others.
-        for (var allStopped = true; !_end.IsSet && RemainingMs > 0;)
+        for (var allStopped = true; !_end.IsSet && RemainingMs > 0; )
         {
             var found = processes.Find();
             var more = found.Keys.Where(pid => !_stopped.Contains(pid) && !ProcessTable.IsStopped(pid)).ToList();

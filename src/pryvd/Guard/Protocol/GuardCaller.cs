@@ -31,7 +31,10 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
         Fill();
         var requests = new List<GuardRequest>();
         var at = 0;
-        while (GuardFrames.LengthAt(_in.AsSpan(at, _received - at)) is { } length && _received - at >= GuardFrames.HeaderBytes + length)
+        while (
+            GuardFrames.LengthAt(_in.AsSpan(at, _received - at)) is { } length
+            && _received - at >= GuardFrames.HeaderBytes + length
+        )
         {
             requests.Add(Parse(_in.AsSpan(at + GuardFrames.HeaderBytes, length)));
             at += GuardFrames.HeaderBytes + length;

@@ -24,15 +24,15 @@ internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> onDisco
 
     /// <summary>Answers the requests that have arrived.</summary>
     public void Serve(GuardCaller caller) => OrDrop(caller, () =>
-    {
-        foreach (var request in caller.Receive())
         {
-            if (calls.Answer(request, caller) is { } reply)
+            foreach (var request in caller.Receive())
             {
-                caller.Send(reply);
+                if (calls.Answer(request, caller) is { } reply)
+                {
+                    caller.Send(reply);
+                }
             }
-        }
-    });
+        });
 
     /// <summary>Sends the deferred reply to an earlier request.</summary>
     public void Answer(GuardCaller caller, GuardReply reply)

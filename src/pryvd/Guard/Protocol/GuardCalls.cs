@@ -1,11 +1,18 @@
 using Pryv.Internal.V1;
-using Pryvd.Guard.Pausing;
 using Pryvd.Guard.Native;
+using Pryvd.Guard.Pausing;
 
 namespace Pryvd.Guard.Protocol;
 
 /// <summary>Carries out requests.</summary>
-internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerCommands containerCommands, InstanceFreezer freezer, string release, GuardLog log)
+internal sealed class GuardCalls(
+    Runs runs,
+    CommandRuns commands,
+    ContainerCommands containerCommands,
+    InstanceFreezer freezer,
+    string release,
+    GuardLog log
+)
 {
     private const string AnotherStartReason = "another program of the instance was started";
 
@@ -31,7 +38,14 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
         {
             // Keep going, because the other requests of this batch must be answered too, and they may include lease renewals.
             log.Log($"a request failed ({request.WhatCase}); the guard continues: {failure}");
-            return new GuardReply { Id = request.Id, Refusal = new GuardRefusal { Message = $"Internal error in the guard (see guard.log for details): {failure.Message}" } };
+            return new GuardReply
+            {
+                Id = request.Id,
+                Refusal = new GuardRefusal
+                {
+                    Message = $"Internal error in the guard (see guard.log for details): {failure.Message}",
+                },
+            };
         }
     }
 
@@ -64,7 +78,15 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
         switch (request.WhatCase)
         {
             case GuardRequest.WhatOneofCase.Hello:
-                return new GuardReply { Welcome = new GuardWelcome { Version = GuardFrames.Version, Release = release, Pid = Environment.ProcessId } };
+                return new GuardReply
+                {
+                    Welcome = new GuardWelcome
+                    {
+                        Version = GuardFrames.Version,
+                        Release = release,
+                        Pid = Environment.ProcessId,
+                    },
+                };
             case GuardRequest.WhatOneofCase.List:
                 return new GuardReply { Runs = new GuardRuns { Runs = { runs.All.Select(r => r.Record.Run) } } };
             case GuardRequest.WhatOneofCase.Start:
@@ -76,10 +98,16 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
             case GuardRequest.WhatOneofCase.Stop:
                 return Stop(request.Stop);
             case GuardRequest.WhatOneofCase.Lease:
-                runs.Lease(new RunKey(request.Lease.Component, request.Lease.Ordinal, request.Lease.Run, request.Lease.Part), request.Lease.LeaseEndBootMs, request.Lease.Shorten);
+                runs.Lease(
+                    new RunKey(request.Lease.Component, request.Lease.Ordinal, request.Lease.Run, request.Lease.Part),
+                    request.Lease.LeaseEndBootMs,
+                    request.Lease.Shorten
+                );
                 return Done;
             case GuardRequest.WhatOneofCase.Forget:
-                runs.Forget(new RunKey(request.Forget.Component, request.Forget.Ordinal, request.Forget.Run, request.Forget.Part));
+                runs.Forget(
+                    new RunKey(request.Forget.Component, request.Forget.Ordinal, request.Forget.Run, request.Forget.Part)
+                );
                 return Done;
             case GuardRequest.WhatOneofCase.Watch:
                 return Watch(caller);
@@ -98,9 +126,17 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
             case GuardRequest.WhatOneofCase.StopPolicy:
                 return Change(request.StopPolicy);
             case GuardRequest.WhatOneofCase.Port:
-                return new GuardReply { Stranger = runs.FindPortOwner(new RunKey(request.Port.Component, request.Port.Ordinal, request.Port.Run, request.Port.Part), request.Port.Port) };
+                return new GuardReply
+                {
+                    Stranger = runs.FindPortOwner(
+                        new RunKey(request.Port.Component, request.Port.Ordinal, request.Port.Run, request.Port.Part),
+                        request.Port.Port
+                    ),
+                };
             default:
-                throw new GuardException($"The guard (release {release}) does not know this request. Start a new guard when its leased instances may stop.");
+                throw new GuardException(
+                    $"The guard (release {release}) does not know this request. Start a new guard when its leased instances may stop."
+                );
         }
     }
 
@@ -108,7 +144,12 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
     {
         if (command.Inside is { } run)
         {
-            containerCommands.Start(command, runs.ContainerOf(new RunKey(run.Component, run.Ordinal, run.Run, run.Part)), caller, id);
+            containerCommands.Start(
+                command,
+                runs.ContainerOf(new RunKey(run.Component, run.Ordinal, run.Run, run.Part)),
+                caller,
+                id
+            );
         }
         else
         {

@@ -61,6 +61,8 @@ internal static class GuardFrames
         }
 
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
-        return length is >= 0 and <= MaxMessageBytes ? length : throw new GuardException($"A message of {length} bytes is announced, but the limit is {MaxMessageBytes}.");
+        return length is >= 0 and <= MaxMessageBytes
+            ? length
+            : throw new GuardException($"A message of {length} bytes is announced, but the limit is {MaxMessageBytes}.");
     }
 }

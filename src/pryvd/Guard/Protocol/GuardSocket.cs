@@ -34,12 +34,15 @@ internal sealed class GuardSocket : IDisposable
         var descriptor = Sys.NewSocket(UnixDomain, Stream | Sys.CloseOnExec | Sys.NonBlocking, 0);
         _ = Sys.Unlink(temporaryPath);
         var mask = Sys.FileModeMask(OnlyOwner);
-        var isBound = descriptor >= 0 && Sys.Bind(descriptor, address, (uint)address.Length) == 0 && Sys.Listen(descriptor, Backlog) == 0;
+        var isBound =
+            descriptor >= 0 && Sys.Bind(descriptor, address, (uint)address.Length) == 0 && Sys.Listen(descriptor, Backlog) == 0;
         var reason = Sys.LastError();
         _ = Sys.FileModeMask(mask);
         if (!isBound)
         {
-            throw new GuardException($"The socket {path} cannot be bound: {reason}. Does its folder exist, and may this user write to it?");
+            throw new GuardException(
+                $"The socket {path} cannot be bound: {reason}. Does its folder exist, and may this user write to it?"
+            );
         }
 
         File.Move(temporaryPath, path, overwrite: true);
@@ -57,8 +60,11 @@ internal sealed class GuardSocket : IDisposable
 
         var peer = new byte[12];
         var length = (uint)peer.Length;
-        if (Sys.GetOption(connection, SocketLevel, PeerCredentials, peer, ref length) == 0
-            && BitConverter.ToUInt32(peer, UidOffset) is var user && (user == 0 || user == Sys.EffectiveUser()))
+        if (
+            Sys.GetOption(connection, SocketLevel, PeerCredentials, peer, ref length) == 0
+            && BitConverter.ToUInt32(peer, UidOffset) is var user
+            && (user == 0 || user == Sys.EffectiveUser())
+        )
         {
             return connection;
         }
@@ -78,6 +84,8 @@ internal sealed class GuardSocket : IDisposable
         var bytes = Encoding.UTF8.GetBytes(path);
         return bytes.Length <= MaxPathBytes
             ? [UnixDomain, 0, .. bytes, 0]
-            : throw new GuardException($"The path of the socket {path} is too long: at most {MaxPathBytes} bytes are possible. Set a shorter one with --socket.");
+            : throw new GuardException(
+                $"The path of the socket {path} is too long: at most {MaxPathBytes} bytes are possible. Set a shorter one with --socket."
+            );
     }
 }

@@ -28,7 +28,11 @@ internal static class Readiness
         var socket = Sys.NewSocket(UnixDomain, Datagram | Sys.CloseOnExec, 0);
         var address = AddressOf(path);
         var message = Encoding.ASCII.GetBytes(text);
-        if (socket < 0 || Sys.Connect(socket, address, (uint)address.Length) != 0 || Sys.Write(socket, message, message.Length) != message.Length)
+        if (
+            socket < 0
+            || Sys.Connect(socket, address, (uint)address.Length) != 0
+            || Sys.Write(socket, message, message.Length) != message.Length
+        )
         {
             log.Log($"could not send {text} to systemd at {path}: {Sys.LastError()}");
         }
@@ -37,5 +41,7 @@ internal static class Readiness
     }
 
     private static byte[] AddressOf(string path) =>
-        path[0] == AbstractPrefix ? [UnixDomain, 0, 0, .. Encoding.UTF8.GetBytes(path[1..])] : [UnixDomain, 0, .. Encoding.UTF8.GetBytes(path), 0];
+        path[0] == AbstractPrefix
+            ? [UnixDomain, 0, 0, .. Encoding.UTF8.GetBytes(path[1..])]
+            : [UnixDomain, 0, .. Encoding.UTF8.GetBytes(path), 0];
 }

@@ -23,13 +23,24 @@ internal sealed class EnvironmentFile : IDisposable
         {
             // Always create a new file, because an existing one would keep its permissions.
             File.Delete(path);
-            using var file = new FileStream(path, new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = OwnerOnly });
+            using var file = new FileStream(
+                path,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.CreateNew,
+                    Access = FileAccess.Write,
+                    UnixCreateMode = OwnerOnly,
+                }
+            );
             file.Write(Encoding.UTF8.GetBytes(string.Concat(variables.Select(Line))));
             return new EnvironmentFile(path);
         }
         catch (IOException failure)
         {
-            throw new GuardException($"The environment cannot be written to {path}: {failure.Message} Free some space there.", failure);
+            throw new GuardException(
+                $"The environment cannot be written to {path}: {failure.Message} Free some space there.",
+                failure
+            );
         }
     }
 

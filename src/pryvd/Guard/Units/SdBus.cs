@@ -29,8 +29,13 @@ internal static class SdBus
 
     [DllImport(Library, EntryPoint = "sd_bus_message_new_method_call")]
     public static extern int NewCall(
-        nint bus, out nint message, [MarshalAs(UnmanagedType.LPUTF8Str)] string destination, [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
-        [MarshalAs(UnmanagedType.LPUTF8Str)] string type, [MarshalAs(UnmanagedType.LPUTF8Str)] string member);
+        nint bus,
+        out nint message,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string destination,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string type,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string member
+    );
 
     [DllImport(Library, EntryPoint = "sd_bus_message_append_basic")]
     public static extern int AppendText(nint message, byte type, [MarshalAs(UnmanagedType.LPUTF8Str)] string text);
@@ -64,16 +69,33 @@ internal static class SdBus
 
     [DllImport(Library, EntryPoint = "sd_bus_get_property_string")]
     public static extern int GetText(
-        nint bus, [MarshalAs(UnmanagedType.LPUTF8Str)] string destination, [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
-        [MarshalAs(UnmanagedType.LPUTF8Str)] string type, [MarshalAs(UnmanagedType.LPUTF8Str)] string member, ref BusError fault, out nint text);
+        nint bus,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string destination,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string type,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string member,
+        ref BusError fault,
+        out nint text
+    );
 
     [DllImport(Library, EntryPoint = "sd_bus_get_property_trivial")]
     public static extern int GetNumber(
-        nint bus, [MarshalAs(UnmanagedType.LPUTF8Str)] string destination, [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
-        [MarshalAs(UnmanagedType.LPUTF8Str)] string type, [MarshalAs(UnmanagedType.LPUTF8Str)] string member, ref BusError fault, byte kind, out ulong number);
+        nint bus,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string destination,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string path,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string type,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string member,
+        ref BusError fault,
+        byte kind,
+        out ulong number
+    );
 
     [DllImport(Library, EntryPoint = "sd_bus_path_encode")]
-    public static extern int EncodePath([MarshalAs(UnmanagedType.LPUTF8Str)] string prefix, [MarshalAs(UnmanagedType.LPUTF8Str)] string name, out nint path);
+    public static extern int EncodePath(
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string prefix,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string name,
+        out nint path
+    );
 
     [DllImport("libc", EntryPoint = "free")]
     public static extern void Free(nint text);

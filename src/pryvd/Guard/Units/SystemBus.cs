@@ -12,7 +12,9 @@ internal sealed class SystemBus : IDisposable
 
     private static readonly HashSet<string> _unreachableErrors =
     [
-        .. new[] { "NoReply", "Timeout", "TimedOut", "Disconnected", "NoServer", "NameHasNoOwner", "ServiceUnknown" }.Select(word => "org.freedesktop.DBus.Error." + word),
+        .. new[] { "NoReply", "Timeout", "TimedOut", "Disconnected", "NoServer", "NameHasNoOwner", "ServiceUnknown" }.Select(
+            word => "org.freedesktop.DBus.Error." + word
+        ),
     ];
 
     private readonly nint _bus;
@@ -92,7 +94,10 @@ internal sealed class SystemBus : IDisposable
         var fault = default(SdBus.BusError);
         try
         {
-            Require(SdBus.GetNumber(_bus, Systemd, path, $"{Systemd}.{type}", member, ref fault, (byte)kind, out var number), member);
+            Require(
+                SdBus.GetNumber(_bus, Systemd, path, $"{Systemd}.{type}", member, ref fault, (byte)kind, out var number),
+                member
+            );
             return kind == 't' ? (long)number : (int)number;
         }
         finally

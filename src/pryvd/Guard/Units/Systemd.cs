@@ -35,13 +35,16 @@ internal sealed class Systemd(GuardFolder folder)
             var deadline = BootClock.NowMs() + StartTimeoutMs;
             UnitDropIn.Write(unit, request);
             StartReplacingLeftovers(bus, unit, deadline, () => bus.Call("StartTransientUnit", message =>
-            {
-                message.Text(unit).Text("fail");
-                UnitProperties.Append(message, request, key, environment.Path, _names.Slice);
-                message.Array("(sa(sv))", _ => { });
-            }));
+                {
+                    message.Text(unit).Text("fail");
+                    UnitProperties.Append(message, request, key, environment.Path, _names.Slice);
+                    message.Array("(sa(sv))", _ => { });
+                }));
 
-            var pid = request.Settings.Count > 0 && !request.Order.HasLeaseEndBootMs ? 0 : WaitForMainProcess(bus, unit, deadline, request.Order);
+            var pid =
+                request.Settings.Count > 0 && !request.Order.HasLeaseEndBootMs
+                    ? 0
+                    : WaitForMainProcess(bus, unit, deadline, request.Order);
 
             // Keep the file, because the unit's stop commands read it too.
             keepEnvironmentFile = request.Settings.Count > 0;
@@ -142,7 +145,8 @@ internal sealed class Systemd(GuardFolder folder)
             bus.Number(path, UnitType, "ActiveEnterTimestampMonotonic", 't') > 0,
             (int)bus.Number(path, ServiceType, "ExecMainPID", 'u'),
             (int)bus.Number(path, ServiceType, "ExecMainCode", 'i'),
-            (int)bus.Number(path, ServiceType, "ExecMainStatus", 'i'));
+            (int)bus.Number(path, ServiceType, "ExecMainStatus", 'i')
+        );
     }
 
     private static void Release(SystemBus bus, string unit, UnitState state)
@@ -171,7 +175,9 @@ internal sealed class Systemd(GuardFolder folder)
 
             if (BootClock.NowMs() > deadline)
             {
-                throw new GuardException($"{unit} already exists and was not started by this guard. Stop it: systemctl stop {unit}");
+                throw new GuardException(
+                    $"{unit} already exists and was not started by this guard. Stop it: systemctl stop {unit}"
+                );
             }
 
             var state = Read(bus, unit);
@@ -204,11 +210,19 @@ internal sealed class Systemd(GuardFolder folder)
         {
             _ = bus.Call("StartTransientUnit", message =>
             {
-                message.Text(string.Create(CultureInfo.InvariantCulture, $"{Path.GetFileNameWithoutExtension(unit)}-left-{first}.scope")).Text("fail");
-                message.Array("(sv)", list => list
-                    .Property("Description", "s", v => v.Text($"Processes left running by {unit}"))
-                    .Property("Slice", "s", v => v.Text(_names.Slice))
-                    .Property("PIDs", "au", v => v.Array("u", pids => leftovers.ForEach(pid => pids.Number('u', pid)))));
+                message
+                    .Text(
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"{Path.GetFileNameWithoutExtension(unit)}-left-{first}.scope"
+                        )
+                    )
+                    .Text("fail");
+                message.Array("(sv)", list =>
+                    list.Property("Description", "s", v => v.Text($"Processes left running by {unit}"))
+                        .Property("Slice", "s", v => v.Text(_names.Slice))
+                        .Property("PIDs", "au", v => v.Array("u", pids => leftovers.ForEach(pid => pids.Number('u', pid))))
+                );
                 message.Array("(sa(sv))", _ => { });
             });
         }
@@ -216,13 +230,20 @@ internal sealed class Systemd(GuardFolder folder)
 
     /// <summary>Returns the pids of the unit's processes, oldest first.</summary>
     public static List<int> ProcessesOf(string unit) =>
-        [.. ProcessTable.All().Where(process => ProcessTable.ControlGroupsOf(process.Pid).Contains("/" + unit, StringComparison.Ordinal)).OrderBy(process => process.Facts.StartTicks).Select(process => process.Pid)];
+        [
+            .. ProcessTable
+                .All()
+                .Where(process => ProcessTable.ControlGroupsOf(process.Pid).Contains("/" + unit, StringComparison.Ordinal))
+                .OrderBy(process => process.Facts.StartTicks)
+                .Select(process => process.Pid),
+        ];
 
     /// <summary>
     /// Returns the main process of a running unit, or its oldest process if systemd knows no main one, as for a program that
     /// daemonizes without a pid file. Returns 0 if no process is left.
     /// </summary>
-    public static int MainOf(string unit, UnitState state) => state.Pid > 0 && ProcessTable.Find(state.Pid) is not null ? state.Pid : ProcessesOf(unit).FirstOrDefault();
+    public static int MainOf(string unit, UnitState state) =>
+        state.Pid > 0 && ProcessTable.Find(state.Pid) is not null ? state.Pid : ProcessesOf(unit).FirstOrDefault();
 
     private static int WaitForMainProcess(SystemBus bus, string unit, long deadline, GuardOrder request)
     {
@@ -232,7 +253,9 @@ internal sealed class Systemd(GuardFolder folder)
             if (state.StartFailure is { } failure)
             {
                 WaitUntilReleased(bus, unit, deadline);
-                throw new GuardException($"{request.Command[0]} could not be started as {unit}: {failure}. For systemd's log: journalctl -u {unit} -n 5");
+                throw new GuardException(
+                    $"{request.Command[0]} could not be started as {unit}: {failure}. For systemd's log: journalctl -u {unit} -n 5"
+                );
             }
 
             if (!state.IsStarting && state.Pid > 0)
@@ -244,7 +267,9 @@ internal sealed class Systemd(GuardFolder folder)
             {
                 Terminate(bus, unit);
                 WaitUntilReleased(bus, unit, BootClock.NowMs() + StartTimeoutMs);
-                throw new GuardException($"{request.Command[0]} did not start within {StartTimeoutMs / 1000} s as {unit}; it is '{state.Active}'.");
+                throw new GuardException(
+                    $"{request.Command[0]} did not start within {StartTimeoutMs / 1000} s as {unit}; it is '{state.Active}'."
+                );
             }
 
             Sleep();
@@ -266,7 +291,9 @@ internal sealed class Systemd(GuardFolder folder)
         ExecutableCheck.RequirePath(request.Command[0]);
         if (!File.Exists(request.Command[0]))
         {
-            throw new GuardException($"{request.Command[0]} could not be started: no such file. Is its package installed on this node, is the path right?");
+            throw new GuardException(
+                $"{request.Command[0]} could not be started: no such file. Is its package installed on this node, is the path right?"
+            );
         }
 
         if (!Directory.Exists(request.WorkingDirectory))

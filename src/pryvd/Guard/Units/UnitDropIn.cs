@@ -16,10 +16,16 @@ internal static class UnitDropIn
     public const string DefaultKillMode = "control-group";
 
     /// <summary>Returns the unit's KillMode, or an empty string for a unit without settings.</summary>
-    public static string KillModeOf(GuardUnitOrder request) => request.Settings.Count == 0 ? ""
-        : request.Settings.Where(line => line.StartsWith(SystemdSettings.KillMode + "=", StringComparison.Ordinal)).Select(line => line[(SystemdSettings.KillMode.Length + 1)..]).LastOrDefault(DefaultKillMode);
+    public static string KillModeOf(GuardUnitOrder request) =>
+        request.Settings.Count == 0
+            ? ""
+            : request
+                .Settings.Where(line => line.StartsWith(SystemdSettings.KillMode + "=", StringComparison.Ordinal))
+                .Select(line => line[(SystemdSettings.KillMode.Length + 1)..])
+                .LastOrDefault(DefaultKillMode);
 
-    public static bool HasStop(GuardUnitOrder request) => request.Settings.Any(line => line.StartsWith(SystemdSettings.Stop + "=", StringComparison.Ordinal));
+    public static bool HasStop(GuardUnitOrder request) =>
+        request.Settings.Any(line => line.StartsWith(SystemdSettings.Stop + "=", StringComparison.Ordinal));
 
     /// <summary>
     /// Writes the drop-in, which must exist before systemd loads the unit. A request without settings removes the drop-in of an
@@ -65,23 +71,39 @@ internal static class UnitDropIn
     {
         if (request.Settings.FirstOrDefault(line => !SystemdSettings.IsOneLine(line)) is { } broken)
         {
-            throw new GuardException($"'{broken.Split('=')[0]}' under 'unit' has several lines or ends with a backslash, which systemd would misread. Check the values of its variables.");
+            throw new GuardException(
+                $"'{broken.Split('=')[0]}' under 'unit' has several lines or ends with a backslash, which systemd would misread. Check the values of its variables."
+            );
         }
 
         var text = new StringBuilder();
-        foreach (var section in request.Settings.GroupBy(line => SystemdSettings.SectionOf(line[..Math.Max(0, line.IndexOf('='))])))
+        foreach (
+            var section in request.Settings.GroupBy(line => SystemdSettings.SectionOf(line[..Math.Max(0, line.IndexOf('='))]))
+        )
         {
             text.Append('[').Append(section.Key).Append("]\n").AppendJoin('\n', section).Append('\n');
         }
 
         // With ProtectSystem=strict, the instance's own folders must stay writable.
-        return request.Settings.Contains(Strict) ? text.Append("[Service]\nReadWritePaths=").AppendJoin(' ', OwnFolders(request.Order).Select(path => $"\"-{Escaped(path)}\"")).Append('\n').ToString() : text.ToString();
+        return request.Settings.Contains(Strict)
+            ? text.Append("[Service]\nReadWritePaths=")
+                .AppendJoin(' ', OwnFolders(request.Order).Select(path => $"\"-{Escaped(path)}\""))
+                .Append('\n')
+                .ToString()
+            : text.ToString();
     }
 
     private static IEnumerable<string> OwnFolders(GuardOrder request) =>
-        request.Environment.Where(line => line.StartsWith(InstanceVariables.Data + "=", StringComparison.Ordinal)).Select(line => line[(InstanceVariables.Data.Length + 1)..]).Append(request.WorkingDirectory).Distinct();
+        request
+            .Environment.Where(line => line.StartsWith(InstanceVariables.Data + "=", StringComparison.Ordinal))
+            .Select(line => line[(InstanceVariables.Data.Length + 1)..])
+            .Append(request.WorkingDirectory)
+            .Distinct();
 
-    private static string Escaped(string path) => path.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("%", "%%", StringComparison.Ordinal);
+    private static string Escaped(string path) =>
+        path.Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("\"", "\\\"", StringComparison.Ordinal)
+            .Replace("%", "%%", StringComparison.Ordinal);
 
     private static string FolderOf(string unit) => Path.Combine(Units, unit + ".d");
 }

@@ -39,7 +39,8 @@ internal sealed class UnitExitTracker(GuardLog log)
     }
 
     /// <summary>Adds a run whose main process has exited.</summary>
-    public void Add(Run run, FenceCause killed, long endedBootMs) => _pending[run.Key] = new PendingExit(run, killed, endedBootMs);
+    public void Add(Run run, FenceCause killed, long endedBootMs) =>
+        _pending[run.Key] = new PendingExit(run, killed, endedBootMs);
 
     /// <summary>Records a unit that may or may not have been started. It is terminated as soon as systemd responds.</summary>
     public void MarkInDoubt(string unit)
@@ -77,7 +78,9 @@ internal sealed class UnitExitTracker(GuardLog log)
         {
             if (_inDoubt.Contains(unit) && !Systemd.TryTerminate(unit))
             {
-                throw new GuardException($"It is not known whether an earlier start of {unit} succeeded, so that one is being stopped. The start will be retried.");
+                throw new GuardException(
+                    $"It is not known whether an earlier start of {unit} succeeded, so that one is being stopped. The start will be retried."
+                );
             }
 
             _inDoubt.Remove(unit);
@@ -201,7 +204,9 @@ internal sealed class UnitExitTracker(GuardLog log)
     {
         if (_backoffUntilBootMs == 0)
         {
-            log.Log($"systemd did not report the exit status of {_pending.Count} units; retrying once a second: {failure.Message}");
+            log.Log(
+                $"systemd did not report the exit status of {_pending.Count} units; retrying once a second: {failure.Message}"
+            );
         }
     }
 

@@ -26,13 +26,18 @@ internal sealed class UnitNames
     /// <summary>Returns the instance id, such as core/0, or an empty string if the unit does not belong to an instance.</summary>
     public string InstanceOf(string unit)
     {
-        var name = unit.StartsWith(_prefix + "-", StringComparison.Ordinal) && unit.EndsWith(Service, StringComparison.Ordinal) ? unit[(_prefix.Length + 1)..^Service.Length] : "";
+        var name =
+            unit.StartsWith(_prefix + "-", StringComparison.Ordinal) && unit.EndsWith(Service, StringComparison.Ordinal)
+                ? unit[(_prefix.Length + 1)..^Service.Length]
+                : "";
         return name.LastIndexOf('-') is > 0 and var end ? $"{name[..end]}/{name[(end + 1)..]}" : "";
     }
 
     /// <summary>Returns the name of an instance's container, such as pryvd-core-0.</summary>
-    public string Container(string component, int number) => $"{_prefix}-{component}-{InstanceId.FromNumber(component, number).Suffix}";
+    public string Container(string component, int number) =>
+        $"{_prefix}-{component}-{InstanceId.FromNumber(component, number).Suffix}";
 
     /// <summary>Returns the container name of an instance or of one of its parts, such as pryvd-core-0-db.</summary>
-    public string Container(InstanceId instance) => $"{Container(instance.Component, instance.Number)}{(instance.Part.Length > 0 ? $"-{instance.Part}" : "")}";
+    public string Container(InstanceId instance) =>
+        $"{Container(instance.Component, instance.Number)}{(instance.Part.Length > 0 ? $"-{instance.Part}" : "")}";
 }

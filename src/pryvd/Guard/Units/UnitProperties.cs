@@ -29,10 +29,24 @@ internal static class UnitProperties
                 .Property("After", "as", v => v.Strings(["network.target", "remote-fs.target"]))
                 .Property("Before", "as", v => v.Strings([GuardUnit]))
                 .Property("Type", "s", v => v.Text("exec"))
-                .Property("ExecStart", "a(sasb)", v => v.Array("(sasb)", a => a.Struct("sasb", line => line.Text(request.Command[0]).Strings(request.Command.Select(EscapeDollars)).Flag(false))))
+                .Property("ExecStart", "a(sasb)", v =>
+                    v.Array("(sasb)", a =>
+                        a.Struct("sasb", line =>
+                            line.Text(request.Command[0]).Strings(request.Command.Select(EscapeDollars)).Flag(false)
+                        )
+                    )
+                )
                 .Property("WorkingDirectory", "s", v => v.Text(request.WorkingDirectory))
-                .Property("EnvironmentFiles", "a(sb)", v => v.Array("(sb)", a => a.Struct("sb", file => file.Text(environment).Flag(false))))
-                .Property("UnsetEnvironment", "as", v => v.Strings(_implicitVariables.Where(name => !request.Environment.Any(line => line.StartsWith(name + "=", StringComparison.Ordinal)))));
+                .Property("EnvironmentFiles", "a(sb)", v =>
+                    v.Array("(sb)", a => a.Struct("sb", file => file.Text(environment).Flag(false)))
+                )
+                .Property("UnsetEnvironment", "as", v =>
+                    v.Strings(
+                        _implicitVariables.Where(name =>
+                            !request.Environment.Any(line => line.StartsWith(name + "=", StringComparison.Ordinal))
+                        )
+                    )
+                );
             AppendOutput(list, $"{InstanceId.FromNumber(request.Component, request.Ordinal)}");
             AppendStopSettings(list, unit);
             AppendLimits(list, unit);
@@ -52,23 +66,25 @@ internal static class UnitProperties
     // own record of it, and after a daemon-reload the unit would have no slice and no command.
     private static string EscapeDollars(string argument) => argument.Replace("$", "$$", StringComparison.Ordinal);
 
-    private static void AppendOutput(BusMessage list, string instance) => list
-        .Property("StandardInput", "s", v => v.Text("null"))
-        .Property("StandardOutput", "s", v => v.Text("journal"))
-        .Property("StandardError", "s", v => v.Text("journal"))
-        .Property("SyslogIdentifier", "s", v => v.Text(instance))
-        .Property("SyslogLevelPrefix", "b", v => v.Flag(false))
-        .Property("LogExtraFields", "aay", v => v.Array("ay", a => a.Bytes(Encoding.UTF8.GetBytes($"PRYVD_INSTANCE={instance}"))));
+    private static void AppendOutput(BusMessage list, string instance) =>
+        list.Property("StandardInput", "s", v => v.Text("null"))
+            .Property("StandardOutput", "s", v => v.Text("journal"))
+            .Property("StandardError", "s", v => v.Text("journal"))
+            .Property("SyslogIdentifier", "s", v => v.Text(instance))
+            .Property("SyslogLevelPrefix", "b", v => v.Flag(false))
+            .Property("LogExtraFields", "aay", v =>
+                v.Array("ay", a => a.Bytes(Encoding.UTF8.GetBytes($"PRYVD_INSTANCE={instance}")))
+            );
 
     // The unit stays loaded after it exits, so that a later guard can still read its exit status. The signal and timeout apply to
     // leftover processes and to a manual stop; the guard itself sends the signals that the agent requests.
-    private static void AppendStopSettings(BusMessage list, GuardUnitOrder unit) => list
-        .Property("RemainAfterExit", "b", v => v.Flag(true))
-        .Property("KillMode", "s", v => v.Text("control-group"))
-        .Property("KillSignal", "i", v => v.Number('i', unit.StopSignal))
-        .Property("TimeoutStopUSec", "t", v => v.Long(Math.Max(1, unit.StopGraceMs) * MicrosecondsPerMs))
-        .Property("IgnoreSIGPIPE", "b", v => v.Flag(false))
-        .Property("OOMPolicy", "s", v => v.Text("kill"));
+    private static void AppendStopSettings(BusMessage list, GuardUnitOrder unit) =>
+        list.Property("RemainAfterExit", "b", v => v.Flag(true))
+            .Property("KillMode", "s", v => v.Text("control-group"))
+            .Property("KillSignal", "i", v => v.Number('i', unit.StopSignal))
+            .Property("TimeoutStopUSec", "t", v => v.Long(Math.Max(1, unit.StopGraceMs) * MicrosecondsPerMs))
+            .Property("IgnoreSIGPIPE", "b", v => v.Flag(false))
+            .Property("OOMPolicy", "s", v => v.Text("kill"));
 
     private static void AppendLimits(BusMessage list, GuardUnitOrder unit)
     {

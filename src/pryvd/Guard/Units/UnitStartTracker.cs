@@ -72,7 +72,12 @@ internal sealed class UnitStartTracker(Action<Run, int> started, Action<Run, str
 
         if (!start.Run.IsWanted || FailureOf(unit, state) is not null)
         {
-            (start.IsStopping, start.Failure) = (true, start.Run.IsWanted ? $"{unit} could not be started: {FailureOf(unit, state)}. For systemd's log: journalctl -u {unit} -n 20" : null);
+            (start.IsStopping, start.Failure) = (
+                true,
+                start.Run.IsWanted
+                    ? $"{unit} could not be started: {FailureOf(unit, state)}. For systemd's log: journalctl -u {unit} -n 20"
+                    : null
+            );
             Systemd.Stop(unit);
         }
 
@@ -80,7 +85,8 @@ internal sealed class UnitStartTracker(Action<Run, int> started, Action<Run, str
     }
 
     /// <summary>Returns null while the unit may still start.</summary>
-    private static string? FailureOf(string unit, UnitState state) => state.StartFailure ?? (state.IsInactive && !Systemd.IsLoaded(unit) ? "a condition under 'unit' is not met" : null);
+    private static string? FailureOf(string unit, UnitState state) =>
+        state.StartFailure ?? (state.IsInactive && !Systemd.IsLoaded(unit) ? "a condition under 'unit' is not met" : null);
 
     private void LogUnresponsive(Start start, GuardException failure)
     {

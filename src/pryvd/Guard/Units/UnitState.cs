@@ -19,7 +19,8 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
     private static readonly Dictionary<int, string> _steps = new()
     {
         [200] = "its working directory cannot be entered (200/CHDIR)",
-        [203] = "permission denied, or the interpreter that it names is missing, or it is not an executable for this machine (203/EXEC)",
+        [203] =
+            "permission denied, or the interpreter that it names is missing, or it is not an executable for this machine (203/EXEC)",
         [216] = "its group cannot be set (216/GROUP)",
         [217] = "its user cannot be set (217/USER)",
         [219] = "its control group cannot be created (219/CGROUP)",
@@ -49,7 +50,10 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
 
             if (Code == CodeExited && Status is >= FirstStepStatus and <= LastStepStatus)
             {
-                return _steps.GetValueOrDefault(Status, $"a step before the program failed (status {Status}, see systemd.exec(5))");
+                return _steps.GetValueOrDefault(
+                    Status,
+                    $"a step before the program failed (status {Status}, see systemd.exec(5))"
+                );
             }
 
             return Code == 0 && Active == "failed" ? $"systemd says '{Result}'" : null;
@@ -57,12 +61,13 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
     }
 
     /// <summary>Null if the process has not exited, or the unit no longer exists.</summary>
-    public (int? ExitCode, int Signal)? Exit => Code switch
-    {
-        0 => null,
-        CodeExited => (Status, 0),
-        _ => (null, Status),
-    };
+    public (int? ExitCode, int Signal)? Exit =>
+        Code switch
+        {
+            0 => null,
+            CodeExited => (Status, 0),
+            _ => (null, Status),
+        };
 
     public bool IsOutOfMemory => Result == "oom-kill";
 }

@@ -56,11 +56,13 @@ internal sealed class UnitWatch
     /// terminated together with it.</exception>
     public void RequireNotInDoubt(string unit) => _ended.RequireNotInDoubt(unit);
 
-    private int NextTimeoutMs => (_ended.NextBootMs, _starts.NextBootMs) switch
-    {
-        (null, null) => Timeout.Infinite,
-        var (ended, started) => (int)Math.Clamp(Math.Min(ended ?? long.MaxValue, started ?? long.MaxValue) - BootClock.NowMs(), 0, int.MaxValue),
-    };
+    private int NextTimeoutMs =>
+        (_ended.NextBootMs, _starts.NextBootMs) switch
+        {
+            (null, null) => Timeout.Infinite,
+            var (ended, started) => (int)
+                Math.Clamp(Math.Min(ended ?? long.MaxValue, started ?? long.MaxValue) - BootClock.NowMs(), 0, int.MaxValue),
+        };
 
     private void Run()
     {
@@ -89,7 +91,10 @@ internal sealed class UnitWatch
     {
         lock (_actions)
         {
-            return _actions.TryDequeue(out var action) || (Monitor.Wait(_actions, NextTimeoutMs) && _actions.TryDequeue(out action)) ? action : null;
+            return
+                _actions.TryDequeue(out var action) || (Monitor.Wait(_actions, NextTimeoutMs) && _actions.TryDequeue(out action))
+                ? action
+                : null;
         }
     }
 

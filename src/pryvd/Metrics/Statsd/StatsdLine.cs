@@ -28,7 +28,13 @@ internal enum StatsdChange
 /// <param name="Count">Number of events that the line represents: more than one if it has several values or a sample
 /// rate.</param>
 /// <param name="Tags">Sorted by name, without duplicates.</param>
-internal readonly record struct StatsdLine(string Name, StatsdChange Change, double Value, double Count, IReadOnlyList<(string Name, string Value)> Tags)
+internal readonly record struct StatsdLine(
+    string Name,
+    StatsdChange Change,
+    double Value,
+    double Count,
+    IReadOnlyList<(string Name, string Value)> Tags
+)
 {
     private const int MaxNameLength = 200;
     private const int MaxTags = 16;
@@ -46,26 +52,50 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
     {
         var parts = line.TrimEnd('\r').Split('|');
         var tokens = parts[0].Split(':');
-        if (parts.Length < 2 || tokens[0].Length is 0 or > MaxNameLength || ParseNumbers(tokens[1..]) is not { Length: > 0 } values
-            || ParseSampleWeight(parts.FirstOrDefault(part => part.StartsWith('@'))) is not { } weight || ParseTags(parts.FirstOrDefault(part => part.StartsWith('#'))) is not { } tags)
+        if (
+            parts.Length < 2
+            || tokens[0].Length is 0 or > MaxNameLength
+            || ParseNumbers(tokens[1..]) is not { Length: > 0 } values
+            || ParseSampleWeight(parts.FirstOrDefault(part => part.StartsWith('@'))) is not { } weight
+            || ParseTags(parts.FirstOrDefault(part => part.StartsWith('#'))) is not { } tags
+        )
         {
             return null;
         }
 
         var name = Sanitize(tokens[0]);
         var (sum, count) = (values.Sum() * weight, values.Length * weight);
-        return ReservedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal)) ? null : parts[1] switch
-        {
-            "c" when values.All(value => value >= 0) => new StatsdLine(name.EndsWith("_total", StringComparison.Ordinal) ? name : name + "_total", StatsdChange.Add, sum, count, tags),
-            "g" => Gauge(name, tokens[1..], values, tags),
-            "ms" => new StatsdLine(name.EndsWith("_seconds", StringComparison.Ordinal) ? name : name + "_seconds", StatsdChange.Observe, sum / 1_000, count, tags),
-            "h" or "d" => new StatsdLine(name, StatsdChange.Observe, sum, count, tags),
-            _ => null,
-        };
+        return ReservedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal))
+            ? null
+            : parts[1] switch
+            {
+                "c" when values.All(value => value >= 0) => new StatsdLine(
+                    name.EndsWith("_total", StringComparison.Ordinal) ? name : name + "_total",
+                    StatsdChange.Add,
+                    sum,
+                    count,
+                    tags
+                ),
+                "g" => Gauge(name, tokens[1..], values, tags),
+                "ms" => new StatsdLine(
+                    name.EndsWith("_seconds", StringComparison.Ordinal) ? name : name + "_seconds",
+                    StatsdChange.Observe,
+                    sum / 1_000,
+                    count,
+                    tags
+                ),
+                "h" or "d" => new StatsdLine(name, StatsdChange.Observe, sum, count, tags),
+                _ => null,
+            };
     }
 
     /// <summary>Combines the last absolute value with the signed deltas that follow it.</summary>
-    private static StatsdLine Gauge(string name, string[] tokens, double[] values, IReadOnlyList<(string Name, string Value)> tags)
+    private static StatsdLine Gauge(
+        string name,
+        string[] tokens,
+        double[] values,
+        IReadOnlyList<(string Name, string Value)> tags
+    )
     {
         var last = Array.FindLastIndex(tokens, token => token[0] is not ('+' or '-'));
         return new StatsdLine(name, last < 0 ? StatsdChange.Shift : StatsdChange.Set, values[Math.Max(0, last)..].Sum(), 1, tags);
@@ -79,7 +109,9 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
     }
 
     private static double? ParseNumber(string text) =>
-        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && Math.Abs(value) <= MaxMagnitude ? value : null;
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && Math.Abs(value) <= MaxMagnitude
+            ? value
+            : null;
 
     private static double? ParseSampleWeight(string? rate)
     {
@@ -103,13 +135,20 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
         foreach (var tag in text[1..].Split(',', MaxTags + 1))
         {
             var parts = tag.Split(':', 2);
-            if (parts is [{ Length: > 0 } name, { Length: > 0 } value] && Sanitize(name).Replace(':', '_') is var label && !ReservedLabels.Contains(label) && !label.StartsWith("__", StringComparison.Ordinal))
+            if (
+                parts is [{ Length: > 0 } name, { Length: > 0 } value]
+                && Sanitize(name).Replace(':', '_') is var label
+                && !ReservedLabels.Contains(label)
+                && !label.StartsWith("__", StringComparison.Ordinal)
+            )
             {
                 tags[label] = value;
             }
         }
 
-        return tags.Count > MaxTags || tags.Any(tag => tag.Key.Length > MaxNameLength || tag.Value.Length > MaxTagValueLength) ? null : [.. tags.Select(tag => (tag.Key, tag.Value))];
+        return tags.Count > MaxTags || tags.Any(tag => tag.Key.Length > MaxNameLength || tag.Value.Length > MaxTagValueLength)
+            ? null
+            : [.. tags.Select(tag => (tag.Key, tag.Value))];
     }
 
     /// <summary>

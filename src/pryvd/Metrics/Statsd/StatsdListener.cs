@@ -54,7 +54,10 @@ internal sealed class StatsdListener : IAsyncDisposable
         catch (SocketException failure)
         {
             socket.Dispose();
-            throw new StartupException($"The StatsD port {port} cannot be bound: {failure.Message}. Stop the process that uses it, or choose another port with --statsd.", failure);
+            throw new StartupException(
+                $"The StatsD port {port} cannot be bound: {failure.Message}. Stop the process that uses it, or choose another port with --statsd.",
+                failure
+            );
         }
     }
 
@@ -75,13 +78,17 @@ internal sealed class StatsdListener : IAsyncDisposable
                 for (var read = 0; read < MaxDatagramsPerWindow; read++)
                 {
                     var received = await _socket.ReceiveMessageFromAsync(buffer, SocketFlags.None, AnyEndPoint);
-                    HandleDatagram(received.PacketInformation.Address.ToString(), Encoding.UTF8.GetString(buffer, 0, received.ReceivedBytes));
+                    HandleDatagram(
+                        received.PacketInformation.Address.ToString(),
+                        Encoding.UTF8.GetString(buffer, 0, received.ReceivedBytes)
+                    );
                 }
 
                 await window;
             }
         }
-        catch (Exception failure) when (failure is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
+        catch (Exception failure)
+            when (failure is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
         {
             // The daemon is shutting down.
         }
@@ -105,7 +112,10 @@ internal sealed class StatsdListener : IAsyncDisposable
 
     private void RefreshLocalInstances()
     {
-        if (_host.Session is not { } session || session.Store.Read().State.Running.Assignments is var assignments && ReferenceEquals(assignments, _lastAssignments))
+        if (
+            _host.Session is not { } session
+            || session.Store.Read().State.Running.Assignments is var assignments && ReferenceEquals(assignments, _lastAssignments)
+        )
         {
             return;
         }

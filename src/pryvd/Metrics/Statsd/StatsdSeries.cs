@@ -52,10 +52,18 @@ internal sealed class StatsdSeries
         List<(InstanceId Instance, Key Key, double Value)> all;
         lock (_gate)
         {
-            all = [.. _instances.SelectMany(instance => instance.Value.Select(series => (instance.Key, series.Key, series.Value)))];
+            all =
+            [
+                .. _instances.SelectMany(instance => instance.Value.Select(series => (instance.Key, series.Key, series.Value))),
+            ];
         }
 
-        return [.. all.GroupBy(series => series.Key.Name).OrderBy(family => family.Key, StringComparer.Ordinal).Select(family => ToMetric(family.Key, [.. family]))];
+        return
+        [
+            .. all.GroupBy(series => series.Key.Name)
+                .OrderBy(family => family.Key, StringComparer.Ordinal)
+                .Select(family => ToMetric(family.Key, [.. family])),
+        ];
     }
 
     /// <summary>
@@ -64,22 +72,37 @@ internal sealed class StatsdSeries
     /// </summary>
     private static MetricFamily ToMetric(string name, List<(InstanceId Instance, Key Key, double Value)> family)
     {
-        string[] tags = [.. family.SelectMany(series => series.Key.Tags.Select(tag => tag.Name)).Distinct().Order(StringComparer.Ordinal)];
-        return new MetricFamily(name, family[0].Key.Kind, "Sent by components over StatsD.", ["instance", "component", .. tags],
+        string[] tags =
         [
-            .. family.Select(series => new MetricSample(
-                series.Value, [series.Instance.ToString(), series.Instance.Component, .. tags.Select(tag => series.Key.Tags.FirstOrDefault(own => own.Name == tag).Value ?? "")])),
-        ]);
+            .. family.SelectMany(series => series.Key.Tags.Select(tag => tag.Name)).Distinct().Order(StringComparer.Ordinal),
+        ];
+        return new MetricFamily(
+            name,
+            family[0].Key.Kind,
+            "Sent by components over StatsD.",
+            ["instance", "component", .. tags],
+            [
+                .. family.Select(series => new MetricSample(
+                    series.Value,
+                    [
+                        series.Instance.ToString(),
+                        series.Instance.Component,
+                        .. tags.Select(tag => series.Key.Tags.FirstOrDefault(own => own.Name == tag).Value ?? ""),
+                    ]
+                )),
+            ]
+        );
     }
 
-    private static bool Record(Dictionary<Key, double> series, StatsdLine line) => line.Change switch
-    {
-        StatsdChange.Set => Put(series, new Key(line.Name, MetricKind.Gauge, line.Tags), _ => line.Value),
-        StatsdChange.Shift => Put(series, new Key(line.Name, MetricKind.Gauge, line.Tags), previous => previous + line.Value),
-        StatsdChange.Add => Put(series, new Key(line.Name, MetricKind.Counter, line.Tags), previous => previous + line.Value),
-        _ => Put(series, new Key(line.Name + "_sum", MetricKind.Counter, line.Tags), previous => previous + line.Value)
-            && Put(series, new Key(line.Name + "_count", MetricKind.Counter, line.Tags), previous => previous + line.Count),
-    };
+    private static bool Record(Dictionary<Key, double> series, StatsdLine line) =>
+        line.Change switch
+        {
+            StatsdChange.Set => Put(series, new Key(line.Name, MetricKind.Gauge, line.Tags), _ => line.Value),
+            StatsdChange.Shift => Put(series, new Key(line.Name, MetricKind.Gauge, line.Tags), previous => previous + line.Value),
+            StatsdChange.Add => Put(series, new Key(line.Name, MetricKind.Counter, line.Tags), previous => previous + line.Value),
+            _ => Put(series, new Key(line.Name + "_sum", MetricKind.Counter, line.Tags), previous => previous + line.Value)
+                && Put(series, new Key(line.Name + "_count", MetricKind.Counter, line.Tags), previous => previous + line.Count),
+        };
 
     private static bool Put(Dictionary<Key, double> series, Key key, Func<double, double> change)
     {

@@ -26,13 +26,21 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
     public string Topic => TopicOf(Key);
 
     /// <summary>Returns the topic for a key. All instances of a component share one topic.</summary>
-    public static string TopicOf(string key) => key[(key.IndexOf(' ', StringComparison.Ordinal) + 1)..] is var subject && subject.Split('/') is ["instance", var component, _] ? component : subject;
+    public static string TopicOf(string key) =>
+        key[(key.IndexOf(' ', StringComparison.Ordinal) + 1)..] is var subject
+        && subject.Split('/') is ["instance", var component, _]
+            ? component
+            : subject;
 
     /// <summary>Returns a display name for a resolved alert, whose text is no longer known.</summary>
     public static string NameOf(string key)
     {
-        var (kind, subject) = key.IndexOf(' ', StringComparison.Ordinal) is > 0 and var at ? (key[..at], key[(at + 1)..]) : ("", key);
-        var (type, name) = subject.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash ? (subject[..slash], subject[(slash + 1)..]) : (subject, subject);
+        var (kind, subject) = key.IndexOf(' ', StringComparison.Ordinal) is > 0 and var at
+            ? (key[..at], key[(at + 1)..])
+            : ("", key);
+        var (type, name) = subject.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash
+            ? (subject[..slash], subject[(slash + 1)..])
+            : (subject, subject);
         if (kind == NoticeKind.Job.Word())
         {
             return $"{kind} {name}";

@@ -38,7 +38,10 @@ public enum NoticeKind
 
 public static class NoticeKinds
 {
-    public static readonly IReadOnlyList<string> AllNames = [.. Enum.GetNames<NoticeKind>().Select(name => name.ToLowerInvariant())];
+    public static readonly IReadOnlyList<string> AllNames =
+    [
+        .. Enum.GetNames<NoticeKind>().Select(name => name.ToLowerInvariant()),
+    ];
 
     public static string Word(this NoticeKind kind) => AllNames[(int)kind];
 }

@@ -59,24 +59,42 @@ public static class Silence
 
     /// <summary>Returns true if any of the silences applies to an alert.</summary>
     /// <param name="key">A <see cref="Notice.Key"/>.</param>
-    public static bool Covers(IReadOnlyDictionary<string, long> silences, string key) => silences.Count > 0
-        && (silences.ContainsKey(Everything) || silences.ContainsKey(key.Split(' ')[0]) || (key.Split('/') is [_, var name, ..] && silences.ContainsKey(name)));
+    public static bool Covers(IReadOnlyDictionary<string, long> silences, string key) =>
+        silences.Count > 0
+        && (
+            silences.ContainsKey(Everything)
+            || silences.ContainsKey(key.Split(' ')[0])
+            || (key.Split('/') is [_, var name, ..] && silences.ContainsKey(name))
+        );
 
     /// <summary>Returns true if the name is the wildcard, a kind of notice, or an existing component or node.</summary>
     public static bool IsKnownName(ClusterState state, string name) =>
-        name == Everything || NoticeKinds.AllNames.Contains(name) || state.Running.Components.ContainsKey(name) || state.Nodes.FindActive(name) is not null;
+        name == Everything
+        || NoticeKinds.AllNames.Contains(name)
+        || state.Running.Components.ContainsKey(name)
+        || state.Nodes.FindActive(name) is not null;
 
     /// <summary>Returns an error message, or null if the value is valid.</summary>
     public static string? Validate(string json)
     {
         using var document = JsonDocument.Parse(json);
-        return document.RootElement is { ValueKind: JsonValueKind.Object } value && value.EnumerateObject().Count() <= MaxNames && value.EnumerateObject().All(item => TryRead(item.Value, out _))
-            ? null : $$"""{{Key}} must be an object with at most {{MaxNames}} moments, such as {"web": "2027-01-31T18:00:00Z"}; 'pryvd notify silence' sets it""";
+        return
+            document.RootElement is { ValueKind: JsonValueKind.Object } value
+            && value.EnumerateObject().Count() <= MaxNames
+            && value.EnumerateObject().All(item => TryRead(item.Value, out _))
+            ? null
+            : $$"""{{Key}} must be an object with at most {{MaxNames}} moments, such as {"web": "2027-01-31T18:00:00Z"}; 'pryvd notify silence' sets it""";
     }
 
     private static bool TryRead(JsonElement value, out long untilMs)
     {
-        var isTime = DateTimeOffset.TryParseExact(value.ValueKind == JsonValueKind.String ? value.GetString() : null, Format, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var until);
+        var isTime = DateTimeOffset.TryParseExact(
+            value.ValueKind == JsonValueKind.String ? value.GetString() : null,
+            Format,
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal,
+            out var until
+        );
         untilMs = until.ToUnixTimeMilliseconds();
         return isTime;
     }

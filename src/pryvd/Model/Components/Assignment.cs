@@ -17,7 +17,11 @@ public sealed record Assignment
     /// The instance whose folders and variables are used. This is the instance itself, except for a hook that runs alongside the
     /// instance's process (<see cref="ReleaseAssignment"/>).
     /// </summary>
-    public InstanceId Owner { get => _owner ?? Instance; init => _owner = value; }
+    public InstanceId Owner
+    {
+        get => _owner ?? Instance;
+        init => _owner = value;
+    }
 
     public bool IsRelease => Owner != Instance;
 
@@ -79,12 +83,22 @@ public sealed record Assignment
     /// Returns true if a process started under the given generation belongs to this assignment. A role change creates a new
     /// generation, but the process may keep running.
     /// </summary>
-    public bool Covers(long generation) => generation == Generation || (ArrivalGeneration > 0 && generation >= ArrivalGeneration && generation < Generation);
+    public bool Covers(long generation) =>
+        generation == Generation || (ArrivalGeneration > 0 && generation >= ArrivalGeneration && generation < Generation);
 
     /// <summary>
     /// Returns this copy with another role. A follower may have older data, because it fetches what it lacks from its primary.
     /// </summary>
-    public Assignment WithRole(InstanceRole role, long generation) => this with { Role = role, Generation = generation, ArrivalGeneration = ArrivalGeneration > 0 ? ArrivalGeneration : Generation, InSync = false, AwaitingMs = 0, HomeFrom = 0 };
+    public Assignment WithRole(InstanceRole role, long generation) =>
+        this with
+        {
+            Role = role,
+            Generation = generation,
+            ArrivalGeneration = ArrivalGeneration > 0 ? ArrivalGeneration : Generation,
+            InSync = false,
+            AwaitingMs = 0,
+            HomeFrom = 0,
+        };
 
     /// <summary>
     /// Whether the copy needs a lease to run (invariant 7). A follower does not: it accepts no writes, so a duplicate is
@@ -125,7 +139,8 @@ public sealed record Assignment
     public bool RestartsChanged { get; init; }
 
     /// <summary>Returns true if the component's rolling restart has not reached this instance yet.</summary>
-    public bool IsRestartPending(Component component) => Wanted && Math.Max(Restart, ArrivalGeneration > 0 ? ArrivalGeneration : Generation) < component.RestartFrom;
+    public bool IsRestartPending(Component component) =>
+        Wanted && Math.Max(Restart, ArrivalGeneration > 0 ? ArrivalGeneration : Generation) < component.RestartFrom;
 
     /// <summary>Cluster time at which the current version was assigned, or 0 if no policy needs it.</summary>
     public long VersionAssignedMs { get; init; }

@@ -7,12 +7,16 @@ public sealed record AssignmentTable
 {
     public static readonly AssignmentTable Empty = new();
 
-    private static readonly ImmutableSortedDictionary<long, Assignment> NoInstances = ImmutableSortedDictionary<long, Assignment>.Empty;
+    private static readonly ImmutableSortedDictionary<long, Assignment> NoInstances = ImmutableSortedDictionary<
+        long,
+        Assignment
+    >.Empty;
 
     private ImmutableSortedDictionary<string, ImmutableSortedDictionary<long, Assignment>> ByComponent { get; init; } =
         ImmutableSortedDictionary.Create<string, ImmutableSortedDictionary<long, Assignment>>(StringComparer.Ordinal);
 
-    private ImmutableDictionary<NodeId, ImmutableSortedSet<InstanceId>> ByNode { get; init; } = ImmutableDictionary<NodeId, ImmutableSortedSet<InstanceId>>.Empty;
+    private ImmutableDictionary<NodeId, ImmutableSortedSet<InstanceId>> ByNode { get; init; } =
+        ImmutableDictionary<NodeId, ImmutableSortedSet<InstanceId>>.Empty;
 
     public int Count { get; private init; }
 
@@ -26,15 +30,18 @@ public sealed record AssignmentTable
         Enumerable.Range(0, ComponentSpec.MaxReplicas).Select(copy => Find(instance with { Copy = copy })).OfType<Assignment>();
 
     /// <summary>Returns the copy that accepts writes: the primary, or the instance itself if it has no replicas.</summary>
-    public Assignment? ServingOf(InstanceId instance) => PrimaryOf(instance) ?? (Find(instance.First) is { Role: InstanceRole.Alone } alone ? alone : null);
+    public Assignment? ServingOf(InstanceId instance) =>
+        PrimaryOf(instance) ?? (Find(instance.First) is { Role: InstanceRole.Alone } alone ? alone : null);
 
     /// <summary>Returns the primary copy, or null.</summary>
-    public Assignment? PrimaryOf(InstanceId instance) => CopiesOf(instance).FirstOrDefault(item => item.Role == InstanceRole.Primary);
+    public Assignment? PrimaryOf(InstanceId instance) =>
+        CopiesOf(instance).FirstOrDefault(item => item.Role == InstanceRole.Primary);
 
     /// <summary>Returns the assignments of a component, sorted by ordinal.</summary>
     public IEnumerable<Assignment> ForComponent(string component) => InstancesOf(component).Values;
 
-    public IEnumerable<Assignment> On(NodeId node) => ByNode.GetValueOrDefault(node, ImmutableSortedSet<InstanceId>.Empty).Select(id => Find(id)!);
+    public IEnumerable<Assignment> On(NodeId node) =>
+        ByNode.GetValueOrDefault(node, ImmutableSortedSet<InstanceId>.Empty).Select(id => Find(id)!);
 
     public AssignmentTable Put(Assignment item)
     {
@@ -42,8 +49,14 @@ public sealed record AssignmentTable
         var byNode = old is not null && old.Node != item.Node ? RemoveFrom(old) : ByNode;
         return new AssignmentTable
         {
-            ByComponent = ByComponent.SetItem(item.Instance.Component, InstancesOf(item.Instance.Component).SetItem(KeyOf(item.Instance), item)),
-            ByNode = byNode.SetItem(item.Node, byNode.GetValueOrDefault(item.Node, ImmutableSortedSet<InstanceId>.Empty).Add(item.Instance)),
+            ByComponent = ByComponent.SetItem(
+                item.Instance.Component,
+                InstancesOf(item.Instance.Component).SetItem(KeyOf(item.Instance), item)
+            ),
+            ByNode = byNode.SetItem(
+                item.Node,
+                byNode.GetValueOrDefault(item.Node, ImmutableSortedSet<InstanceId>.Empty).Add(item.Instance)
+            ),
             Count = Count + (old is null ? 1 : 0),
         };
     }
@@ -58,7 +71,9 @@ public sealed record AssignmentTable
         var remaining = InstancesOf(instance.Component).Remove(KeyOf(instance));
         return new AssignmentTable
         {
-            ByComponent = remaining.IsEmpty ? ByComponent.Remove(instance.Component) : ByComponent.SetItem(instance.Component, remaining),
+            ByComponent = remaining.IsEmpty
+                ? ByComponent.Remove(instance.Component)
+                : ByComponent.SetItem(instance.Component, remaining),
             ByNode = RemoveFrom(old),
             Count = Count - 1,
         };
@@ -66,8 +81,11 @@ public sealed record AssignmentTable
 
     private static long KeyOf(InstanceId instance) => ((long)instance.Ordinal << 32) + instance.Copy;
 
-    private ImmutableSortedDictionary<long, Assignment> InstancesOf(string component) => ByComponent.GetValueOrDefault(component, NoInstances);
+    private ImmutableSortedDictionary<long, Assignment> InstancesOf(string component) =>
+        ByComponent.GetValueOrDefault(component, NoInstances);
 
     private ImmutableDictionary<NodeId, ImmutableSortedSet<InstanceId>> RemoveFrom(Assignment old) =>
-        ByNode[old.Node].Remove(old.Instance) is { IsEmpty: false } remaining ? ByNode.SetItem(old.Node, remaining) : ByNode.Remove(old.Node);
+        ByNode[old.Node].Remove(old.Instance) is { IsEmpty: false } remaining
+            ? ByNode.SetItem(old.Node, remaining)
+            : ByNode.Remove(old.Node);
 }

@@ -50,7 +50,11 @@ public static class ComponentEnumNames
 
     /// <summary>Converts <c>CrashLoop</c> to <c>crash_loop</c>.</summary>
     private static string ToSnakeCase(string name) =>
-        string.Concat(name.Select((character, at) => (at > 0 && char.IsAsciiLetterUpper(character) ? "_" : "") + char.ToLowerInvariant(character)));
+        string.Concat(
+            name.Select(
+                (character, at) => (at > 0 && char.IsAsciiLetterUpper(character) ? "_" : "") + char.ToLowerInvariant(character)
+            )
+        );
 
     private static class EnumCache<T>
         where T : struct, Enum

@@ -49,7 +49,8 @@ public sealed record ComponentSpec
     /// <summary>
     /// Environment variables, sorted by name. Values may reference variables provided by the cluster as <c>${NAME}</c>.
     /// </summary>
-    public IReadOnlyDictionary<string, string> Environment { get; init; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, string> Environment { get; init; } =
+        new SortedDictionary<string, string>(StringComparer.Ordinal);
 
     /// <summary>Files rendered for each instance into the folder <see cref="InstanceVariables.Files"/>.</summary>
     public IReadOnlyList<FileSpec> Files { get; init; } = [];
@@ -113,7 +114,8 @@ public sealed record ComponentSpec
     public LogPolicy Logs { get; init; } = LogPolicy.Default;
 
     /// <summary>Hooks by name (<see cref="HookNames"/>), sorted by name.</summary>
-    public IReadOnlyDictionary<string, HookSpec> Hooks { get; init; } = new SortedDictionary<string, HookSpec>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, HookSpec> Hooks { get; init; } =
+        new SortedDictionary<string, HookSpec>(StringComparer.Ordinal);
 
     /// <summary>
     /// The programs that make up an instance, if there are several. Each part is a spec of its own, and the other parts reach it
@@ -122,7 +124,8 @@ public sealed record ComponentSpec
     public IReadOnlyList<ComponentSpec> Parts { get; init; } = [];
 
     /// <summary>For a part: the stage that other parts must reach before it starts, by part name.</summary>
-    public IReadOnlyDictionary<string, PartStage> After { get; init; } = new SortedDictionary<string, PartStage>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, PartStage> After { get; init; } =
+        new SortedDictionary<string, PartStage>(StringComparer.Ordinal);
 
     /// <summary>
     /// For a container part: empty to use the instance's network, otherwise a <see cref="PartNetwork"/> value or the name of the
@@ -140,10 +143,12 @@ public sealed record ComponentSpec
     public IReadOnlyList<string> Names { get; init; } = [];
 
     /// <summary>Additional container engine options, named as in <see cref="ContainerSettings"/>.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<string>> Container { get; init; } = new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, IReadOnlyList<string>> Container { get; init; } =
+        new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
 
     /// <summary>Additional systemd unit options, named as in <see cref="SystemdSettings"/>.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<string>> Unit { get; init; } = new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, IReadOnlyList<string>> Unit { get; init; } =
+        new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
 
     /// <summary>For a run-once program: if true, it runs again after every boot of its machine.</summary>
     public bool EachBoot { get; init; }
@@ -152,7 +157,8 @@ public sealed record ComponentSpec
     /// For a part: names of folders in the home, keyed by their path in the container. A plain process has one folder, under the
     /// empty path. Parts that name the same folder share it.
     /// </summary>
-    public IReadOnlyDictionary<string, string> Folders { get; init; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, string> Folders { get; init; } =
+        new SortedDictionary<string, string>(StringComparer.Ordinal);
 
     /// <summary>The specs of the processes to run: the parts, or this spec if it has none.</summary>
     public IReadOnlyList<ComponentSpec> ProcessSpecs => Parts.Count > 0 ? Parts : [this];
@@ -162,8 +168,14 @@ public sealed record ComponentSpec
     /// aliases. The others are named like <c>worker-2</c> and <c>worker-3</c> and are listed last, so that the other parts keep
     /// their addresses.
     /// </summary>
-    public IEnumerable<(string Name, ComponentSpec Part)> PartProcesses => Parts.Select(part => (part.Name, part))
-        .Concat(Parts.SelectMany(part => Enumerable.Range(2, Math.Max(0, part.Count - 1)).Select(number => (NameOfCopy(part.Name, number), part))));
+    public IEnumerable<(string Name, ComponentSpec Part)> PartProcesses =>
+        Parts
+            .Select(part => (part.Name, part))
+            .Concat(
+                Parts.SelectMany(part =>
+                    Enumerable.Range(2, Math.Max(0, part.Count - 1)).Select(number => (NameOfCopy(part.Name, number), part))
+                )
+            );
 
     /// <summary>Returns the name of an additional process of a part.</summary>
     /// <param name="number">2 or higher.</param>
@@ -204,7 +216,8 @@ public sealed record ComponentSpec
     public bool KeepsData => Home != HomePolicy.Anywhere;
 
     /// <summary>Returns true if the id is one of the copies that the spec calls for.</summary>
-    public bool Has(InstanceId instance) => instance.Ordinal >= 0 && instance.Ordinal < (OnEachNode ? MaxCount : Count) && instance.Copy < Replicas;
+    public bool Has(InstanceId instance) =>
+        instance.Ordinal >= 0 && instance.Ordinal < (OnEachNode ? MaxCount : Count) && instance.Copy < Replicas;
 
     /// <summary>
     /// Returns the ids of all copies of all instances, in order. Empty for a component that runs on each node, whose instances

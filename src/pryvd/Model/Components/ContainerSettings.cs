@@ -28,54 +28,274 @@ public static class ContainerSettings
     /// Returns true if variables are expanded in the value. A label may contain <c>${1}</c> for a proxy, so labels are expanded
     /// only if they reference a cluster variable.
     /// </summary>
-    public static bool ExpandsVariables(string setting, string text) => setting is Entrypoint or Shares || (setting == Labels && text.Contains($"${{{ClusterVariables.Prefix}", StringComparison.Ordinal));
+    public static bool ExpandsVariables(string setting, string text) =>
+        setting is Entrypoint or Shares
+        || (setting == Labels && text.Contains($"${{{ClusterVariables.Prefix}", StringComparison.Ordinal));
 
     /// <summary>Returns true if nodes of version 0.3 accept all of the stored settings.</summary>
-    internal static bool AreLegacyCompatible(JsonElement stored) => stored.EnumerateObject().All(setting =>
-        All.FirstOrDefault(known => known.Name == setting.Name) is not { } known || setting.Value.EnumerateArray().All(text => known.IsLegacyCompatible(text.GetString() ?? "")));
+    internal static bool AreLegacyCompatible(JsonElement stored) =>
+        stored
+            .EnumerateObject()
+            .All(setting =>
+                All.FirstOrDefault(known => known.Name == setting.Name) is not { } known
+                || setting.Value.EnumerateArray().All(text => known.IsLegacyCompatible(text.GetString() ?? ""))
+            );
 
     public static readonly IReadOnlyList<ContainerSetting> All =
     [
-        new("working_dir", ContainerSettingKind.Text, "^/", "a path such as /app", "Working directory of the container (default: that of the image)."),
-        new("hostname", ContainerSettingKind.Text, "^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$", "a host name", "Host name of the container (default: the name of the part).") { LegacyPattern = "^[A-Za-z0-9.-]+$" },
-        new("extra_hosts", ContainerSettingKind.List, "^[A-Za-z0-9._-]+[:=][0-9A-Fa-f.:\\[\\]]+$|^[A-Za-z0-9._-]+[:=]host-gateway$", "NAME:ADDRESS", "Additional host entries: NAME:ADDRESS, or NAME:host-gateway for the node."),
+        new(
+            "working_dir",
+            ContainerSettingKind.Text,
+            "^/",
+            "a path such as /app",
+            "Working directory of the container (default: that of the image)."
+        ),
+        new(
+            "hostname",
+            ContainerSettingKind.Text,
+            "^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$",
+            "a host name",
+            "Host name of the container (default: the name of the part)."
+        )
+        {
+            LegacyPattern = "^[A-Za-z0-9.-]+$",
+        },
+        new(
+            "extra_hosts",
+            ContainerSettingKind.List,
+            "^[A-Za-z0-9._-]+[:=][0-9A-Fa-f.:\\[\\]]+$|^[A-Za-z0-9._-]+[:=]host-gateway$",
+            "NAME:ADDRESS",
+            "Additional host entries: NAME:ADDRESS, or NAME:host-gateway for the node."
+        ),
         new("dns", ContainerSettingKind.List, "^[0-9A-Fa-f.:]+$", "an IP address", "Name servers (default: those of the node)."),
-        new(Machine, ContainerSettingKind.List, "^/[^:]*:/[^:]+(:(ro|r?(slave|shared|private))(,(ro|r?(slave|shared|private)))*)?$", "PATH:PATH, PATH:PATH:ro or PATH:PATH:rslave", "Host files and folders to mount, with their paths in the container: /run/docker.sock:/run/docker.sock. They do not move with the instance. With rslave the container also sees later mounts there.") { LegacyPattern = "^/[^:]*:/[^:]+(:ro)?$" },
-        new("tmpfs", ContainerSettingKind.List, "^/[^:]+(:.+)?$", "a path such as /run", "In-memory folders, such as /run or /run:size=64m."),
-        new("shm_size", ContainerSettingKind.Size, "^[0-9]+$", "a size", "Size of /dev/shm (default: that of the engine, usually 64MiB)."),
-        new("ulimits", ContainerSettingKind.List, "^[a-z]+=-?[0-9]{1,18}(:-?[0-9]{1,18})?$", "NAME=SOFT:HARD", "Resource limits of the container's processes, such as nofile=65536 or memlock=-1:-1."),
-        new("sysctls", ContainerSettingKind.List, "^[a-z0-9_.-]+=", "NAME=VALUE", "Namespaced kernel parameters, such as net.core.somaxconn=1024."),
-        new("devices", ContainerSettingKind.List, "^/[^:]+(:/[^:]+(:[rwm]+)?)?$", "a device such as /dev/dri", "Host devices, such as /dev/dri or /dev/ttyUSB0:/dev/ttyACM0."),
-        new("gpus", ContainerSettingKind.Text, "^(all|[0-9]{1,3}|device=[A-Za-z0-9._/=-]+(,[A-Za-z0-9._/=-]+)*)$", "all, a number, or device=ID,ID", "GPUs for the container: all, a count, or specific ones, such as device=0,2.") { LegacyPattern = "^(all|[0-9]{1,3})$" },
-        new("cap_add", ContainerSettingKind.List, "^[A-Za-z_]+$", "a capability such as NET_ADMIN", "Capabilities to add, such as NET_ADMIN."),
+        new(
+            Machine,
+            ContainerSettingKind.List,
+            "^/[^:]*:/[^:]+(:(ro|r?(slave|shared|private))(,(ro|r?(slave|shared|private)))*)?$",
+            "PATH:PATH, PATH:PATH:ro or PATH:PATH:rslave",
+            "Host files and folders to mount, with their paths in the container: /run/docker.sock:/run/docker.sock. They do not move with the instance. With rslave the container also sees later mounts there."
+        )
+        {
+            LegacyPattern = "^/[^:]*:/[^:]+(:ro)?$",
+        },
+        new(
+            "tmpfs",
+            ContainerSettingKind.List,
+            "^/[^:]+(:.+)?$",
+            "a path such as /run",
+            "In-memory folders, such as /run or /run:size=64m."
+        ),
+        new(
+            "shm_size",
+            ContainerSettingKind.Size,
+            "^[0-9]+$",
+            "a size",
+            "Size of /dev/shm (default: that of the engine, usually 64MiB)."
+        ),
+        new(
+            "ulimits",
+            ContainerSettingKind.List,
+            "^[a-z]+=-?[0-9]{1,18}(:-?[0-9]{1,18})?$",
+            "NAME=SOFT:HARD",
+            "Resource limits of the container's processes, such as nofile=65536 or memlock=-1:-1."
+        ),
+        new(
+            "sysctls",
+            ContainerSettingKind.List,
+            "^[a-z0-9_.-]+=",
+            "NAME=VALUE",
+            "Namespaced kernel parameters, such as net.core.somaxconn=1024."
+        ),
+        new(
+            "devices",
+            ContainerSettingKind.List,
+            "^/[^:]+(:/[^:]+(:[rwm]+)?)?$",
+            "a device such as /dev/dri",
+            "Host devices, such as /dev/dri or /dev/ttyUSB0:/dev/ttyACM0."
+        ),
+        new(
+            "gpus",
+            ContainerSettingKind.Text,
+            "^(all|[0-9]{1,3}|device=[A-Za-z0-9._/=-]+(,[A-Za-z0-9._/=-]+)*)$",
+            "all, a number, or device=ID,ID",
+            "GPUs for the container: all, a count, or specific ones, such as device=0,2."
+        )
+        {
+            LegacyPattern = "^(all|[0-9]{1,3})$",
+        },
+        new(
+            "cap_add",
+            ContainerSettingKind.List,
+            "^[A-Za-z_]+$",
+            "a capability such as NET_ADMIN",
+            "Capabilities to add, such as NET_ADMIN."
+        ),
         new("cap_drop", ContainerSettingKind.List, "^[A-Za-z_]+$", "a capability, or ALL", "Capabilities to drop, or ALL."),
-        new("group_add", ContainerSettingKind.List, "^[A-Za-z0-9_.-]+$", "a group", "Additional groups of the container's user, by name or number."),
-        new("security_opt", ContainerSettingKind.List, "^[a-z]", "an option such as no-new-privileges:true", "Security options of the engine, such as no-new-privileges:true.") { LegacyPattern = "^(?!systempaths)[a-z]" },
-        new("privileged", ContainerSettingKind.Flag, "^true$", "true or false", "Whether the container has full privileges on the host (default false)."),
-        new("read_only", ContainerSettingKind.Flag, "^true$", "true or false", "Whether the container can write only to its data and tmpfs folders (default false)."),
-        new("init", ContainerSettingKind.Flag, "^true$", "true or false", "Whether an init process reaps orphaned processes in the container (default false)."),
-        new("ipc", ContainerSettingKind.Text, "^(host|private|shareable)$", "host, private or shareable", "host: share the host's shared memory and semaphores."),
+        new(
+            "group_add",
+            ContainerSettingKind.List,
+            "^[A-Za-z0-9_.-]+$",
+            "a group",
+            "Additional groups of the container's user, by name or number."
+        ),
+        new(
+            "security_opt",
+            ContainerSettingKind.List,
+            "^[a-z]",
+            "an option such as no-new-privileges:true",
+            "Security options of the engine, such as no-new-privileges:true."
+        )
+        {
+            LegacyPattern = "^(?!systempaths)[a-z]",
+        },
+        new(
+            "privileged",
+            ContainerSettingKind.Flag,
+            "^true$",
+            "true or false",
+            "Whether the container has full privileges on the host (default false)."
+        ),
+        new(
+            "read_only",
+            ContainerSettingKind.Flag,
+            "^true$",
+            "true or false",
+            "Whether the container can write only to its data and tmpfs folders (default false)."
+        ),
+        new(
+            "init",
+            ContainerSettingKind.Flag,
+            "^true$",
+            "true or false",
+            "Whether an init process reaps orphaned processes in the container (default false)."
+        ),
+        new(
+            "ipc",
+            ContainerSettingKind.Text,
+            "^(host|private|shareable)$",
+            "host, private or shareable",
+            "host: share the host's shared memory and semaphores."
+        ),
         new("pid", ContainerSettingKind.Text, "^host$", "host", "host: the container sees all processes of the host."),
-        new(Labels, ContainerSettingKind.List, "^(?!pryvd\\.)[^=]+(=|$)", "NAME=VALUE", "Container labels, for programs that query the engine. They may reference cluster variables.") { LegacyPattern = @"^(?!.*\$\{var\.)" },
+        new(
+            Labels,
+            ContainerSettingKind.List,
+            "^(?!pryvd\\.)[^=]+(=|$)",
+            "NAME=VALUE",
+            "Container labels, for programs that query the engine. They may reference cluster variables."
+        )
+        {
+            LegacyPattern = @"^(?!.*\$\{var\.)",
+        },
         new(ReadOnlyData, ContainerSettingKind.List, "^/", "a path such as /srv/files", "Data paths that are mounted read-only."),
-        new(Shares, ContainerSettingKind.List, @"^\S+ /\S+ \S+( \S+)?$", "DEVICE PATH TYPE OPTIONS", "Volumes that the engine mounts, in fstab syntax, such as :/films /films nfs addr=10.0.0.9,ro. They do not move with the instance and are not backed up."),
-        new(Terminal, ContainerSettingKind.Flag, "^true$", "true or false", "Whether the container gets a terminal (default false)."),
-        new("stdin_open", ContainerSettingKind.Flag, "^true$", "true or false", "Whether standard input stays open, although nothing is written to it (default false)."),
-        new("domainname", ContainerSettingKind.Text, "^[A-Za-z0-9][A-Za-z0-9.-]{0,252}$", "a domain", "Domain name of the container."),
+        new(
+            Shares,
+            ContainerSettingKind.List,
+            @"^\S+ /\S+ \S+( \S+)?$",
+            "DEVICE PATH TYPE OPTIONS",
+            "Volumes that the engine mounts, in fstab syntax, such as :/films /films nfs addr=10.0.0.9,ro. They do not move with the instance and are not backed up."
+        ),
+        new(
+            Terminal,
+            ContainerSettingKind.Flag,
+            "^true$",
+            "true or false",
+            "Whether the container gets a terminal (default false)."
+        ),
+        new(
+            "stdin_open",
+            ContainerSettingKind.Flag,
+            "^true$",
+            "true or false",
+            "Whether standard input stays open, although nothing is written to it (default false)."
+        ),
+        new(
+            "domainname",
+            ContainerSettingKind.Text,
+            "^[A-Za-z0-9][A-Za-z0-9.-]{0,252}$",
+            "a domain",
+            "Domain name of the container."
+        ),
         new("dns_search", ContainerSettingKind.List, "^[A-Za-z0-9._-]+$", "a domain", "DNS search domains."),
-        new("dns_opt", ContainerSettingKind.List, "^[a-z]", "an option such as ndots:1", "DNS resolver options, such as ndots:1."),
-        new("cpuset", ContainerSettingKind.Text, "^[0-9]+([,-][0-9]+)*$", "cores such as 0-3 or 0,2", "CPU cores that the container may use, such as 0-3."),
-        new("cpu_shares", ContainerSettingKind.Text, "^[0-9]{1,6}$", "a number, 1024 for the usual share", "Relative CPU weight under contention (default 1024)."),
-        new("memswap_limit", ContainerSettingKind.Text, "^(-1|[0-9]{1,18})$", "a number of bytes, or -1 for no limit", "Limit of memory plus swap, in bytes; -1 for unlimited swap."),
-        new("mem_swappiness", ContainerSettingKind.Text, "^(100|[0-9]{1,2})$", "a number from 0 to 100", "How readily the container's memory is swapped out, from 0 to 100."),
-        new("oom_score_adj", ContainerSettingKind.Text, "^-?(1000|[0-9]{1,3})$", "a number from -1000 to 1000", "How readily the kernel kills the container when memory runs out, from -1000 to 1000."),
-        new("device_cgroup_rules", ContainerSettingKind.List, "^[abc] ", "a rule such as c 189:* rmw", "Devices that the container may use when they appear, such as c 189:* rmw."),
-        new("runtime", ContainerSettingKind.Text, "^[A-Za-z0-9]", "a runtime of the engine", "Container runtime to use, such as nvidia."),
-        new("cgroup_parent", ContainerSettingKind.Text, "^[A-Za-z0-9/]", "a control group", "Parent control group of the container."),
-        new("cgroup", ContainerSettingKind.Text, "^(host|private)$", "host or private", "host: the container sees the control groups of the host."),
+        new(
+            "dns_opt",
+            ContainerSettingKind.List,
+            "^[a-z]",
+            "an option such as ndots:1",
+            "DNS resolver options, such as ndots:1."
+        ),
+        new(
+            "cpuset",
+            ContainerSettingKind.Text,
+            "^[0-9]+([,-][0-9]+)*$",
+            "cores such as 0-3 or 0,2",
+            "CPU cores that the container may use, such as 0-3."
+        ),
+        new(
+            "cpu_shares",
+            ContainerSettingKind.Text,
+            "^[0-9]{1,6}$",
+            "a number, 1024 for the usual share",
+            "Relative CPU weight under contention (default 1024)."
+        ),
+        new(
+            "memswap_limit",
+            ContainerSettingKind.Text,
+            "^(-1|[0-9]{1,18})$",
+            "a number of bytes, or -1 for no limit",
+            "Limit of memory plus swap, in bytes; -1 for unlimited swap."
+        ),
+        new(
+            "mem_swappiness",
+            ContainerSettingKind.Text,
+            "^(100|[0-9]{1,2})$",
+            "a number from 0 to 100",
+            "How readily the container's memory is swapped out, from 0 to 100."
+        ),
+        new(
+            "oom_score_adj",
+            ContainerSettingKind.Text,
+            "^-?(1000|[0-9]{1,3})$",
+            "a number from -1000 to 1000",
+            "How readily the kernel kills the container when memory runs out, from -1000 to 1000."
+        ),
+        new(
+            "device_cgroup_rules",
+            ContainerSettingKind.List,
+            "^[abc] ",
+            "a rule such as c 189:* rmw",
+            "Devices that the container may use when they appear, such as c 189:* rmw."
+        ),
+        new(
+            "runtime",
+            ContainerSettingKind.Text,
+            "^[A-Za-z0-9]",
+            "a runtime of the engine",
+            "Container runtime to use, such as nvidia."
+        ),
+        new(
+            "cgroup_parent",
+            ContainerSettingKind.Text,
+            "^[A-Za-z0-9/]",
+            "a control group",
+            "Parent control group of the container."
+        ),
+        new(
+            "cgroup",
+            ContainerSettingKind.Text,
+            "^(host|private)$",
+            "host or private",
+            "host: the container sees the control groups of the host."
+        ),
         new("userns_mode", ContainerSettingKind.Text, "^[a-z]", "host", "host: use the user namespace of the host."),
         new("uts", ContainerSettingKind.Text, "^host$", "host", "host: use the host name of the machine."),
-        new("storage_opt", ContainerSettingKind.List, "^[a-z_.]+=", "NAME=VALUE", "Storage options for the container's writable layer, such as size=10G."),
+        new(
+            "storage_opt",
+            ContainerSettingKind.List,
+            "^[a-z_.]+=",
+            "NAME=VALUE",
+            "Storage options for the container's writable layer, such as size=10G."
+        ),
     ];
 }
 
@@ -101,5 +321,6 @@ public sealed record ContainerSetting(string Name, ContainerSettingKind Kind, st
     public bool Matches(string text) => Regex.IsMatch(text, Pattern, RegexOptions.CultureInvariant);
 
     /// <summary>Returns true if nodes of version 0.3 also accept the value.</summary>
-    public bool IsLegacyCompatible(string text) => text.Length <= SpecLimits.ArgumentCharacters && Regex.IsMatch(text, LegacyPattern, RegexOptions.CultureInvariant);
+    public bool IsLegacyCompatible(string text) =>
+        text.Length <= SpecLimits.ArgumentCharacters && Regex.IsMatch(text, LegacyPattern, RegexOptions.CultureInvariant);
 }

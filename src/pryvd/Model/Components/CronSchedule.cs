@@ -29,9 +29,13 @@ public static class CronSchedule
     /// <summary>
     /// Returns the next due time after the given one, or null if there is none or this machine does not know the time zone.
     /// </summary>
-    public static long? Next(ScheduleSpec schedule, long afterMs) => TimeZoneInfo.TryFindSystemTimeZoneById(schedule.Zone, out var zone)
-        ? Parse(schedule.At).Select(cron => cron.GetNextOccurrence(DateTimeOffset.FromUnixTimeMilliseconds(afterMs), zone)).Min()?.ToUnixTimeMilliseconds()
-        : null;
+    public static long? Next(ScheduleSpec schedule, long afterMs) =>
+        TimeZoneInfo.TryFindSystemTimeZoneById(schedule.Zone, out var zone)
+            ? Parse(schedule.At)
+                .Select(cron => cron.GetNextOccurrence(DateTimeOffset.FromUnixTimeMilliseconds(afterMs), zone))
+                .Min()
+                ?.ToUnixTimeMilliseconds()
+            : null;
 
     /// <summary>
     /// If both a day of the month and a weekday are given, cron runs when either matches, but the library only when both do. Such
@@ -43,10 +47,17 @@ public static class CronSchedule
         string[] expressions = fields switch
         {
             [var word] when !Macros.Contains(word) => [],
-            [var minute, var hour, var day, var month, var weekday] when !IsAny(day) && !IsAny(weekday) => [$"{minute} {hour} {day} {month} *", $"{minute} {hour} * {month} {weekday}"],
+            [var minute, var hour, var day, var month, var weekday] when !IsAny(day) && !IsAny(weekday) =>
+            [
+                $"{minute} {hour} {day} {month} *",
+                $"{minute} {hour} * {month} {weekday}",
+            ],
             _ => [at.Trim()],
         };
-        var parsed = expressions.Select(text => CronExpression.TryParse(text, out var cron) ? cron : null).OfType<CronExpression>().ToList();
+        var parsed = expressions
+            .Select(text => CronExpression.TryParse(text, out var cron) ? cron : null)
+            .OfType<CronExpression>()
+            .ToList();
         return parsed.Count == expressions.Length ? parsed : [];
     }
 

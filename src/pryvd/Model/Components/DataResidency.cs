@@ -10,13 +10,14 @@ public static class DataResidency
     private const string Group = "group";
 
     /// <summary>Returns a node's tag as components see it: datacenter, group and node name count as tags.</summary>
-    public static string? TagOf(Node node, string key) => key switch
-    {
-        Datacenter => node.Datacenter,
-        Group => node.Group,
-        "node" => node.Name,
-        _ => Duties.TagOf(node, key) ?? node.EffectiveTags.Items.GetValueOrDefault(key),
-    };
+    public static string? TagOf(Node node, string key) =>
+        key switch
+        {
+            Datacenter => node.Datacenter,
+            Group => node.Group,
+            "node" => node.Name,
+            _ => Duties.TagOf(node, key) ?? node.EffectiveTags.Items.GetValueOrDefault(key),
+        };
 
     /// <summary>Returns the constraint for nodes that may get the instance, or null if there is none.</summary>
     private static TagConstraint? ConstraintOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? initialNode)
@@ -37,19 +38,32 @@ public static class DataResidency
     /// <param name="spec">The spec of the instance's component.</param>
     /// <param name="initialNode">The node on which the data starts, used while the state has no node for the instance.</param>
     public static ComponentSpec SpecOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? initialNode = null) =>
-        ConstraintOf(state, instance, spec, initialNode) is { } constraint ? spec with { Constraints = [.. spec.Constraints, constraint] } : spec;
+        ConstraintOf(state, instance, spec, initialNode) is { } constraint
+            ? spec with
+            {
+                Constraints = [.. spec.Constraints, constraint],
+            }
+            : spec;
 
     /// <summary>Returns true if data may move from one instance to another instance of the same component.</summary>
     public static bool Allows(ClusterState state, InstanceId from, InstanceId to) =>
         state.Running.Components.GetValueOrDefault(from.Component)?.Spec.StaysIn is not { Length: > 0 } key
-        || (NodeOf(state, from) is { } source && NodeOf(state, to) is { } target && (TagOf(source, key) ?? "") == (TagOf(target, key) ?? ""));
+        || (
+            NodeOf(state, from) is { } source
+            && NodeOf(state, to) is { } target
+            && (TagOf(source, key) ?? "") == (TagOf(target, key) ?? "")
+        );
 
     /// <summary>Returns the tag key that defines the component's boundary, or an empty string.</summary>
-    public static string KeyOf(ClusterState state, string component) => state.Running.Components.GetValueOrDefault(component)?.Spec.StaysIn ?? "";
+    public static string KeyOf(ClusterState state, string component) =>
+        state.Running.Components.GetValueOrDefault(component)?.Spec.StaysIn ?? "";
 
     /// <summary>
     /// Also returns a node that was removed from the cluster, so that the data is restored within the same boundary.
     /// </summary>
     private static Node? NodeOf(ClusterState state, InstanceId instance) =>
-        (state.Running.Assignments.ServingOf(instance) ?? state.Running.Assignments.CopiesOf(instance).FirstOrDefault()) is { } assignment ? state.Nodes.Find(assignment.Node) : null;
+        (state.Running.Assignments.ServingOf(instance) ?? state.Running.Assignments.CopiesOf(instance).FirstOrDefault())
+            is { } assignment
+            ? state.Nodes.Find(assignment.Node)
+            : null;
 }

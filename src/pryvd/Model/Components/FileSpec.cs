@@ -17,7 +17,15 @@ public enum FileChange
 /// <param name="Owner">Null for the user that the instance runs as.</param>
 /// <param name="Signal">Used with <see cref="FileChange.Signal"/>, otherwise empty.</param>
 /// <param name="Command">Used with <see cref="FileChange.Command"/>, otherwise empty.</param>
-public sealed record FileSpec(string Path, string Template, int Mode, string? Owner, FileChange OnChange, string Signal, IReadOnlyList<string> Command)
+public sealed record FileSpec(
+    string Path,
+    string Template,
+    int Mode,
+    string? Owner,
+    FileChange OnChange,
+    string Signal,
+    IReadOnlyList<string> Command
+)
 {
     public const int DefaultMode = 0x180; // 0600
 
@@ -39,5 +47,7 @@ public sealed record FileSpec(string Path, string Template, int Mode, string? Ow
 
     /// <summary>Returns null if the text is not a valid mode. Only read, write and execute permissions are allowed.</summary>
     public static int? ParseMode(string text) =>
-        text.Length is 3 or 4 && text.All(digit => digit is >= '0' and <= '7') && (text.Length == 3 || text[0] == '0') ? Convert.ToInt32(text, 8) : null;
+        text.Length is 3 or 4 && text.All(digit => digit is >= '0' and <= '7') && (text.Length == 3 || text[0] == '0')
+            ? Convert.ToInt32(text, 8)
+            : null;
 }

@@ -15,11 +15,16 @@ public static partial class FstabEntry
     private static readonly string[] SmbTypes = ["cifs", "smb3"];
 
     /// <summary>Escapes whitespace and backslashes in one field.</summary>
-    public static string Escape(string value) => Separator().Replace(value, match => $"\\{Convert.ToString(match.Value[0], 8).PadLeft(OctalDigits, '0')}");
+    public static string Escape(string value) =>
+        Separator().Replace(value, match => $"\\{Convert.ToString(match.Value[0], 8).PadLeft(OctalDigits, '0')}");
 
     /// <summary>Returns the unescaped device, path, type and, if present, options.</summary>
     public static IReadOnlyList<string> ParseFields(string share) =>
-        [.. share.Split(' ').Select(value => Escaped().Replace(value, match => $"{(char)Convert.ToInt32(match.Groups[1].Value, 8)}"))];
+        [
+            .. share
+                .Split(' ')
+                .Select(value => Escaped().Replace(value, match => $"{(char)Convert.ToInt32(match.Groups[1].Value, 8)}")),
+        ];
 
     /// <summary>
     /// Expands the variables in an entry. Values are escaped, so that they cannot add fields or split an option.
@@ -28,12 +33,23 @@ public static partial class FstabEntry
     public static string Expand(string share, Func<string, string> expand)
     {
         var fields = share.Split(' ');
-        return string.Join(' ', fields.Select((value, at) => at == OptionsIndex && SmbTypes.Contains(fields[2], StringComparer.Ordinal) ? string.Join(',', value.Split(',').Select(Option)) : Value(value)));
+        return string.Join(
+            ' ',
+            fields.Select(
+                (value, at) =>
+                    at == OptionsIndex && SmbTypes.Contains(fields[2], StringComparer.Ordinal)
+                        ? string.Join(',', value.Split(',').Select(Option))
+                        : Value(value)
+            )
+        );
 
         string Value(string text) => Placeholders.Expand(text, name => Escape(expand($"${{{name}}}")));
 
         // A variable on its own may expand to several options. In compose files, the commas in passwords are already doubled.
-        string Option(string text) => text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign ? text[..sign] + SingleComma().Replace(Value(text[sign..]), ",,") : Value(text);
+        string Option(string text) =>
+            text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign
+                ? text[..sign] + SingleComma().Replace(Value(text[sign..]), ",,")
+                : Value(text);
     }
 
     [GeneratedRegex(@"[ \t\r\n\\]", RegexOptions.CultureInvariant)]

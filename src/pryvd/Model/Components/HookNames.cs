@@ -29,13 +29,22 @@ public static class HookNames
         (Import, "Reads the output of export from standard input and replaces the data of PRYVD_USER with it."),
         (Verify, "Prints a checksum or summary of the data of PRYVD_USER. Both instances must print the same."),
         (Delete, "Deletes the data of PRYVD_USER here, if there is any."),
-        (Users, "Prints the instance's users, one per line, so that the cluster knows where they are. It may print a partial list and continue after PRYVD_SINCE the next time."),
+        (
+            Users,
+            "Prints the instance's users, one per line, so that the cluster knows where they are. It may print a partial list and continue after PRYVD_SINCE the next time."
+        ),
         (Follow, "Starts replicating from the primary."),
         (Promote, "Makes this copy the primary."),
         (Demote, "Makes this copy stop being the primary."),
         (Position, "Prints the replication position of this copy, as a number that only increases."),
-        (Backup, "Writes a copy of the instance's data to the empty folder PRYVD_BACKUP, which is backed up instead of the data folder."),
+        (
+            Backup,
+            "Writes a copy of the instance's data to the empty folder PRYVD_BACKUP, which is backed up instead of the data folder."
+        ),
         (CheckRestore, "Succeeds when the restored data in PRYVD_DATA can be used."),
-        (Release, "Runs once per version, using the new version, before it replaces the previous one. If it fails, nothing is replaced."),
+        (
+            Release,
+            "Runs once per version, using the new version, before it replaces the previous one. If it fails, nothing is replaced."
+        ),
     ];
 }

@@ -12,22 +12,28 @@ public static class HostPattern
     private const string Any = "*.";
     private const string User = "{user}.";
 
-    public static bool IsPattern(string host) => host.Contains(Ordinal, StringComparison.Ordinal) || IsPerUser(host) || host.StartsWith(Any, StringComparison.Ordinal);
+    public static bool IsPattern(string host) =>
+        host.Contains(Ordinal, StringComparison.Ordinal) || IsPerUser(host) || host.StartsWith(Any, StringComparison.Ordinal);
 
     /// <summary>Returns true if the pattern gives each user a name, which routes to that user's instance.</summary>
     public static bool IsPerUser(string host) => host.StartsWith(User, StringComparison.Ordinal);
 
     /// <summary>Returns the host name of one instance.</summary>
-    public static string ForInstance(string host, InstanceId instance) => host.Replace(Ordinal, instance.Ordinal.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal);
+    public static string ForInstance(string host, InstanceId instance) =>
+        host.Replace(Ordinal, instance.Ordinal.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal);
 
     /// <summary>Returns an example of a name that the pattern matches.</summary>
-    public static string Example(string host) => ForInstance(ToWildcard(host), default) is var one && one.StartsWith(Any, StringComparison.Ordinal) ? "x." + one[Any.Length..] : one;
+    public static string Example(string host) =>
+        ForInstance(ToWildcard(host), default) is var one && one.StartsWith(Any, StringComparison.Ordinal)
+            ? "x." + one[Any.Length..]
+            : one;
 
     /// <summary>Returns the form used by proxies and DNS, in which a per-user pattern is an ordinary wildcard.</summary>
     public static string ToWildcard(string host) => IsPerUser(host) ? Any + host[User.Length..] : host;
 
     /// <summary>Returns the parent domain of a wildcard or per-user pattern, or the host itself otherwise.</summary>
-    public static string Zone(string host) => ToWildcard(host) is var served && served.StartsWith(Any, StringComparison.Ordinal) ? served[Any.Length..] : host;
+    public static string Zone(string host) =>
+        ToWildcard(host) is var served && served.StartsWith(Any, StringComparison.Ordinal) ? served[Any.Length..] : host;
 
     /// <summary>Returns the wildcard patterns that could match a name, most specific first.</summary>
     public static IEnumerable<string> MatchingWildcards(string name)

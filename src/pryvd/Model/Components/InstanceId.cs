@@ -16,7 +16,11 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     /// The name of one part of the instance, written <c>core/0/db</c>, or empty for the whole instance. Only the instance's own
     /// node handles parts individually.
     /// </summary>
-    public string Part { get => _part ?? ""; init => _part = value.Length == 0 ? null : value; }
+    public string Part
+    {
+        get => _part ?? "";
+        init => _part = value.Length == 0 ? null : value;
+    }
 
     /// <summary>The instance that a part belongs to.</summary>
     public InstanceId Parent => this with { Part = "" };
@@ -35,16 +39,25 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     /// <summary>Creates an id from an encoded number.</summary>
     /// <param name="component">Name of the component.</param>
     /// <param name="number">A value of <see cref="Number"/>. It is external input and may be invalid.</param>
-    public static InstanceId FromNumber(string component, int number) => number < ComponentSpec.MaxCount
-        ? new InstanceId(component, number)
-        : new InstanceId(component, number % ComponentSpec.MaxCount, number / ComponentSpec.MaxCount);
+    public static InstanceId FromNumber(string component, int number) =>
+        number < ComponentSpec.MaxCount
+            ? new InstanceId(component, number)
+            : new InstanceId(component, number % ComponentSpec.MaxCount, number / ComponentSpec.MaxCount);
 
     public static bool TryParse(string text, out InstanceId id)
     {
         var slash = text.LastIndexOf('/');
         var dot = text.IndexOf('.', slash + 1);
-        var (ordinal, copy) = (ParseNumber(text.AsSpan(slash + 1, (dot < 0 ? text.Length : dot) - slash - 1)), dot < 0 ? 0 : ParseNumber(text.AsSpan(dot + 1)));
-        var isId = slash > 0 && Names.IsName(text[..slash]) && ordinal is >= 0 and < ComponentSpec.MaxCount && copy < ComponentSpec.MaxReplicas && (dot < 0 || copy > 0);
+        var (ordinal, copy) = (
+            ParseNumber(text.AsSpan(slash + 1, (dot < 0 ? text.Length : dot) - slash - 1)),
+            dot < 0 ? 0 : ParseNumber(text.AsSpan(dot + 1))
+        );
+        var isId =
+            slash > 0
+            && Names.IsName(text[..slash])
+            && ordinal is >= 0 and < ComponentSpec.MaxCount
+            && copy < ComponentSpec.MaxReplicas
+            && (dot < 0 || copy > 0);
         id = isId ? new InstanceId(text[..slash], ordinal, copy) : default;
         return isId;
     }
@@ -53,7 +66,12 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     public static bool TryParseWithPart(string text, out InstanceId id)
     {
         var end = text.LastIndexOf('/');
-        if (end > 0 && text.IndexOf('/', StringComparison.Ordinal) < end && Names.IsName(text[(end + 1)..]) && TryParse(text[..end], out var parent))
+        if (
+            end > 0
+            && text.IndexOf('/', StringComparison.Ordinal) < end
+            && Names.IsName(text[(end + 1)..])
+            && TryParse(text[..end], out var parent)
+        )
         {
             id = parent with { Part = text[(end + 1)..] };
             return true;
@@ -84,7 +102,10 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
 
     /// <summary>Parses a number in canonical form, without leading zeros. Returns -1 for any other text.</summary>
     private static int ParseNumber(ReadOnlySpan<char> text) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && Text(number).AsSpan().SequenceEqual(text) ? number : -1;
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+        && Text(number).AsSpan().SequenceEqual(text)
+            ? number
+            : -1;
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

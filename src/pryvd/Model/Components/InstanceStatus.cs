@@ -42,7 +42,16 @@ public enum InstanceState
 /// <param name="SpecVersion">The run version that is running or was attempted (<see cref="Assignment.RunVersion"/>).</param>
 /// <param name="Restart">The value of <see cref="Assignment.Restart"/> that the node has acted on.</param>
 public sealed record InstanceStatus(
-    InstanceId Instance, NodeId Node, long Generation, long SpecVersion, long Restart, InstanceState State, string Detail, long SinceMs, LogIndex Changed)
+    InstanceId Instance,
+    NodeId Node,
+    long Generation,
+    long SpecVersion,
+    long Restart,
+    InstanceState State,
+    string Detail,
+    long SinceMs,
+    LogIndex Changed
+)
 {
     /// <summary>The code that the node reported with the detail. Nodes report none before command set 5.</summary>
     public StatusReason ReportedNote { get; init; }

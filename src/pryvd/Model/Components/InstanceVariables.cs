@@ -98,7 +98,19 @@ public static class InstanceVariables
 
     /// <summary>The variables that a component file may reference, apart from the port variables.</summary>
     public static readonly IReadOnlyList<string> Common =
-        [Instance, Component, Ordinal, Node, Datacenter, Address, Data, Artifact, Generation, Epoch, Socket];
+    [
+        Instance,
+        Component,
+        Ordinal,
+        Node,
+        Datacenter,
+        Address,
+        Data,
+        Artifact,
+        Generation,
+        Epoch,
+        Socket,
+    ];
 
     /// <summary>
     /// The variables that differ between instances. Prepare steps cannot use them, because they run once for all instances of a

@@ -39,17 +39,18 @@ public static class LegacyStatusText
     }
 
     /// <summary>Returns the note of a status that was recorded without a code.</summary>
-    public static StatusReason Decode(string detail) => detail switch
-    {
-        "" => StatusReason.None,
-        "it has run once and ended with exit code 0" => StatusReason.Done,
-        "its changed checks have not passed yet" => StatusReason.ChecksAwaited,
-        "its configuration has changed; it waits for a restart" => StatusReason.RestartAwaited,
-        "the files of its new version are being made" => StatusReason.FilesAwaited,
-        "its version was verified" => StatusReason.Verified,
-        DeletingUsers => StatusReason.DeletingRemovedUsers,
-        _ => DecodePhrase(detail),
-    };
+    public static StatusReason Decode(string detail) =>
+        detail switch
+        {
+            "" => StatusReason.None,
+            "it has run once and ended with exit code 0" => StatusReason.Done,
+            "its changed checks have not passed yet" => StatusReason.ChecksAwaited,
+            "its configuration has changed; it waits for a restart" => StatusReason.RestartAwaited,
+            "the files of its new version are being made" => StatusReason.FilesAwaited,
+            "its version was verified" => StatusReason.Verified,
+            DeletingUsers => StatusReason.DeletingRemovedUsers,
+            _ => DecodePhrase(detail),
+        };
 
     private static StatusReason DecodePhrase(string detail)
     {

@@ -22,15 +22,25 @@ public static class LostHome
     /// resync from their primary.
     /// </summary>
     public static bool IsHomeNodeRemoved(ClusterState state, Assignment assignment) =>
-        assignment is { Spec.KeepsData: true, HomeMade: true, Role: not InstanceRole.Follower } && !IsNodeInCluster(state, assignment);
+        assignment is { Spec.KeepsData: true, HomeMade: true, Role: not InstanceRole.Follower }
+        && !IsNodeInCluster(state, assignment);
 
     /// <summary>
     /// Returns true if only a backup or an operator can recover the instance. If the home node was removed, that is the case only
     /// when no replica with data remains to take over.
     /// </summary>
-    public static bool IsLost(ClusterState state, Assignment assignment) => IsHomeNodeRemoved(state, assignment)
-        ? !state.Running.Assignments.CopiesOf(assignment.Instance).Any(copy => copy.Instance != assignment.Instance && copy.HomeMade && IsNodeInCluster(state, copy) && !ReportsDataLost(state, copy))
-        : ReportsDataLost(state, assignment) && state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false };
+    public static bool IsLost(ClusterState state, Assignment assignment) =>
+        IsHomeNodeRemoved(state, assignment)
+            ? !state
+                .Running.Assignments.CopiesOf(assignment.Instance)
+                .Any(copy =>
+                    copy.Instance != assignment.Instance
+                    && copy.HomeMade
+                    && IsNodeInCluster(state, copy)
+                    && !ReportsDataLost(state, copy)
+                )
+            : ReportsDataLost(state, assignment)
+                && state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false };
 
     /// <summary>For an instance whose node was removed, describes what happened and the commands that recover it.</summary>
     public static string Explain(ClusterState state, Assignment assignment) =>
@@ -38,32 +48,48 @@ public static class LostHome
         + $"'pryvd component adopt {assignment.Instance} --from NODE:/FOLDER' uses a folder that has its data, and 'pryvd component forget-data {assignment.Instance}' starts it empty";
 
     /// <summary>Returns true if a text from <see cref="Explain"/> mentions data that is newer than the last backup.</summary>
-    public static bool HasNewerData(string explanation) => explanation.Contains(PreviousCopyPhrase, StringComparison.Ordinal) || explanation.Contains(StandbyPhrase, StringComparison.Ordinal);
+    public static bool HasNewerData(string explanation) =>
+        explanation.Contains(PreviousCopyPhrase, StringComparison.Ordinal)
+        || explanation.Contains(StandbyPhrase, StringComparison.Ordinal);
 
     /// <summary>Returns true if data newer than the last backup may exist.</summary>
-    public static bool HasNewerData(ClusterState state, Assignment assignment) => PreviousCopyAdvice(state, assignment).Length > 0 || StandbyNodeOf(state, assignment) is not null;
+    public static bool HasNewerData(ClusterState state, Assignment assignment) =>
+        PreviousCopyAdvice(state, assignment).Length > 0 || StandbyNodeOf(state, assignment) is not null;
 
     /// <summary>Returns the instance's standby node, or null if there is none.</summary>
-    public static Node? StandbyNodeOf(ClusterState state, Assignment assignment) => assignment.Standby is { } standbyId && state.Nodes.Find(standbyId) is { IsRemoved: false } node ? node : null;
+    public static Node? StandbyNodeOf(ClusterState state, Assignment assignment) =>
+        assignment.Standby is { } standbyId && state.Nodes.Find(standbyId) is { IsRemoved: false } node ? node : null;
 
     /// <summary>
     /// For an instance that a job moved: advice naming the previous node, which still has the data as of the move, newer than any
     /// backup. The text ends with a space, or is empty if no node has that data.
     /// </summary>
     public static string PreviousCopyAdvice(ClusterState state, Assignment assignment) =>
-        state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job && state.Nodes.FindActive(job[Job.From]) is { } node
-        && (state.TimeMs - state.PastMs(job.ChangedMs) < (long.TryParse(job[Job.Keep], CultureInfo.InvariantCulture, out var keepMs) ? keepMs : DefaultRetentionMs) || IsStillRetained(state, assignment, job, node))
+        state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job
+        && state.Nodes.FindActive(job[Job.From]) is { } node
+        && (
+            state.TimeMs - state.PastMs(job.ChangedMs)
+                < (long.TryParse(job[Job.Keep], CultureInfo.InvariantCulture, out var keepMs) ? keepMs : DefaultRetentionMs)
+            || IsStillRetained(state, assignment, job, node)
+        )
             ? $"Node {node.Name} {PreviousCopyPhrase}: 'pryvd component adopt {assignment.Instance} --from {node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "
             : "";
 
     /// <summary>When the current home is lost, the previous node keeps its copy for longer and reports this in a tag.</summary>
-    private static bool IsStillRetained(ClusterState state, Assignment assignment, Job job, Node node) => state.Backups.GetValueOrDefault($"{assignment.Instance.First}") < job.ChangedMs
-        && node.Warnings.Any(warning => warning.Kind == NodeWarningKind.DataLeftBehind && warning.Subject == $"{assignment.Instance}.moved-{job.Id}");
+    private static bool IsStillRetained(ClusterState state, Assignment assignment, Job job, Node node) =>
+        state.Backups.GetValueOrDefault($"{assignment.Instance.First}") < job.ChangedMs
+        && node.Warnings.Any(warning =>
+            warning.Kind == NodeWarningKind.DataLeftBehind && warning.Subject == $"{assignment.Instance}.moved-{job.Id}"
+        );
 
     private static string StandbyAdvice(ClusterState state, Assignment assignment) =>
-        StandbyNodeOf(state, assignment) is { } node ? $"'pryvd component failover {assignment.Instance}' {StandbyPhrase} {node.Name}, " : "";
+        StandbyNodeOf(state, assignment) is { } node
+            ? $"'pryvd component failover {assignment.Instance}' {StandbyPhrase} {node.Name}, "
+            : "";
 
-    private static bool ReportsDataLost(ClusterState state, Assignment assignment) => state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
+    private static bool ReportsDataLost(ClusterState state, Assignment assignment) =>
+        state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
 
-    private static bool IsNodeInCluster(ClusterState state, Assignment assignment) => state.Nodes.Find(assignment.Node) is { IsRemoved: false };
+    private static bool IsNodeInCluster(ClusterState state, Assignment assignment) =>
+        state.Nodes.Find(assignment.Node) is { IsRemoved: false };
 }

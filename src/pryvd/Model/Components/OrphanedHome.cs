@@ -11,7 +11,14 @@ namespace Pryvd.Model.Components;
 /// <param name="Job">See <see cref="Assignment.HomeJob"/>.</param>
 /// <param name="WasPrimary">Whether this was the primary copy, which had all the data.</param>
 /// <param name="From">See <see cref="Assignment.HomeFrom"/>.</param>
-public sealed record OrphanedHome(InstanceId Instance, NodeId Node, LogIndex Since, long Job = 0, bool WasPrimary = false, long From = 0)
+public sealed record OrphanedHome(
+    InstanceId Instance,
+    NodeId Node,
+    LogIndex Since,
+    long Job = 0,
+    bool WasPrimary = false,
+    long From = 0
+)
 {
     public RollbackData Rollback { get; init; } = RollbackData.None;
 

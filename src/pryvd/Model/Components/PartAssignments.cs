@@ -12,38 +12,45 @@ public static class PartAssignments
     private static readonly ConditionalWeakTable<Assignment, IReadOnlyList<Assignment>> _cache = [];
 
     /// <summary>Returns one assignment per part, or the assignment itself if it has no parts.</summary>
-    public static IReadOnlyList<Assignment> For(Assignment assignment) => assignment.Spec.Parts.Count == 0 ? [assignment] : _cache.GetValue(assignment, Create);
+    public static IReadOnlyList<Assignment> For(Assignment assignment) =>
+        assignment.Spec.Parts.Count == 0 ? [assignment] : _cache.GetValue(assignment, Create);
 
     /// <summary>Returns the assignment of the part that runs the hook.</summary>
     public static Assignment ForHook(Assignment assignment, string hook) =>
-        assignment.Spec.Hooks.GetValueOrDefault(hook) is { Part: { Length: > 0 } part } ? For(assignment).First(item => item.Instance.Part == part) : assignment;
+        assignment.Spec.Hooks.GetValueOrDefault(hook) is { Part: { Length: > 0 } part }
+            ? For(assignment).First(item => item.Instance.Part == part)
+            : assignment;
 
     /// <summary>Returns the effective spec of a part: its own spec, combined with the instance-wide settings.</summary>
-    public static ComponentSpec SpecOf(ComponentSpec parent, ComponentSpec part) => part with
-    {
-        Name = parent.Name,
-        Count = parent.Count,
-        OnEachNode = parent.OnEachNode,
-        Replicas = parent.Replicas,
-        Home = parent.Home,
-        Exclusive = parent.Exclusive,
-        Ports = parent.Ports,
-        Routes = parent.Routes,
-        Update = IsVerifiedAt(parent, part.Name) ? parent.Update : null,
-        Hooks = parent.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary(),
-    };
+    public static ComponentSpec SpecOf(ComponentSpec parent, ComponentSpec part) =>
+        part with
+        {
+            Name = parent.Name,
+            Count = parent.Count,
+            OnEachNode = parent.OnEachNode,
+            Replicas = parent.Replicas,
+            Home = parent.Home,
+            Exclusive = parent.Exclusive,
+            Ports = parent.Ports,
+            Routes = parent.Routes,
+            Update = IsVerifiedAt(parent, part.Name) ? parent.Update : null,
+            Hooks = parent.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary(),
+        };
 
     private static IReadOnlyList<Assignment> Create(Assignment assignment) =>
-    [
-        .. assignment.Spec.PartProcesses.Select(process => assignment with
-        {
-            Instance = assignment.Instance with { Part = process.Name },
-            Parent = assignment,
-            RunVersion = assignment.RunVersionOf(process.Part.Name),
-            Spec = SpecOf(assignment.Spec, process.Part with { Name = process.Name }),
-            Verify = IsVerifiedAt(assignment.Spec, process.Name) ? assignment.Verify : 0,
-        }),
-    ];
+        [
+            .. assignment.Spec.PartProcesses.Select(process =>
+                assignment with
+                {
+                    Instance = assignment.Instance with { Part = process.Name },
+                    Parent = assignment,
+                    RunVersion = assignment.RunVersionOf(process.Part.Name),
+                    Spec = SpecOf(assignment.Spec, process.Part with { Name = process.Name }),
+                    Verify = IsVerifiedAt(assignment.Spec, process.Name) ? assignment.Verify : 0,
+                }
+            ),
+        ];
 
-    private static bool IsVerifiedAt(ComponentSpec parent, string part) => parent.Update?.Verify is { } verify && parent.Ports.Any(port => port.Name == verify.Port && port.Part == part);
+    private static bool IsVerifiedAt(ComponentSpec parent, string part) =>
+        parent.Update?.Verify is { } verify && parent.Ports.Any(port => port.Name == verify.Port && port.Part == part);
 }

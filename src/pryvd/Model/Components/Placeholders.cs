@@ -32,10 +32,14 @@ public static class Placeholders
     {
         var expanded = new StringBuilder(text.Length);
         var at = 0;
-        while (text.IndexOf("${", at, StringComparison.Ordinal) is >= 0 and var start && text.IndexOf('}', start) is >= 0 and var end)
+        while (
+            text.IndexOf("${", at, StringComparison.Ordinal) is >= 0 and var start && text.IndexOf('}', start) is >= 0 and var end
+        )
         {
             var isEscaped = start > at && text[start - 1] == '$';
-            expanded.Append(text, at, start - at - (isEscaped ? 1 : 0)).Append(isEscaped ? "${" : valueOf(text[(start + 2)..end]));
+            expanded
+                .Append(text, at, start - at - (isEscaped ? 1 : 0))
+                .Append(isEscaped ? "${" : valueOf(text[(start + 2)..end]));
             at = isEscaped ? start + 2 : end + 1;
         }
 

@@ -19,7 +19,10 @@ public static class PlacementReason
             return assignment.Reason;
         }
 
-        var (node, move) = (state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value, state.Jobs.GetValueOrDefault(assignment.HomeJob));
+        var (node, move) = (
+            state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value,
+            state.Jobs.GetValueOrDefault(assignment.HomeJob)
+        );
         return assignment.Spec.KeepsData
             ? $"node {node} is its home{(assignment.HomeMade ? " and has its data" : "")}{(move is null ? "" : $"; job {move.Id} moved it here ({move.Cause})")}"
             : $"it was placed on node {node}, and stays there until that node is drained, dies or leaves";

@@ -16,10 +16,14 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
     public static ProcessSelection Resolve(ComponentTables running, string text)
     {
         var segments = text.Split('/');
-        var (isInstanceId, part) = InstanceId.TryParseWithPart(text, out var id) ? (true, id.Part) : (false, segments.Length == 2 ? segments[1] : "");
+        var (isInstanceId, part) = InstanceId.TryParseWithPart(text, out var id)
+            ? (true, id.Part)
+            : (false, segments.Length == 2 ? segments[1] : "");
         if (!isInstanceId && segments.Length > 2)
         {
-            return Unknown($"'{Clip.To(text, Names.MaxName)}' is not a valid instance name; use a form such as wiki, wiki/0, wiki/db or wiki/0/db.");
+            return Unknown(
+                $"'{Clip.To(text, Names.MaxName)}' is not a valid instance name; use a form such as wiki, wiki/0, wiki/db or wiki/0/db."
+            );
         }
 
         if (!running.Components.ContainsKey(segments[0]))
@@ -27,33 +31,47 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
             return Unknown(UnknownComponentMessage(running, segments[0]));
         }
 
-        var instances = (isInstanceId ? [running.Assignments.Find(id.Parent)] : ServingOf(running, segments[0])).OfType<Assignment>().ToList();
+        var instances = (isInstanceId ? [running.Assignments.Find(id.Parent)] : ServingOf(running, segments[0]))
+            .OfType<Assignment>()
+            .ToList();
         if (instances.Count == 0)
         {
-            return Unknown($"{(isInstanceId ? id.Parent : $"Component {segments[0]}")} is not placed on any node; 'pryvd component explain {segments[0]}' shows why.");
+            return Unknown(
+                $"{(isInstanceId ? id.Parent : $"Component {segments[0]}")} is not placed on any node; 'pryvd component explain {segments[0]}' shows why."
+            );
         }
 
         var processes = instances.SelectMany(ProcessesOf).ToList();
         return processes.Where(process => part.Length == 0 || process.Part == part).ToList() switch
         {
             [var found] => new ProcessSelection(found, ""),
-            [] => Unknown(processes.TrueForAll(process => process.Part.Length == 0)
-                ? $"{segments[0]} has no parts; omit '/{part}'."
-                : $"{segments[0]} has no part {part}; there are {Choices(processes)}."),
+            [] => Unknown(
+                processes.TrueForAll(process => process.Part.Length == 0)
+                    ? $"{segments[0]} has no parts; omit '/{part}'."
+                    : $"{segments[0]} has no part {part}; there are {Choices(processes)}."
+            ),
             var several => new ProcessSelection(null, $"{text} is ambiguous; specify one of {Choices(several)}."),
         };
     }
 
     /// <summary>Returns the ids of the separately running processes: the parts, or the instance itself.</summary>
-    public static IEnumerable<InstanceId> ProcessesOf(Assignment instance) => PartAssignments.For(instance).Select(part => part.Instance);
+    public static IEnumerable<InstanceId> ProcessesOf(Assignment instance) =>
+        PartAssignments.For(instance).Select(part => part.Instance);
 
     /// <summary>Returns the copy that accepts writes for each instance.</summary>
     private static IEnumerable<Assignment?> ServingOf(ComponentTables running, string component) =>
-        running.Assignments.ForComponent(component).GroupBy(item => item.Instance.First).Select(copies => running.Assignments.ServingOf(copies.Key) ?? copies.First());
+        running
+            .Assignments.ForComponent(component)
+            .GroupBy(item => item.Instance.First)
+            .Select(copies => running.Assignments.ServingOf(copies.Key) ?? copies.First());
 
     private static string UnknownComponentMessage(ComponentTables running, string name)
     {
-        var parts = running.Components.Values.Where(item => item.Spec.Parts.Any(part => part.Name == name)).Select(item => $"{item.Name}/{name}").Take(MaxChoices).ToList();
+        var parts = running
+            .Components.Values.Where(item => item.Spec.Parts.Any(part => part.Name == name))
+            .Select(item => $"{item.Name}/{name}")
+            .Take(MaxChoices)
+            .ToList();
         return $"There is no component '{Clip.To(name, Names.MaxName)}'; {(parts.Count > 0 ? $"did you mean {string.Join(" or ", parts)}?" : "'pryvd component list' shows the existing ones.")}";
     }
 

@@ -13,7 +13,11 @@ public static class ReleaseAssignment
 
     /// <summary>Returns null if no release hook is due.</summary>
     public static Assignment? For(Assignment assignment) =>
-        assignment.Release > 0 && assignment.Release == assignment.RunVersion && assignment.Spec.Hooks.ContainsKey(HookNames.Release) ? _cache.GetValue(assignment, Create) : null;
+        assignment.Release > 0
+        && assignment.Release == assignment.RunVersion
+        && assignment.Spec.Hooks.ContainsKey(HookNames.Release)
+            ? _cache.GetValue(assignment, Create)
+            : null;
 
     private static Assignment Create(Assignment assignment)
     {

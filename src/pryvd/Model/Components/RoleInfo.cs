@@ -23,7 +23,8 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
     }
 
     /// <summary>Returns true if the role that was last passed to the process is follower.</summary>
-    public static bool IsFollowing(string? fingerprint) => fingerprint?.StartsWith(InstanceRole.Follower.Word(), StringComparison.Ordinal) == true;
+    public static bool IsFollowing(string? fingerprint) =>
+        fingerprint?.StartsWith(InstanceRole.Follower.Word(), StringComparison.Ordinal) == true;
 
     /// <summary>Returns null for an instance without replicas.</summary>
     public static RoleInfo? From(ClusterState state, Assignment assignment)
@@ -37,20 +38,47 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
 
         // The state may be newer than the assignment, and this copy may already be the primary. A new assignment will follow in
         // that case.
-        var primary = assignment.Role == InstanceRole.Primary ? assignment : state.Running.Assignments.PrimaryOf(assignment.Instance);
-        var node = primary is null || (primary.Instance == assignment.Instance && assignment.Role == InstanceRole.Follower) ? null : state.Nodes.Find(primary.Node);
-        return new RoleInfo(assignment.Role, node is null ? null : new PrimaryInfo(primary!.Instance, node.Name, node.Host, primary.Ports, primary.Generation, RouteTable.IsServing(state, primary, node)));
+        var primary =
+            assignment.Role == InstanceRole.Primary ? assignment : state.Running.Assignments.PrimaryOf(assignment.Instance);
+        var node =
+            primary is null || (primary.Instance == assignment.Instance && assignment.Role == InstanceRole.Follower)
+                ? null
+                : state.Nodes.Find(primary.Node);
+        return new RoleInfo(
+            assignment.Role,
+            node is null
+                ? null
+                : new PrimaryInfo(
+                    primary!.Instance,
+                    node.Name,
+                    node.Host,
+                    primary.Ports,
+                    primary.Generation,
+                    RouteTable.IsServing(state, primary, node)
+                )
+        );
     }
 
-    public bool IsEquivalentTo(RoleInfo? other) => other is not null && Fingerprint == other.Fingerprint && Primary?.IsServing == other.Primary?.IsServing;
+    public bool IsEquivalentTo(RoleInfo? other) =>
+        other is not null && Fingerprint == other.Fingerprint && Primary?.IsServing == other.Primary?.IsServing;
 }
 
 /// <summary>Describes the primary, the copy that accepts writes.</summary>
 /// <param name="Node">Name of the primary's node.</param>
 /// <param name="Address">Host of that node, without the port.</param>
 /// <param name="IsServing">Whether the primary is healthy, as far as the cluster knows.</param>
-public sealed record PrimaryInfo(InstanceId Instance, string Node, string Address, IReadOnlyDictionary<string, int> Ports, long Generation, bool IsServing)
+public sealed record PrimaryInfo(
+    InstanceId Instance,
+    string Node,
+    string Address,
+    IReadOnlyDictionary<string, int> Ports,
+    long Generation,
+    bool IsServing
+)
 {
-    public string Fingerprint => string.Create(
-        CultureInfo.InvariantCulture, $"{Instance} {Generation} {Address} {string.Join(' ', Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"))}");
+    public string Fingerprint =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Instance} {Generation} {Address} {string.Join(' ', Ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"))}"
+        );
 }

@@ -26,35 +26,67 @@ public static class RouteTable
             Add(hosts, state, assignment);
         }
 
-        return [.. hosts.Select(host => new Route(host.Key, host.Value.GetValueOrDefault("", []))
-        {
-            Paths = [.. host.Value.Where(path => path.Key.Length > 0).Select(path => new RoutePath(path.Key, path.Value))],
-        })];
+        return
+        [
+            .. hosts.Select(host => new Route(host.Key, host.Value.GetValueOrDefault("", []))
+            {
+                Paths = [.. host.Value.Where(path => path.Key.Length > 0).Select(path => new RoutePath(path.Key, path.Value))],
+            }),
+        ];
     }
 
-    private static IEnumerable<string> NamesOf(ClusterState state, Component component, RouteSpec route) => HostPattern.ForInstance(route.Host, default) == route.Host
-        ? [route.Host]
-        : state.Running.Assignments.ForComponent(component.Name).Select(assignment => HostPattern.ForInstance(route.Host, assignment.Instance)).Distinct(StringComparer.Ordinal);
+    private static IEnumerable<string> NamesOf(ClusterState state, Component component, RouteSpec route) =>
+        HostPattern.ForInstance(route.Host, default) == route.Host
+            ? [route.Host]
+            : state
+                .Running.Assignments.ForComponent(component.Name)
+                .Select(assignment => HostPattern.ForInstance(route.Host, assignment.Instance))
+                .Distinct(StringComparer.Ordinal);
 
-    private static void Add(SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>> hosts, ClusterState state, Assignment assignment)
+    private static void Add(
+        SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>> hosts,
+        ClusterState state,
+        Assignment assignment
+    )
     {
-        if (assignment.Spec.Routes.Count == 0 || !state.Running.IsServing(assignment) || state.Nodes.Find(assignment.Node) is not { } node || !MayServe(node))
+        if (
+            assignment.Spec.Routes.Count == 0
+            || !state.Running.IsServing(assignment)
+            || state.Nodes.Find(assignment.Node) is not { } node
+            || !MayServe(node)
+        )
         {
             return;
         }
 
         // An instance has the routes of its assigned spec, which may be older than the component's.
-        foreach (var route in assignment.Spec.Routes.Where(route => route.ToFollowers == (assignment.Role == InstanceRole.Follower)))
+        foreach (
+            var route in assignment.Spec.Routes.Where(route => route.ToFollowers == (assignment.Role == InstanceRole.Follower))
+        )
         {
             GetOrAddTargets(hosts, HostPattern.ForInstance(route.Host, assignment.Instance), route.Path)
-                .Add(new RouteTarget(assignment.Instance, node.Name, node.Host, assignment.Ports[route.Port], assignment.Generation)
-                {
-                    IsHttps = assignment.Spec.ProcessSpecs.Any(process => process.Checks.Any(check => check.Kind == CheckKind.Https && check.Port == route.Port)),
-                });
+                .Add(
+                    new RouteTarget(
+                        assignment.Instance,
+                        node.Name,
+                        node.Host,
+                        assignment.Ports[route.Port],
+                        assignment.Generation
+                    )
+                    {
+                        IsHttps = assignment.Spec.ProcessSpecs.Any(process =>
+                            process.Checks.Any(check => check.Kind == CheckKind.Https && check.Port == route.Port)
+                        ),
+                    }
+                );
         }
     }
 
-    private static List<RouteTarget> GetOrAddTargets(SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>> hosts, string host, string path)
+    private static List<RouteTarget> GetOrAddTargets(
+        SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>> hosts,
+        string host,
+        string path
+    )
     {
         if (!hosts.TryGetValue(host, out var paths))
         {
@@ -70,7 +102,8 @@ public static class RouteTable
     }
 
     /// <summary>Returns true if the instance is healthy, as far as the cluster knows, and its node is responsive.</summary>
-    public static bool IsServing(ClusterState state, Assignment assignment, Node node) => state.Running.IsServing(assignment) && MayServe(node);
+    public static bool IsServing(ClusterState state, Assignment assignment, Node node) =>
+        state.Running.IsServing(assignment) && MayServe(node);
 
     private static bool MayServe(Node node) => !node.IsUnresponsive && !node.IsRemoved;
 }
@@ -85,7 +118,8 @@ public sealed record Route(string Host, IReadOnlyList<RouteTarget> Targets)
     /// <summary>All targets of the host name, for any path.</summary>
     public IEnumerable<RouteTarget> AllTargets => Targets.Concat(Paths.SelectMany(path => path.Targets));
 
-    public bool Equals(Route? other) => other is not null && Host == other.Host && Targets.SequenceEqual(other.Targets) && Paths.SequenceEqual(other.Paths);
+    public bool Equals(Route? other) =>
+        other is not null && Host == other.Host && Targets.SequenceEqual(other.Targets) && Paths.SequenceEqual(other.Paths);
 
     public override int GetHashCode() => HashCode.Combine(Host, Targets.Count, Paths.Count);
 }

@@ -12,16 +12,23 @@ public static class RunOnce
 
     /// <summary>Returns true if the spec runs once. A spec with parts does only if all its parts do.</summary>
     public static bool AppliesTo(ComponentSpec spec) =>
-        spec.Parts.Count > 0 ? spec.Parts.All(AppliesTo) : spec.Checks.Any(check => check is { Kind: CheckKind.Process, Path: Once });
+        spec.Parts.Count > 0
+            ? spec.Parts.All(AppliesTo)
+            : spec.Checks.Any(check => check is { Kind: CheckKind.Process, Path: Once });
 
     /// <summary>
     /// Returns true if the instance has completed its current assignment, and no new version or restart was requested since.
     /// </summary>
-    public static bool IsDone(Assignment assignment, InstanceStatus? status) => status is { State: InstanceState.Stopped, Reason: StatusReason.Done } && MatchesAssignment(assignment, status);
+    public static bool IsDone(Assignment assignment, InstanceStatus? status) =>
+        status is { State: InstanceState.Stopped, Reason: StatusReason.Done } && MatchesAssignment(assignment, status);
 
     /// <summary>Returns true if the instance has exhausted its retries and will not be restarted.</summary>
-    public static bool HasFailedPermanently(Assignment assignment, InstanceStatus? status) => status is { State: InstanceState.GaveUp } && MatchesAssignment(assignment, status);
+    public static bool HasFailedPermanently(Assignment assignment, InstanceStatus? status) =>
+        status is { State: InstanceState.GaveUp } && MatchesAssignment(assignment, status);
 
     private static bool MatchesAssignment(Assignment assignment, InstanceStatus status) =>
-        assignment.Wanted && status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart && AppliesTo(assignment.Spec);
+        assignment.Wanted
+        && status.SpecVersion == assignment.RunVersion
+        && status.Restart == assignment.Restart
+        && AppliesTo(assignment.Spec);
 }

@@ -10,48 +10,85 @@ public static class RuntimeSpec
 {
     /// <summary>Equal texts run the same.</summary>
     /// <param name="withFiles">Whether files belong to it that take a restart. Until 0.6: nodes of 0.3 leave them out, so only a cluster without them does it.</param>
-    public static string Fingerprint(ComponentSpec spec, bool withFiles = false) => SpecJson.Write(RuntimeFieldsOf(spec, withFiles) with
-    {
-        // The checks of a part determine when other parts start.
-        Parts = [.. spec.Parts.Select(part => RuntimeFieldsOf(part, withFiles) with { Checks = part.Checks })],
-        // A primary runs the same way with one follower as with two.
-        Replicas = Math.Min(spec.Replicas, 2),
-        // Both policies keep the data in place.
-        Home = spec.Home == HomePolicy.Move ? HomePolicy.Wait : spec.Home,
-    });
+    public static string Fingerprint(ComponentSpec spec, bool withFiles = false) =>
+        SpecJson.Write(
+            RuntimeFieldsOf(spec, withFiles) with
+            {
+                // The checks of a part determine when other parts start.
+                Parts = [.. spec.Parts.Select(part => RuntimeFieldsOf(part, withFiles) with { Checks = part.Checks })],
+                // A primary runs the same way with one follower as with two.
+                Replicas = Math.Min(spec.Replicas, 2),
+                // Both policies keep the data in place.
+                Home = spec.Home == HomePolicy.Move ? HomePolicy.Wait : spec.Home,
+            }
+        );
 
-    private static ComponentSpec RuntimeFieldsOf(ComponentSpec spec, bool withFiles) => SpecFields.WithoutHotReloadable(spec) with
-    {
-        // An image is identified by its id, not by its name or source file.
-        Artifact = spec.Image is null ? spec.Artifact : null,
-        Image = spec.Image is { } image ? image with { Name = "" } : null,
-        // File contents are updated at run time, but a container gets its mount points and writable files at start. A file that
-        // requires a restart is rolled out like an update.
-        Files =
-        [
-            .. withFiles ? spec.Files.Where(file => file.OnChange == FileChange.Restart) : [],
-            .. spec.Files.Where(file => file.Mount.Length > 0 || file.IsWritten)
-                .Select(file => new FileSpec(file.Path, file.IsWritten ? file.Template : "", FileSpec.DefaultMode, null, FileChange.Nothing, "", []) { Mount = file.Mount, IsWritten = file.IsWritten }),
-        ],
-    };
+    private static ComponentSpec RuntimeFieldsOf(ComponentSpec spec, bool withFiles) =>
+        SpecFields.WithoutHotReloadable(spec) with
+        {
+            // An image is identified by its id, not by its name or source file.
+            Artifact = spec.Image is null ? spec.Artifact : null,
+            Image = spec.Image is { } image ? image with { Name = "" } : null,
+            // File contents are updated at run time, but a container gets its mount points and writable files at start. A file that
+            // requires a restart is rolled out like an update.
+            Files =
+            [
+                .. withFiles ? spec.Files.Where(file => file.OnChange == FileChange.Restart) : [],
+                .. spec
+                    .Files.Where(file => file.Mount.Length > 0 || file.IsWritten)
+                    .Select(file => new FileSpec(
+                        file.Path,
+                        file.IsWritten ? file.Template : "",
+                        FileSpec.DefaultMode,
+                        null,
+                        FileChange.Nothing,
+                        "",
+                        []
+                    )
+                    {
+                        Mount = file.Mount,
+                        IsWritten = file.IsWritten,
+                    }),
+            ],
+        };
 
     /// <summary>
     /// Returns the fingerprint of one part. For a container it includes the names and addresses of all other parts, which the
     /// container is given.
     /// </summary>
-    private static string Fingerprint(ComponentSpec spec, ComponentSpec part, bool withFiles) => Fingerprint(spec with { Parts = [part] }, withFiles)
-        + (part.Image is null ? "" : string.Join(' ', spec.Parts.Select(other => $"{other.Name}:{other.Image is null}:{other.Network}:{string.Join(',', other.Names)}{(other.Address.Length > 0 ? $":{other.Address}" : "")}")));
+    private static string Fingerprint(ComponentSpec spec, ComponentSpec part, bool withFiles) =>
+        Fingerprint(spec with { Parts = [part] }, withFiles)
+        + (
+            part.Image is null
+                ? ""
+                : string.Join(
+                    ' ',
+                    spec.Parts.Select(other =>
+                        $"{other.Name}:{other.Image is null}:{other.Network}:{string.Join(',', other.Names)}{(other.Address.Length > 0 ? $":{other.Address}" : "")}"
+                    )
+                )
+        );
 
     /// <summary>
     /// Returns the parts that keep running when an instance gets a new spec, each with its older run version. See
     /// <see cref="Assignment.Unchanged"/>.
     /// </summary>
-    public static IReadOnlyDictionary<string, long> UnchangedParts(Assignment assignment, ComponentSpec spec, long runVersion, bool withFiles = false)
+    public static IReadOnlyDictionary<string, long> UnchangedParts(
+        Assignment assignment,
+        ComponentSpec spec,
+        long runVersion,
+        bool withFiles = false
+    )
     {
         var same = new SortedDictionary<string, long>(StringComparer.Ordinal);
         foreach (var part in spec.Parts)
         {
-            if (assignment.RunVersionOf(part.Name) is var version && version != runVersion && assignment.Spec.Parts.FirstOrDefault(previous => previous.Name == part.Name) is { } previous && Fingerprint(assignment.Spec, previous, withFiles) == Fingerprint(spec, part, withFiles))
+            if (
+                assignment.RunVersionOf(part.Name) is var version
+                && version != runVersion
+                && assignment.Spec.Parts.FirstOrDefault(previous => previous.Name == part.Name) is { } previous
+                && Fingerprint(assignment.Spec, previous, withFiles) == Fingerprint(spec, part, withFiles)
+            )
             {
                 same[part.Name] = version;
             }
@@ -66,7 +103,13 @@ public static class RuntimeSpec
     /// </summary>
     /// <param name="before">The current component, or null if it does not exist.</param>
     /// <param name="version">The spec's new version number, which is returned if nothing matches.</param>
-    public static long VersionOf(ComponentSpec spec, long version, Component? before, AssignmentTable assignments, bool withFiles = false)
+    public static long VersionOf(
+        ComponentSpec spec,
+        long version,
+        Component? before,
+        AssignmentTable assignments,
+        bool withFiles = false
+    )
     {
         var part = Fingerprint(spec, withFiles);
         if (before is not null && Fingerprint(before.Spec, withFiles) == part)
@@ -74,7 +117,10 @@ public static class RuntimeSpec
             return before.RunVersion;
         }
 
-        var assignment = assignments.ForComponent(spec.Name).DistinctBy(item => item.RunVersion).FirstOrDefault(item => Fingerprint(item.Spec, withFiles) == part);
+        var assignment = assignments
+            .ForComponent(spec.Name)
+            .DistinctBy(item => item.RunVersion)
+            .FirstOrDefault(item => Fingerprint(item.Spec, withFiles) == part);
         return assignment?.RunVersion ?? version;
     }
 }

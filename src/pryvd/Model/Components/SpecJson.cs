@@ -1,5 +1,5 @@
-using Pryvd.Model.Schema;
 using Pryvd.Model.Rows;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Model.Components;
 

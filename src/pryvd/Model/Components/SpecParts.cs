@@ -137,8 +137,17 @@ public enum CheckKind
 /// <param name="Successes">Consecutive successes that make the instance healthy again.</param>
 /// <param name="StartupMs">Time after a start during which failures do not count.</param>
 public sealed record CheckSpec(
-    string Name, CheckKind Kind, string Port, string Path, IReadOnlyList<string> Command,
-    int IntervalMs, int TimeoutMs, int Failures, int Successes, int StartupMs)
+    string Name,
+    CheckKind Kind,
+    string Port,
+    string Path,
+    IReadOnlyList<string> Command,
+    int IntervalMs,
+    int TimeoutMs,
+    int Failures,
+    int Successes,
+    int StartupMs
+)
 {
     /// <summary>The Host header of an HTTP check, or null to use the target address.</summary>
     public string? Host => IsHttp && Command is [var host] ? host : null;
@@ -147,8 +156,14 @@ public sealed record CheckSpec(
     public bool IsHttp => Kind is CheckKind.Http or CheckKind.Https;
 
     public bool Equals(CheckSpec? other) =>
-        other is not null && Name == other.Name && Kind == other.Kind && Port == other.Port && Path == other.Path && Command.SequenceEqual(other.Command)
-        && (IntervalMs, TimeoutMs, Failures, Successes, StartupMs) == (other.IntervalMs, other.TimeoutMs, other.Failures, other.Successes, other.StartupMs);
+        other is not null
+        && Name == other.Name
+        && Kind == other.Kind
+        && Port == other.Port
+        && Path == other.Path
+        && Command.SequenceEqual(other.Command)
+        && (IntervalMs, TimeoutMs, Failures, Successes, StartupMs)
+            == (other.IntervalMs, other.TimeoutMs, other.Failures, other.Successes, other.StartupMs);
 
     public override int GetHashCode() => HashCode.Combine(Name, Kind, Port, Path, Command.Count, IntervalMs);
 }
@@ -160,7 +175,12 @@ public sealed record Resources(int CpuMillis, int MemoryMb)
 
     /// <summary>Returns the total resources of all processes of an instance.</summary>
     public static Resources Sum(IEnumerable<ComponentSpec> parts) =>
-        parts.Aggregate(None, (sum, part) => new Resources(sum.CpuMillis + (part.Count * part.Resources.CpuMillis), sum.MemoryMb + (part.Count * part.Resources.MemoryMb)));
+        parts.Aggregate(None, (sum, part) =>
+            new Resources(
+                sum.CpuMillis + (part.Count * part.Resources.CpuMillis),
+                sum.MemoryMb + (part.Count * part.Resources.MemoryMb)
+            )
+        );
 }
 
 /// <summary>

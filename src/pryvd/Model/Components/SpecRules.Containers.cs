@@ -9,7 +9,10 @@ public static partial class SpecRules
     {
         if (spec.Image is null && spec.Container.Count > 0)
         {
-            yield return new SpecError(spec.Container.ContainsKey(ContainerSettings.Entrypoint) ? ContainerSettings.Entrypoint : "container", "this setting is only for containers, but there is no image; add image, or remove the setting");
+            yield return new SpecError(
+                spec.Container.ContainsKey(ContainerSettings.Entrypoint) ? ContainerSettings.Entrypoint : "container",
+                "this setting is only for containers, but there is no image; add image, or remove the setting"
+            );
         }
 
         foreach (var (name, values) in spec.Container)
@@ -21,18 +24,40 @@ public static partial class SpecRules
             }
 
             var setting = ContainerSettings.All.FirstOrDefault(known => known.Name == name);
-            if (name != ContainerSettings.Entrypoint && (setting is null || values.Count == 0 || (setting.Kind != ContainerSettingKind.List && values.Count > 1)))
+            if (
+                name != ContainerSettings.Entrypoint
+                && (setting is null || values.Count == 0 || (setting.Kind != ContainerSettingKind.List && values.Count > 1))
+            )
             {
-                yield return new SpecError(path, $"'{Clip.To(name, 64)}' is unknown or has the wrong number of values; the settings are {string.Join(", ", ContainerSettings.All.Select(known => known.Name))}");
+                yield return new SpecError(
+                    path,
+                    $"'{Clip.To(name, 64)}' is unknown or has the wrong number of values; the settings are {string.Join(", ", ContainerSettings.All.Select(known => known.Name))}"
+                );
                 continue;
             }
 
-            if (values.FirstOrDefault(text => text.Length > (setting is null ? SpecLimits.ArgumentCharacters : SpecLimits.SettingCharacters) || text.Contains('\0') || setting?.Matches(text) == false) is { } invalid)
+            if (
+                values.FirstOrDefault(text =>
+                    text.Length > (setting is null ? SpecLimits.ArgumentCharacters : SpecLimits.SettingCharacters)
+                    || text.Contains('\0')
+                    || setting?.Matches(text) == false
+                ) is
+                { } invalid
+            )
             {
-                yield return new SpecError(path, $"'{Clip.To(invalid, 64)}' is not valid here; expected {setting?.Expected ?? "a word"}");
+                yield return new SpecError(
+                    path,
+                    $"'{Clip.To(invalid, 64)}' is not valid here; expected {setting?.Expected ?? "a word"}"
+                );
             }
 
-            if ((setting is null || name == ContainerSettings.Shares) && values.Select(text => UnknownVariable(text, VariablesOfInstance(spec).Concat(spec.Environment.Keys), hasVars)).FirstOrDefault(error => error is not null) is { } unknown)
+            if (
+                (setting is null || name == ContainerSettings.Shares)
+                && values
+                    .Select(text => UnknownVariable(text, VariablesOfInstance(spec).Concat(spec.Environment.Keys), hasVars))
+                    .FirstOrDefault(error => error is not null)
+                    is { } unknown
+            )
             {
                 yield return new SpecError(path, unknown);
             }

@@ -9,17 +9,31 @@ public static partial class SpecRules
     {
         if (spec.Hooks.ContainsKey(HookNames.Release) && (spec.IsReplicated || spec.Schedule is not null))
         {
-            yield return new SpecError($"hooks.{HookNames.Release}", "a component with replicas or a schedule cannot have the hook release; move the hook to another component that uses this one");
+            yield return new SpecError(
+                $"hooks.{HookNames.Release}",
+                "a component with replicas or a schedule cannot have the hook release; move the hook to another component that uses this one"
+            );
         }
 
         foreach (var (name, hook) in spec.Hooks)
         {
             if (!HookNames.All.Any(known => known.Name == name))
             {
-                yield return new SpecError($"hooks.{name}", $"'{Clip.To(name, 64)}' is not a known hook; the hooks are {string.Join(", ", HookNames.All.Select(known => known.Name))}");
+                yield return new SpecError(
+                    $"hooks.{name}",
+                    $"'{Clip.To(name, 64)}' is not a known hook; the hooks are {string.Join(", ", HookNames.All.Select(known => known.Name))}"
+                );
             }
 
-            foreach (var error in Command(spec, $"hooks.{name}.command", hook.Command, VariablesOfInstance(spec).Concat(spec.Environment.Keys).Concat(HookVariables), hasVars))
+            foreach (
+                var error in Command(
+                    spec,
+                    $"hooks.{name}.command",
+                    hook.Command,
+                    VariablesOfInstance(spec).Concat(spec.Environment.Keys).Concat(HookVariables),
+                    hasVars
+                )
+            )
             {
                 yield return error;
             }

@@ -20,23 +20,39 @@ public static partial class SpecRules
 
         if (spec.Driver != Driver.Container || spec.Artifact?.Format != ArtifactFormat.Image)
         {
-            yield return new SpecError("driver", $"an image runs as a container, but the driver is {spec.Driver.Word()}; remove either driver or image");
+            yield return new SpecError(
+                "driver",
+                $"an image runs as a container, but the driver is {spec.Driver.Word()}; remove either driver or image"
+            );
         }
 
-        if (!image.Id.StartsWith(IdPrefix, StringComparison.Ordinal) || image.Id.Length != IdPrefix.Length + 64 || image.Id.AsSpan(IdPrefix.Length).IndexOfAnyExcept("0123456789abcdef") >= 0
-            || image.Name.Length is 0 or > SpecLimits.PathCharacters)
+        if (
+            !image.Id.StartsWith(IdPrefix, StringComparison.Ordinal)
+            || image.Id.Length != IdPrefix.Length + 64
+            || image.Id.AsSpan(IdPrefix.Length).IndexOfAnyExcept("0123456789abcdef") >= 0
+            || image.Name.Length is 0 or > SpecLimits.PathCharacters
+        )
         {
-            yield return new SpecError("image", "an image needs a name, and an id of 'sha256:' followed by 64 lower-case hexadecimal digits");
+            yield return new SpecError(
+                "image",
+                "an image needs a name, and an id of 'sha256:' followed by 64 lower-case hexadecimal digits"
+            );
         }
 
         if (image.Group is { } group && (spec.User is null || !IsUserName(group)))
         {
-            yield return new SpecError("user", $"':{Clip.To(group, 64)}' is not a valid group of a user; write USER:GROUP, with names or numbers");
+            yield return new SpecError(
+                "user",
+                $"':{Clip.To(group, 64)}' is not a valid group of a user; write USER:GROUP, with names or numbers"
+            );
         }
 
         if (spec.Prepare.Count > 0)
         {
-            yield return new SpecError("prepare", "prepare steps run on the machine, where the image's files are not available; do this when the image is built, or in its command");
+            yield return new SpecError(
+                "prepare",
+                "prepare steps run on the machine, where the image's files are not available; do this when the image is built, or in its command"
+            );
         }
 
         if (spec.Files.Any(file => file.Owner is not null))
@@ -46,7 +62,10 @@ public static partial class SpecRules
 
         if (spec.Hooks.ContainsKey(HookNames.Backup))
         {
-            yield return new SpecError($"hooks.{HookNames.Backup}", $"a container cannot see the folder for the backup copy; pause its writes with the hooks {HookNames.Freeze} and {HookNames.Thaw} instead");
+            yield return new SpecError(
+                $"hooks.{HookNames.Backup}",
+                $"a container cannot see the folder for the backup copy; pause its writes with the hooks {HookNames.Freeze} and {HookNames.Thaw} instead"
+            );
         }
 
         if (image.Data.Count > MaxDataPaths || (image.Data.Count == 0 && !isPart))
@@ -58,11 +77,17 @@ public static partial class SpecRules
         {
             if (!IsFolderPath(image.Data[i]) || image.Data.Take(i).Contains(image.Data[i], StringComparer.Ordinal))
             {
-                yield return new SpecError(image.Data.Count > 1 ? $"data[{i}]" : "data", $"'{Clip.To(image.Data[i], 64)}' is not a valid, unique folder in the container; give each an absolute path such as /data");
+                yield return new SpecError(
+                    image.Data.Count > 1 ? $"data[{i}]" : "data",
+                    $"'{Clip.To(image.Data[i], 64)}' is not a valid, unique folder in the container; give each an absolute path such as /data"
+                );
             }
         }
     }
 
-    private static bool IsFolderPath(string path) => path.Length is > 1 and <= SpecLimits.PathCharacters && path[0] == '/'
-        && path[1..].Split('/').All(part => part is not ("" or "." or "..")) && !path.Any(char.IsControl);
+    private static bool IsFolderPath(string path) =>
+        path.Length is > 1 and <= SpecLimits.PathCharacters
+        && path[0] == '/'
+        && path[1..].Split('/').All(part => part is not ("" or "." or ".."))
+        && !path.Any(char.IsControl);
 }

@@ -9,18 +9,20 @@ public static partial class SpecRules
     public const string PrivateFolders = "parts";
 
     private static IReadOnlyList<SpecError> ValidateWithParts(ComponentSpec spec, bool hasVars) =>
-    [
-        .. Identity(spec),
-        .. spec.Unit.Count > 0 ? [new SpecError("unit", "parts are processes or containers, which have no unit; remove unit")] : Array.Empty<SpecError>(),
-        .. Parts(spec, hasVars),
-        .. Ports(spec),
-        .. PortsOfParts(spec),
-        .. Addresses(spec),
-        .. Placement(spec),
-        .. Update(spec),
-        .. Routes(spec),
-        .. Size(spec),
-    ];
+        [
+            .. Identity(spec),
+            .. spec.Unit.Count > 0
+                ? [new SpecError("unit", "parts are processes or containers, which have no unit; remove unit")]
+                : Array.Empty<SpecError>(),
+            .. Parts(spec, hasVars),
+            .. Ports(spec),
+            .. PortsOfParts(spec),
+            .. Addresses(spec),
+            .. Placement(spec),
+            .. Update(spec),
+            .. Routes(spec),
+            .. Size(spec),
+        ];
 
     private static IEnumerable<SpecError> Parts(ComponentSpec spec, bool hasVars)
     {
@@ -35,37 +37,56 @@ public static partial class SpecRules
             var path = $"parts.{part.Name}";
             if (!IsComponentName(part.Name) || spec.Parts.Count(other => other.Name == part.Name) > 1)
             {
-                yield return new SpecError(path, $"'{Clip.To(part.Name, 64)}' is not a valid, unique part name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit");
+                yield return new SpecError(
+                    path,
+                    $"'{Clip.To(part.Name, 64)}' is not a valid, unique part name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit"
+                );
             }
 
             foreach (var error in Part(PartAssignments.SpecOf(spec, part), hasVars).Concat(PartReferences(spec, part)))
             {
-                yield return error with { Path = $"{path}.{error.Path}" };
+                yield return error with
+                {
+                    Path = $"{path}.{error.Path}",
+                };
             }
         }
 
         if (FindDependencyCycle(spec) is { } cycle)
         {
-            yield return new SpecError($"parts.{cycle}.after", "these parts wait for each other, so none would ever start; remove one from 'after'");
+            yield return new SpecError(
+                $"parts.{cycle}.after",
+                "these parts wait for each other, so none would ever start; remove one from 'after'"
+            );
         }
     }
 
     /// <summary>Validates a part on its own.</summary>
     private static IEnumerable<SpecError> Part(ComponentSpec part, bool hasVars) =>
-    [
-        .. part.Driver == Driver.Systemd ? [new SpecError("driver", "parts are processes or containers; remove driver")] : Array.Empty<SpecError>(),
-        .. part.EachBoot ? [new SpecError("run", "a part runs at each start of its instance, which includes each boot of the machine; write 'run: once'")] : Array.Empty<SpecError>(),
-        .. Artifact(part),
-        .. Image(part, isPart: true),
-        .. Container(part, hasVars),
-        .. Commands(part, hasVars),
-        .. Environment(part, hasVars, isPart: true),
-        .. Files(part, hasVars),
-        .. Checks(part, hasVars),
-        .. Limits(part),
-        .. Policies(part),
-        .. Hooks(part, hasVars),
-    ];
+        [
+            .. part.Driver == Driver.Systemd
+                ? [new SpecError("driver", "parts are processes or containers; remove driver")]
+                : Array.Empty<SpecError>(),
+            .. part.EachBoot
+                ?
+                [
+                    new SpecError(
+                        "run",
+                        "a part runs at each start of its instance, which includes each boot of the machine; write 'run: once'"
+                    ),
+                ]
+                : Array.Empty<SpecError>(),
+            .. Artifact(part),
+            .. Image(part, isPart: true),
+            .. Container(part, hasVars),
+            .. Commands(part, hasVars),
+            .. Environment(part, hasVars, isPart: true),
+            .. Files(part, hasVars),
+            .. Checks(part, hasVars),
+            .. Limits(part),
+            .. Policies(part),
+            .. Hooks(part, hasVars),
+        ];
 
     /// <summary>Validates a part's references to other parts.</summary>
     private static IEnumerable<SpecError> PartReferences(ComponentSpec spec, ComponentSpec part)
@@ -79,20 +100,35 @@ public static partial class SpecRules
         {
             yield return new SpecError("count", $"count is {part.Count}; a part runs 1 to {SpecLimits.PartCount} processes");
         }
-        else if (Enumerable.Range(2, part.Count - 1).Select(number => ComponentSpec.NameOfCopy(part.Name, number)).FirstOrDefault(name => spec.Parts.Any(other => other.Name == name || other.Names.Contains(name))) is { } copy)
+        else if (
+            Enumerable
+                .Range(2, part.Count - 1)
+                .Select(number => ComponentSpec.NameOfCopy(part.Name, number))
+                .FirstOrDefault(name => spec.Parts.Any(other => other.Name == name || other.Names.Contains(name))) is
+            { } copy
+        )
         {
-            yield return new SpecError("count", $"another part is already called {copy}, the name that one of these processes would get; rename it");
+            yield return new SpecError(
+                "count",
+                $"another part is already called {copy}, the name that one of these processes would get; rename it"
+            );
         }
 
         foreach (var (name, stage) in part.After)
         {
             if (name == part.Name || spec.Parts.FirstOrDefault(other => other.Name == name) is not { } other)
             {
-                yield return new SpecError($"after.{name}", $"there is no other part '{Clip.To(name, 64)}'; the parts are {string.Join(", ", spec.Parts.Select(item => item.Name))}");
+                yield return new SpecError(
+                    $"after.{name}",
+                    $"there is no other part '{Clip.To(name, 64)}'; the parts are {string.Join(", ", spec.Parts.Select(item => item.Name))}"
+                );
             }
             else if (stage == PartStage.Done && !RunOnce.AppliesTo(other))
             {
-                yield return new SpecError($"after.{name}", $"{name} is never done, because it is restarted when it exits; add 'run: once' to it, or wait until it is {PartStage.Healthy.Word()}");
+                yield return new SpecError(
+                    $"after.{name}",
+                    $"{name} is never done, because it is restarted when it exits; add 'run: once' to it, or wait until it is {PartStage.Healthy.Word()}"
+                );
             }
         }
 
@@ -100,31 +136,55 @@ public static partial class SpecRules
         {
             yield return new SpecError("network", "a process uses the network of its node; remove network");
         }
-        else if (part.Network is not ("" or PartNetwork.Node or PartNetwork.None) && !spec.Parts.Any(other => other.Name == part.Network && other is { Image: not null, Network: "" } && other != part))
+        else if (
+            part.Network is not ("" or PartNetwork.Node or PartNetwork.None)
+            && !spec.Parts.Any(other => other.Name == part.Network && other is { Image: not null, Network: "" } && other != part)
+        )
         {
-            yield return new SpecError("network", $"'{Clip.To(part.Network, 64)}' is not a container with its own network; use {PartNetwork.Node}, {PartNetwork.None} or the name of such a part");
+            yield return new SpecError(
+                "network",
+                $"'{Clip.To(part.Network, 64)}' is not a container with its own network; use {PartNetwork.Node}, {PartNetwork.None} or the name of such a part"
+            );
         }
 
-        if (part.Names.FirstOrDefault(name => !IsComponentName(name) || spec.Parts.Any(other => other.Name == name || (other != part && other.Names.Contains(name)))) is { } conflict)
+        if (
+            part.Names.FirstOrDefault(name =>
+                !IsComponentName(name)
+                || spec.Parts.Any(other => other.Name == name || (other != part && other.Names.Contains(name)))
+            ) is
+            { } conflict
+        )
         {
-            yield return new SpecError("names", $"'{Clip.To(conflict, 64)}' is not a valid, unique name; use letters, digits and ._-, and not a name of another part");
+            yield return new SpecError(
+                "names",
+                $"'{Clip.To(conflict, 64)}' is not a valid, unique name; use letters, digits and ._-, and not a name of another part"
+            );
         }
 
         foreach (var (path, folder) in part.Folders)
         {
             if (!IsFolderName(folder))
             {
-                yield return new SpecError($"data.{folder}", $"'{Clip.To(folder, 64)}' is not a valid folder name; use letters, digits and ._-, starting with a letter or digit, and not '{PrivateFolders}'. For a folder inside another one, append its path: files/incoming");
+                yield return new SpecError(
+                    $"data.{folder}",
+                    $"'{Clip.To(folder, 64)}' is not a valid folder name; use letters, digits and ._-, starting with a letter or digit, and not '{PrivateFolders}'. For a folder inside another one, append its path: files/incoming"
+                );
             }
             else if (part.Image?.Data.Contains(path, StringComparer.Ordinal) == false || (part.Image is null && path.Length > 0))
             {
-                yield return new SpecError($"data.{folder}", "each folder of a container needs a path in the container; a process has only one folder");
+                yield return new SpecError(
+                    $"data.{folder}",
+                    "each folder of a container needs a path in the container; a process has only one folder"
+                );
             }
         }
     }
 
     private static bool IsFolderName(string name) =>
-        name.Split('/') is [var top, ..] && IsFileName(top) && top != PrivateFolders && (top.Length == name.Length || IsFolderPath($"/{name}"));
+        name.Split('/') is [var top, ..]
+        && IsFileName(top)
+        && top != PrivateFolders
+        && (top.Length == name.Length || IsFolderPath($"/{name}"));
 
     /// <summary>
     /// Returns true if a container path needs its own mount. A path below another data path is covered by that path's mount,
@@ -134,7 +194,8 @@ public static partial class SpecRules
     /// <param name="all">All data paths.</param>
     /// <param name="folders">Folder names by path.</param>
     public static bool IsMount(string path, IEnumerable<string> all, IReadOnlyDictionary<string, string> folders) =>
-        folders.GetValueOrDefault(path, "").Contains('/', StringComparison.Ordinal) || !all.Any(other => path.StartsWith(other + "/", StringComparison.Ordinal));
+        folders.GetValueOrDefault(path, "").Contains('/', StringComparison.Ordinal)
+        || !all.Any(other => path.StartsWith(other + "/", StringComparison.Ordinal));
 
     /// <summary>Checks that fixed addresses are unique and all in the same network.</summary>
     private static IEnumerable<SpecError> Addresses(ComponentSpec spec)
@@ -142,32 +203,38 @@ public static partial class SpecRules
         var addressedParts = spec.Parts.Where(part => part.Address.Length > 0).ToList();
         foreach (var part in addressedParts)
         {
-                    if (ValidatePartAddress(part, addressedParts) is { } message)
-                    {
-                        yield return new SpecError($"parts.{part.Name}.address", message);
-                    }
-                }
-            }
-
-            private static string? ValidatePartAddress(ComponentSpec part, List<ComponentSpec> addressedParts)
+            if (ValidatePartAddress(part, addressedParts) is { } message)
             {
-                if (part.Image is null || part.Network.Length > 0)
-                {
-                    return $"{part.Name} does not have its own address in the network of the instance; remove address";
-                }
-
-                if (PartAddress.Parse(part.Address) is not { } range)
-                {
-                    return $"'{Clip.To(part.Address, 64)}' is not a valid address in a container network; write it with its prefix length, such as 172.20.0.5/24";
-                }
-
-                if (addressedParts.Any(other => other != part && PartAddress.Parse(other.Address) is { } theirs && (theirs.Network != range.Network || theirs.Address == range.Address)))
-                {
-                    return $"{part.Address} is already in use, or in a different range than the addresses of other parts; all parts share one network";
-                }
-
-                return null;
+                yield return new SpecError($"parts.{part.Name}.address", message);
             }
+        }
+    }
+
+    private static string? ValidatePartAddress(ComponentSpec part, List<ComponentSpec> addressedParts)
+    {
+        if (part.Image is null || part.Network.Length > 0)
+        {
+            return $"{part.Name} does not have its own address in the network of the instance; remove address";
+        }
+
+        if (PartAddress.Parse(part.Address) is not { } range)
+        {
+            return $"'{Clip.To(part.Address, 64)}' is not a valid address in a container network; write it with its prefix length, such as 172.20.0.5/24";
+        }
+
+        if (
+            addressedParts.Any(other =>
+                other != part
+                && PartAddress.Parse(other.Address) is { } theirs
+                && (theirs.Network != range.Network || theirs.Address == range.Address)
+            )
+        )
+        {
+            return $"{part.Address} is already in use, or in a different range than the addresses of other parts; all parts share one network";
+        }
+
+        return null;
+    }
 
     private static IEnumerable<SpecError> PortsOfParts(ComponentSpec spec)
     {
@@ -230,13 +297,22 @@ public static partial class SpecRules
 
     /// <summary>Returns true if the text looks like an IPv4 or IPv6 address, in the form that container engines accept.</summary>
     private static bool IsAddress(string text) =>
-        PartAddress.ParseIPv4(text) is not null || (text.Length is > 1 and <= MaxAddressLength && text.Contains(':', StringComparison.Ordinal) && text.All(c => char.IsAsciiHexDigit(c) || c is ':' or '.'));
+        PartAddress.ParseIPv4(text) is not null
+        || (
+            text.Length is > 1 and <= MaxAddressLength
+            && text.Contains(':', StringComparison.Ordinal)
+            && text.All(c => char.IsAsciiHexDigit(c) || c is ':' or '.')
+        );
 
     /// <summary>Returns a part that can never start because of a dependency cycle, or null if there is no cycle.</summary>
     private static string? FindDependencyCycle(ComponentSpec spec)
     {
         var remaining = spec.Parts.ToList();
-        while (remaining.RemoveAll(part => !part.After.Keys.Append(part.Network).Any(name => remaining.Exists(other => other.Name == name))) > 0)
+        while (
+            remaining.RemoveAll(part =>
+                !part.After.Keys.Append(part.Network).Any(name => remaining.Exists(other => other.Name == name))
+            ) > 0
+        )
         {
             // Each pass removes the parts that depend on none of the remaining ones.
         }

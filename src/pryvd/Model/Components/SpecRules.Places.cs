@@ -14,12 +14,18 @@ public static partial class SpecRules
 
         if (spec.Count != 0)
         {
-            yield return new SpecError("count", "the component has an instance on each node, so its count cannot be set; apply a file with another count");
+            yield return new SpecError(
+                "count",
+                "the component has an instance on each node, so its count cannot be set; apply a file with another count"
+            );
         }
 
         if (spec.IsReplicated)
         {
-            yield return new SpecError("replicas", "with an instance on each node, a replica would share a node with another instance; remove replicas, or set count to a number");
+            yield return new SpecError(
+                "replicas",
+                "with an instance on each node, a replica would share a node with another instance; remove replicas, or set count to a number"
+            );
         }
 
         if (spec.Home is HomePolicy.Move or HomePolicy.Standby)
@@ -30,16 +36,23 @@ public static partial class SpecRules
 
     private static IEnumerable<SpecError> Standby(ComponentSpec spec)
     {
-        if (spec.StandbyMs is not (null or 0) && IsOutOfRange(spec.StandbyMs.Value, Standbys.MinIntervalMs, Standbys.MaxIntervalMs))
+        if (
+            spec.StandbyMs is not (null or 0)
+            && IsOutOfRange(spec.StandbyMs.Value, Standbys.MinIntervalMs, Standbys.MaxIntervalMs)
+        )
         {
-            yield return new SpecError("standby", $"standby must be none, or from {FormatDuration(Standbys.MinIntervalMs)} to {FormatDuration(Standbys.MaxIntervalMs)}");
+            yield return new SpecError(
+                "standby",
+                $"standby must be none, or from {FormatDuration(Standbys.MinIntervalMs)} to {FormatDuration(Standbys.MaxIntervalMs)}"
+            );
         }
 
         if (spec.StandbyMs is not (null or 0) && !Standbys.AreSupported(spec))
         {
             var message = spec switch
             {
-                { OnEachNode: true } => "with an instance on each node, instances cannot move, so a standby is of no use; remove standby",
+                { OnEachNode: true } =>
+                    "with an instance on each node, instances cannot move, so a standby is of no use; remove standby",
                 { IsReplicated: true } => "replicas are newer than any standby; remove either standby or replicas",
                 _ => $"there is no data to copy with 'home: {spec.Home.Word()}'; remove either standby or home",
             };
@@ -48,17 +61,26 @@ public static partial class SpecRules
 
         if (spec is { Home: HomePolicy.Standby, StandbyMs: 0 })
         {
-            yield return new SpecError("standby", "'home: standby' fails over to a standby, but 'standby: none' disables it; remove one of them");
+            yield return new SpecError(
+                "standby",
+                "'home: standby' fails over to a standby, but 'standby: none' disables it; remove one of them"
+            );
         }
 
         if (spec is { Home: HomePolicy.Standby, IsReplicated: true })
         {
-            yield return new SpecError("home", "with replicas, another copy takes over, which is newer than any standby; remove home");
+            yield return new SpecError(
+                "home",
+                "with replicas, another copy takes over, which is newer than any standby; remove home"
+            );
         }
 
         if (spec is { Home: HomePolicy.Standby, Exclusive: false })
         {
-            yield return new SpecError("exclusive", "with 'home: standby' an instance may fail over to another node, and must never write in two places; remove exclusive");
+            yield return new SpecError(
+                "exclusive",
+                "with 'home: standby' an instance may fail over to another node, and must never write in two places; remove exclusive"
+            );
         }
     }
 
@@ -71,29 +93,48 @@ public static partial class SpecRules
 
         if (schedule.At.Length is 0 or > ScheduleCharacters || schedule.Zone.Length is 0 or > ScheduleCharacters)
         {
-            yield return new SpecError("schedule", $"a schedule and its time zone must each have 1 to {ScheduleCharacters} characters");
+            yield return new SpecError(
+                "schedule",
+                $"a schedule and its time zone must each have 1 to {ScheduleCharacters} characters"
+            );
         }
 
         if (spec.Parts.Count > 0)
         {
-            yield return new SpecError("schedule", "a component with parts runs continuously; move the scheduled work into a separate component");
+            yield return new SpecError(
+                "schedule",
+                "a component with parts runs continuously; move the scheduled work into a separate component"
+            );
         }
         else if (!RunOnce.AppliesTo(spec) || spec.EachBoot)
         {
-            yield return new SpecError("schedule", "a scheduled component must exit after each run; write 'run: once', or remove run");
+            yield return new SpecError(
+                "schedule",
+                "a scheduled component must exit after each run; write 'run: once', or remove run"
+            );
         }
 
         if (spec.Update is not null)
         {
-            yield return new SpecError("update", "each run uses the newest version, so there is no rolling update; remove update");
+            yield return new SpecError(
+                "update",
+                "each run uses the newest version, so there is no rolling update; remove update"
+            );
         }
     }
 
-    private static IEnumerable<SpecError> Retries(ComponentSpec spec) => spec.Restart.Retries switch
-    {
-        null => [],
-        < 0 or > 1_000 => [new SpecError("restart.retries", "retries must be from 0 to 1000")],
-        _ when !RunOnce.AppliesTo(spec) && spec.Schedule is null => [new SpecError("restart.retries", "a component that runs continuously is always restarted; add 'run: once', or remove retries")],
-        _ => [],
-    };
+    private static IEnumerable<SpecError> Retries(ComponentSpec spec) =>
+        spec.Restart.Retries switch
+        {
+            null => [],
+            < 0 or > 1_000 => [new SpecError("restart.retries", "retries must be from 0 to 1000")],
+            _ when !RunOnce.AppliesTo(spec) && spec.Schedule is null =>
+            [
+                new SpecError(
+                    "restart.retries",
+                    "a component that runs continuously is always restarted; add 'run: once', or remove retries"
+                ),
+            ],
+            _ => [],
+        };
 }

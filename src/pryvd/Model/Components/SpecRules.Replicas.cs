@@ -7,7 +7,10 @@ public static partial class SpecRules
     {
         if (IsOutOfRange(spec.Replicas, 1, ComponentSpec.MaxReplicas))
         {
-            yield return new SpecError("replicas", $"replicas is {spec.Replicas}; an instance has 1 to {ComponentSpec.MaxReplicas} copies, the primary included");
+            yield return new SpecError(
+                "replicas",
+                $"replicas is {spec.Replicas}; an instance has 1 to {ComponentSpec.MaxReplicas} copies, the primary included"
+            );
         }
 
         if (!spec.IsReplicated)
@@ -17,12 +20,18 @@ public static partial class SpecRules
 
         if (!spec.KeepsData)
         {
-            yield return new SpecError("replicas", $"replicas keep copies of an instance's data, but with 'home: {spec.Home.Word()}' there is no data; remove home, or raise count for more instances without data");
+            yield return new SpecError(
+                "replicas",
+                $"replicas keep copies of an instance's data, but with 'home: {spec.Home.Word()}' there is no data; remove home, or raise count for more instances without data"
+            );
         }
 
         if (!spec.Exclusive)
         {
-            yield return new SpecError("replicas", "only one copy may accept writes, but 'exclusive: false' allows two at once; remove exclusive");
+            yield return new SpecError(
+                "replicas",
+                "only one copy may accept writes, but 'exclusive: false' allows two at once; remove exclusive"
+            );
         }
 
         if (RunOnce.AppliesTo(spec))

@@ -3,14 +3,23 @@ namespace Pryvd.Model.Components;
 /// <summary>Validation of commands, environment, ports and checks.</summary>
 public static partial class SpecRules
 {
-    private static readonly System.Buffers.SearchValues<char> VariableCharacters =
-        System.Buffers.SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_");
+    private static readonly System.Buffers.SearchValues<char> VariableCharacters = System.Buffers.SearchValues.Create(
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
+    );
 
     private static IEnumerable<SpecError> Commands(ComponentSpec spec, bool hasVars)
     {
         if (spec.Image is null || spec.Command.Count > 0)
         {
-            foreach (var error in Command(spec, "command", spec.Command, VariablesOfInstance(spec).Concat(spec.Environment.Keys), hasVars))
+            foreach (
+                var error in Command(
+                    spec,
+                    "command",
+                    spec.Command,
+                    VariablesOfInstance(spec).Concat(spec.Environment.Keys),
+                    hasVars
+                )
+            )
             {
                 yield return error;
             }
@@ -23,7 +32,15 @@ public static partial class SpecRules
 
         for (var i = 0; i < spec.Prepare.Count; i++)
         {
-            foreach (var error in Command(spec, $"prepare[{i}].command", spec.Prepare[i].Command, PrepareVariables.Concat(spec.Environment.Keys), hasVars))
+            foreach (
+                var error in Command(
+                    spec,
+                    $"prepare[{i}].command",
+                    spec.Prepare[i].Command,
+                    PrepareVariables.Concat(spec.Environment.Keys),
+                    hasVars
+                )
+            )
             {
                 yield return error;
             }
@@ -35,11 +52,20 @@ public static partial class SpecRules
         }
     }
 
-    private static IEnumerable<SpecError> Command(ComponentSpec spec, string path, IReadOnlyList<string> command, IEnumerable<string> available, bool hasVars)
+    private static IEnumerable<SpecError> Command(
+        ComponentSpec spec,
+        string path,
+        IReadOnlyList<string> command,
+        IEnumerable<string> available,
+        bool hasVars
+    )
     {
         if (command.Count == 0 || command[0].Length == 0)
         {
-            yield return new SpecError(path, "the command is empty; give a list such as [./core, --port, \"${PRYVD_PORT_HTTP}\"]");
+            yield return new SpecError(
+                path,
+                "the command is empty; give a list such as [./core, --port, \"${PRYVD_PORT_HTTP}\"]"
+            );
             yield break;
         }
 
@@ -48,16 +74,27 @@ public static partial class SpecRules
             yield return TooMany(path, command.Count, SpecLimits.Arguments);
         }
 
-        if (spec.Artifact is null && command[0].Contains('/') && !command[0].StartsWith('/') && !command[0].StartsWith("${", StringComparison.Ordinal))
+        if (
+            spec.Artifact is null
+            && command[0].Contains('/')
+            && !command[0].StartsWith('/')
+            && !command[0].StartsWith("${", StringComparison.Ordinal)
+        )
         {
-            yield return new SpecError(path, $"'{Clip.To(command[0], 64)}' is a path in the artifact, but there is no artifact; add artifact, or give an absolute path");
+            yield return new SpecError(
+                path,
+                $"'{Clip.To(command[0], 64)}' is a path in the artifact, but there is no artifact; add artifact, or give an absolute path"
+            );
         }
 
         for (var i = 0; i < command.Count; i++)
         {
             if (command[i].Length > SpecLimits.ArgumentCharacters || command[i].Contains('\0'))
             {
-                yield return new SpecError($"{path}[{i}]", $"an argument has at most {SpecLimits.ArgumentCharacters} characters and no NUL");
+                yield return new SpecError(
+                    $"{path}[{i}]",
+                    $"an argument has at most {SpecLimits.ArgumentCharacters} characters and no NUL"
+                );
             }
 
             if (UnknownVariable(command[i], available, hasVars) is { } unknown)
@@ -78,16 +115,25 @@ public static partial class SpecRules
         {
             if (!IsVariableName(name) && !(isPart && spec.Image is not null && IsNameInContainer(name)))
             {
-                yield return new SpecError($"environment.{name}", $"'{Clip.To(name, 64)}' is not a valid variable name; use at most {Names.MaxName} letters, digits and _, not starting with a digit");
+                yield return new SpecError(
+                    $"environment.{name}",
+                    $"'{Clip.To(name, 64)}' is not a valid variable name; use at most {Names.MaxName} letters, digits and _, not starting with a digit"
+                );
             }
             else if (name.StartsWith(InstanceVariables.Prefix, StringComparison.Ordinal))
             {
-                yield return new SpecError($"environment.{name}", $"names that start with {InstanceVariables.Prefix} are reserved for the cluster; choose another name");
+                yield return new SpecError(
+                    $"environment.{name}",
+                    $"names that start with {InstanceVariables.Prefix} are reserved for the cluster; choose another name"
+                );
             }
 
             if (value.Length > SpecLimits.ValueCharacters || value.Contains('\0'))
             {
-                yield return new SpecError($"environment.{name}", $"a value has at most {SpecLimits.ValueCharacters} characters and no NUL");
+                yield return new SpecError(
+                    $"environment.{name}",
+                    $"a value has at most {SpecLimits.ValueCharacters} characters and no NUL"
+                );
             }
 
             if (UnknownVariable(value, VariablesOfInstance(spec), hasVars) is { } unknown)
@@ -98,22 +144,32 @@ public static partial class SpecRules
     }
 
     public static bool IsVariableName(string name) =>
-        name.Length is > 0 and <= Names.MaxName && name.AsSpan().IndexOfAnyExcept(VariableCharacters) < 0 && !char.IsAsciiDigit(name[0]);
+        name.Length is > 0 and <= Names.MaxName
+        && name.AsSpan().IndexOfAnyExcept(VariableCharacters) < 0
+        && !char.IsAsciiDigit(name[0]);
 
     /// <summary>Container engines accept almost any variable name, and some programs read names such as discovery.type.</summary>
-    private static bool IsNameInContainer(string name) => name.Length is > 0 and <= Names.MaxName && name.AsSpan().IndexOfAny("=\0 \n") < 0;
+    private static bool IsNameInContainer(string name) =>
+        name.Length is > 0 and <= Names.MaxName && name.AsSpan().IndexOfAny("=\0 \n") < 0;
 
     private static IEnumerable<string> VariablesOfInstance(ComponentSpec spec) =>
-        InstanceVariables.Common.Except(spec.Image is null ? [] : InstanceVariables.HostPaths, StringComparer.Ordinal)
-            .Concat(spec.Files.Select(_ => InstanceVariables.Files).Take(1)).Concat(spec.Ports.Select(port => InstanceVariables.PortOf(port.Name)))
+        InstanceVariables
+            .Common.Except(spec.Image is null ? [] : InstanceVariables.HostPaths, StringComparer.Ordinal)
+            .Concat(spec.Files.Select(_ => InstanceVariables.Files).Take(1))
+            .Concat(spec.Ports.Select(port => InstanceVariables.PortOf(port.Name)))
             .Concat(InstanceVariables.ForReplicas(spec));
 
     /// <summary>A prepare step runs once for all instances of a version, so it cannot use per-instance variables.</summary>
-    private static IEnumerable<string> PrepareVariables => InstanceVariables.Common.Except(InstanceVariables.PerInstance, StringComparer.Ordinal);
+    private static IEnumerable<string> PrepareVariables =>
+        InstanceVariables.Common.Except(InstanceVariables.PerInstance, StringComparer.Ordinal);
 
     private static string? UnknownVariable(string text, IEnumerable<string> available, bool hasVars)
     {
-        var unknown = Placeholders.NamesIn(text).FirstOrDefault(name => !available.Contains(name, StringComparer.Ordinal) && !(hasVars && ClusterVariables.IsName(name)));
+        var unknown = Placeholders
+            .NamesIn(text)
+            .FirstOrDefault(name =>
+                !available.Contains(name, StringComparer.Ordinal) && !(hasVars && ClusterVariables.IsName(name))
+            );
         return unknown is null
             ? null
             : $"${{{Clip.To(unknown, 64)}}} is not defined here; the available variables are {string.Join(", ", available)}{(hasVars ? ", and var.KEY for variables of the cluster" : "")}. For the literal text write $${{...}}";
@@ -133,16 +189,25 @@ public static partial class SpecRules
             var path = $"ports.{name}";
             if (!IsPortName(name))
             {
-                yield return new SpecError(path, $"'{Clip.To(name, 64)}' is not a valid port name; use at most {SpecLimits.PortNameCharacters} letters, digits, - and _, starting with a letter");
+                yield return new SpecError(
+                    path,
+                    $"'{Clip.To(name, 64)}' is not a valid port name; use at most {SpecLimits.PortNameCharacters} letters, digits, - and _, starting with a letter"
+                );
             }
             else if (!variables.Add(InstanceVariables.PortOf(name)))
             {
-                yield return new SpecError(path, $"two ports would use the variable {InstanceVariables.PortOf(name)}; rename one");
+                yield return new SpecError(
+                    path,
+                    $"two ports would use the variable {InstanceVariables.PortOf(name)}; rename one"
+                );
             }
 
             if (number is { } value && IsOutOfRange(value, 1, SpecLimits.MaxPort))
             {
-                yield return new SpecError(path, $"{value} is not a valid port; use auto or a number from 1 to {SpecLimits.MaxPort}");
+                yield return new SpecError(
+                    path,
+                    $"{value} is not a valid port; use auto or a number from 1 to {SpecLimits.MaxPort}"
+                );
             }
             else if (number is { } fixedPort && !numbers.Add(fixedPort))
             {
@@ -152,7 +217,10 @@ public static partial class SpecRules
     }
 
     private static bool IsPortName(string name) =>
-        name.Length is > 0 and <= SpecLimits.PortNameCharacters && Names.IsName(name) && char.IsAsciiLetter(name[0]) && !name.Contains('.');
+        name.Length is > 0 and <= SpecLimits.PortNameCharacters
+        && Names.IsName(name)
+        && char.IsAsciiLetter(name[0])
+        && !name.Contains('.');
 
     private static IEnumerable<SpecError> Checks(ComponentSpec spec, bool hasVars)
     {
@@ -165,7 +233,10 @@ public static partial class SpecRules
         {
             if (spec.Checks.Take(i).Any(other => other.Name == spec.Checks[i].Name))
             {
-                yield return new SpecError($"checks[{i}]", $"two checks are named '{Clip.To(spec.Checks[i].Name, 64)}'; rename one");
+                yield return new SpecError(
+                    $"checks[{i}]",
+                    $"two checks are named '{Clip.To(spec.Checks[i].Name, 64)}'; rename one"
+                );
             }
 
             foreach (var error in Check(spec, spec.Checks[i], $"checks[{i}]", hasVars))
@@ -179,7 +250,10 @@ public static partial class SpecRules
     {
         if (!Names.IsName(check.Name))
         {
-            yield return new SpecError($"{path}.name", $"'{Clip.To(check.Name, 64)}' is not a valid check name; use letters, digits and ._-");
+            yield return new SpecError(
+                $"{path}.name",
+                $"'{Clip.To(check.Name, 64)}' is not a valid check name; use letters, digits and ._-"
+            );
         }
 
         var usesPort = check.IsHttp || check.Kind is CheckKind.Tcp or CheckKind.Grpc;
@@ -190,7 +264,10 @@ public static partial class SpecRules
 
         if (check.IsHttp && (!check.Path.StartsWith('/') || check.Path.AsSpan().IndexOfAny(" \r\n\t\0#") >= 0))
         {
-            yield return new SpecError($"{path}.{check.Kind.Word()}", $"'{Clip.To(check.Path, 64)}' is not a valid path; it must start with / and have no spaces");
+            yield return new SpecError(
+                $"{path}.{check.Kind.Word()}",
+                $"'{Clip.To(check.Path, 64)}' is not a valid path; it must start with / and have no spaces"
+            );
         }
 
         if (check.Path.Length > SpecLimits.PathCharacters)
@@ -200,7 +277,15 @@ public static partial class SpecRules
 
         if (check.Kind == CheckKind.Command)
         {
-            foreach (var error in Command(spec, $"{path}.command", check.Command, VariablesOfInstance(spec).Concat(spec.Environment.Keys), hasVars))
+            foreach (
+                var error in Command(
+                    spec,
+                    $"{path}.command",
+                    check.Command,
+                    VariablesOfInstance(spec).Concat(spec.Environment.Keys),
+                    hasVars
+                )
+            )
             {
                 yield return error;
             }
@@ -218,7 +303,9 @@ public static partial class SpecRules
         [
             Time($"{path}.every", check.IntervalMs, 100, SpecLimits.WeekMs),
             Time($"{path}.timeout", check.TimeoutMs, 10, SpecLimits.DayMs),
-            IsOutOfRange(check.Failures, 1, SpecLimits.CheckFailures) ? new SpecError($"{path}.failures", $"failures must be from 1 to {SpecLimits.CheckFailures}") : null,
+            IsOutOfRange(check.Failures, 1, SpecLimits.CheckFailures)
+                ? new SpecError($"{path}.failures", $"failures must be from 1 to {SpecLimits.CheckFailures}")
+                : null,
             IsOutOfRange(check.Successes, 1, 100) ? new SpecError($"{path}.successes", "successes must be from 1 to 100") : null,
             Time($"{path}.startup", check.StartupMs, 0, SpecLimits.WeekMs),
         ];

@@ -7,7 +7,10 @@ public static partial class SpecRules
     {
         if (spec.Unit.Count > 0 && spec.Driver != Driver.Systemd)
         {
-            yield return new SpecError("unit", $"these are settings of systemd, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or remove unit");
+            yield return new SpecError(
+                "unit",
+                $"these are settings of systemd, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or remove unit"
+            );
         }
 
         foreach (var (name, values) in spec.Unit)
@@ -15,25 +18,44 @@ public static partial class SpecRules
             var path = $"unit.{name}";
             if (!SystemdSettings.All.Contains(name, StringComparer.Ordinal))
             {
-                yield return new SpecError(path, SystemdSettings.KeyFor(name) is { } key
-                    ? $"this setting is controlled by the component's key '{key}'; set it there"
-                    : $"'{Clip.To(name, 64)}' is not a unit setting that a component can have.{SpellingSuggestion.Hint(Clip.To(name, 64), SystemdSettings.All)}");
+                yield return new SpecError(
+                    path,
+                    SystemdSettings.KeyFor(name) is { } key
+                        ? $"this setting is controlled by the component's key '{key}'; set it there"
+                        : $"'{Clip.To(name, 64)}' is not a unit setting that a component can have.{SpellingSuggestion.Hint(Clip.To(name, 64), SystemdSettings.All)}"
+                );
             }
             else if (values.Count == 0 || values.Count > MaxSettingValues || (values.Count > 1 && !SystemdSettings.IsList(name)))
             {
-                yield return new SpecError(path, SystemdSettings.IsList(name) ? $"this setting takes 1 to {MaxSettingValues} values" : "this setting takes exactly one value");
+                yield return new SpecError(
+                    path,
+                    SystemdSettings.IsList(name)
+                        ? $"this setting takes 1 to {MaxSettingValues} values"
+                        : "this setting takes exactly one value"
+                );
             }
             else if (SystemdSettings.AllowedValues(name) is { } allowed && !allowed.Contains(values[0]))
             {
-                yield return new SpecError(path, $"'{Clip.To(values[0], 64)}' is not valid here; use one of {string.Join(", ", allowed)}{(values[0] == "oneshot" ? ". For a program that exits when it is done, write 'run: once'" : "")}");
+                yield return new SpecError(
+                    path,
+                    $"'{Clip.To(values[0], 64)}' is not valid here; use one of {string.Join(", ", allowed)}{(values[0] == "oneshot" ? ". For a program that exits when it is done, write 'run: once'" : "")}"
+                );
             }
 
             if (values.Any(text => text.Length > SpecLimits.ArgumentCharacters || !SystemdSettings.IsOneLine(text)))
             {
-                yield return new SpecError(path, $"a value must be one line of at most {SpecLimits.ArgumentCharacters} characters, and must not end with a backslash");
+                yield return new SpecError(
+                    path,
+                    $"a value must be one line of at most {SpecLimits.ArgumentCharacters} characters, and must not end with a backslash"
+                );
             }
 
-            if (values.Select(text => UnknownVariable(text, VariablesOfInstance(spec).Concat(spec.Environment.Keys), hasVars)).FirstOrDefault(error => error is not null) is { } unknown)
+            if (
+                values
+                    .Select(text => UnknownVariable(text, VariablesOfInstance(spec).Concat(spec.Environment.Keys), hasVars))
+                    .FirstOrDefault(error => error is not null) is
+                { } unknown
+            )
             {
                 yield return new SpecError(path, unknown);
             }

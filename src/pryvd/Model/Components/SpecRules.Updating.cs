@@ -25,14 +25,20 @@ public static partial class SpecRules
             yield return healthyFor;
         }
 
-        if (Time("update.deadline", policy.DeadlineMs, Math.Max(policy.HealthyForMs, SpecLimits.SecondMs), SpecLimits.DayMs) is { } deadline)
+        if (
+            Time("update.deadline", policy.DeadlineMs, Math.Max(policy.HealthyForMs, SpecLimits.SecondMs), SpecLimits.DayMs) is
+            { } deadline
+        )
         {
             yield return deadline;
         }
 
         if (policy.RollsBackData && (!Standbys.AreSupported(spec) || spec.StandbyMs == 0))
         {
-            yield return new SpecError("update.rollback", "data is rolled back from a standby, but this component has none: it keeps no data, has replicas or an instance on each node, or has 'standby: none'");
+            yield return new SpecError(
+                "update.rollback",
+                "data is rolled back from a standby, but this component has none: it keeps no data, has replicas or an instance on each node, or has 'standby: none'"
+            );
         }
 
         foreach (var error in policy.Verify is { } verify ? Check(spec, verify, "update.verify", hasVars: true) : [])

@@ -11,9 +11,35 @@ public static partial class SpecRules
     private const string RealTimePrefix = "SIGRTMIN+";
     private const int MaxRealTimeOffset = 30;
 
-    private static readonly string[] Signals = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGKILL"];
+    private static readonly string[] Signals =
+    [
+        "SIGTERM",
+        "SIGINT",
+        "SIGQUIT",
+        "SIGHUP",
+        "SIGUSR1",
+        "SIGUSR2",
+        "SIGWINCH",
+        "SIGKILL",
+    ];
 
-    private static readonly string[] RareSignals = ["SIGABRT", "SIGALRM", "SIGTRAP", "SIGPWR", "SIGCONT", "SIGTSTP", "SIGPIPE", "SIGIO", "SIGURG", "SIGVTALRM", "SIGPROF", "SIGXCPU", "SIGXFSZ", "SIGSYS"];
+    private static readonly string[] RareSignals =
+    [
+        "SIGABRT",
+        "SIGALRM",
+        "SIGTRAP",
+        "SIGPWR",
+        "SIGCONT",
+        "SIGTSTP",
+        "SIGPIPE",
+        "SIGIO",
+        "SIGURG",
+        "SIGVTALRM",
+        "SIGPROF",
+        "SIGXCPU",
+        "SIGXFSZ",
+        "SIGSYS",
+    ];
 
     /// <summary>Whether nodes before 0.4 accept the signal, too.</summary>
     public static bool IsCommonSignal(string name) => Signals.Contains(name, StringComparer.Ordinal);
@@ -22,32 +48,46 @@ public static partial class SpecRules
     /// Returns true if the signal may be used to stop a component. Real-time signals are numbered: an init process in a container
     /// stops on SIGRTMIN+3.
     /// </summary>
-    public static bool IsStopSignal(string name) => Signals.Contains(name, StringComparer.Ordinal) || RareSignals.Contains(name, StringComparer.Ordinal)
-        || (name.StartsWith(RealTimePrefix, StringComparison.Ordinal) && int.TryParse(name.AsSpan(RealTimePrefix.Length), System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var number) && number is > 0 and <= MaxRealTimeOffset);
+    public static bool IsStopSignal(string name) =>
+        Signals.Contains(name, StringComparer.Ordinal)
+        || RareSignals.Contains(name, StringComparer.Ordinal)
+        || (
+            name.StartsWith(RealTimePrefix, StringComparison.Ordinal)
+            && int.TryParse(
+                name.AsSpan(RealTimePrefix.Length),
+                System.Globalization.NumberStyles.None,
+                System.Globalization.CultureInfo.InvariantCulture,
+                out var number
+            )
+            && number is > 0 and <= MaxRealTimeOffset
+        );
 
     /// <summary>All problems, in the order of the file's keys.</summary>
     /// <param name="spec">What is judged.</param>
     /// <param name="hasVars">Whether <see cref="ClusterVariables"/> may be named. Until 0.6: nodes of 0.1 refuse them.</param>
-    public static IReadOnlyList<SpecError> Validate(ComponentSpec spec, bool hasVars = true) => spec.Parts.Count > 0 ? ValidateWithParts(spec, hasVars) :
-    [
-        .. Identity(spec),
-        .. Artifact(spec),
-        .. Image(spec),
-        .. Container(spec, hasVars),
-        .. Unit(spec, hasVars),
-        .. Commands(spec, hasVars),
-        .. Environment(spec, hasVars),
-        .. Files(spec, hasVars),
-        .. Ports(spec),
-        .. Checks(spec, hasVars),
-        .. Placement(spec),
-        .. Policies(spec),
-        .. Update(spec),
-        .. Hooks(spec, hasVars),
-        .. Routes(spec),
-        .. Traffic(spec),
-        .. Size(spec),
-    ];
+    public static IReadOnlyList<SpecError> Validate(ComponentSpec spec, bool hasVars = true) =>
+        spec.Parts.Count > 0
+            ? ValidateWithParts(spec, hasVars)
+            :
+            [
+                .. Identity(spec),
+                .. Artifact(spec),
+                .. Image(spec),
+                .. Container(spec, hasVars),
+                .. Unit(spec, hasVars),
+                .. Commands(spec, hasVars),
+                .. Environment(spec, hasVars),
+                .. Files(spec, hasVars),
+                .. Ports(spec),
+                .. Checks(spec, hasVars),
+                .. Placement(spec),
+                .. Policies(spec),
+                .. Update(spec),
+                .. Hooks(spec, hasVars),
+                .. Routes(spec),
+                .. Traffic(spec),
+                .. Size(spec),
+            ];
 
     public static bool IsHostName(string host) => host.Length <= SpecLimits.HostCharacters && host.Split('.').All(IsLabel);
 
@@ -58,12 +98,18 @@ public static partial class SpecRules
     {
         if (!IsComponentName(spec.Name))
         {
-            yield return new SpecError("component", $"'{Clip.To(spec.Name, 64)}' is not a valid component name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit");
+            yield return new SpecError(
+                "component",
+                $"'{Clip.To(spec.Name, 64)}' is not a valid component name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit"
+            );
         }
 
         if (IsOutOfRange(spec.Count, 0, ComponentSpec.MaxCount))
         {
-            yield return new SpecError("count", $"count is {spec.Count}; a component has 0 to {ComponentSpec.MaxCount} instances");
+            yield return new SpecError(
+                "count",
+                $"count is {spec.Count}; a component has 0 to {ComponentSpec.MaxCount} instances"
+            );
         }
 
         foreach (var error in Replicas(spec).Concat(EachNode(spec)).Concat(Schedule(spec)).Concat(Standby(spec)))
@@ -86,12 +132,18 @@ public static partial class SpecRules
 
         if (artifact.Size is < 0 or > SpecLimits.MaxArtifactBytes)
         {
-            yield return new SpecError("artifact", $"the artifact has {artifact.Size} bytes; at most {SpecLimits.MaxArtifactBytes >> 30} GiB are allowed");
+            yield return new SpecError(
+                "artifact",
+                $"the artifact has {artifact.Size} bytes; at most {SpecLimits.MaxArtifactBytes >> 30} GiB are allowed"
+            );
         }
 
         if (!IsFileName(artifact.Name))
         {
-            yield return new SpecError("artifact", $"'{Clip.To(artifact.Name, 64)}' is not a valid file name; rename the file using letters, digits and ._-, not starting with a dot");
+            yield return new SpecError(
+                "artifact",
+                $"'{Clip.To(artifact.Name, 64)}' is not a valid file name; rename the file using letters, digits and ._-, not starting with a dot"
+            );
         }
     }
 
@@ -114,7 +166,10 @@ public static partial class SpecRules
 
         if (IsOutOfRange(spec.Priority, 0, 100))
         {
-            yield return new SpecError("priority", $"priority is {spec.Priority}; it must be from 0 to 100, and higher priorities are placed first");
+            yield return new SpecError(
+                "priority",
+                $"priority is {spec.Priority}; it must be from 0 to 100, and higher priorities are placed first"
+            );
         }
     }
 
@@ -123,7 +178,10 @@ public static partial class SpecRules
         var limits = spec.Limits;
         if (limits != ResourceLimits.None && spec.Driver == Driver.Process)
         {
-            yield return new SpecError("limits", $"limits are enforced by systemd or a container engine, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or remove limits");
+            yield return new SpecError(
+                "limits",
+                $"limits are enforced by systemd or a container engine, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or remove limits"
+            );
         }
 
         if (IsOutOfRange(limits.CpuMillis, 0, SpecLimits.MaxCpuMillis))
@@ -154,30 +212,46 @@ public static partial class SpecRules
             var constraint = spec.Constraints[i];
             if (!Names.IsName(constraint.Key))
             {
-                yield return new SpecError($"constraints[{i}].tag", $"'{Clip.To(constraint.Key, 64)}' is not a valid tag key; use letters, digits and ._-");
+                yield return new SpecError(
+                    $"constraints[{i}].tag",
+                    $"'{Clip.To(constraint.Key, 64)}' is not a valid tag key; use letters, digits and ._-"
+                );
             }
 
-            if (constraint.Values.Count > SpecLimits.ConstraintValues || constraint.Values.Any(value => value.Length > TagSet.MaxValue))
+            if (
+                constraint.Values.Count > SpecLimits.ConstraintValues
+                || constraint.Values.Any(value => value.Length > TagSet.MaxValue)
+            )
             {
-                yield return new SpecError($"constraints[{i}]", $"a constraint has at most {SpecLimits.ConstraintValues} values of at most {TagSet.MaxValue} characters");
+                yield return new SpecError(
+                    $"constraints[{i}]",
+                    $"a constraint has at most {SpecLimits.ConstraintValues} values of at most {TagSet.MaxValue} characters"
+                );
             }
 
             if (AllowsTooFewNodes(spec, constraint))
             {
-                yield return new SpecError($"constraints[{i}]", $"{spec.Copies} instances with a fixed port cannot run on {constraint.Values.Count} {(constraint.Values.Count == 1 ? "node" : "nodes")}: a port can be used only once per node. Allow more nodes, lower the count, or set the port to auto");
+                yield return new SpecError(
+                    $"constraints[{i}]",
+                    $"{spec.Copies} instances with a fixed port cannot run on {constraint.Values.Count} {(constraint.Values.Count == 1 ? "node" : "nodes")}: a port can be used only once per node. Allow more nodes, lower the count, or set the port to auto"
+                );
             }
         }
     }
 
     private static bool AllowsTooFewNodes(ComponentSpec spec, TagConstraint constraint) =>
-        constraint is { Key: "node", Not: false, Values.Count: > 0 } && constraint.Values.Distinct(StringComparer.Ordinal).Count() < spec.Copies
+        constraint is { Key: "node", Not: false, Values.Count: > 0 }
+        && constraint.Values.Distinct(StringComparer.Ordinal).Count() < spec.Copies
         && spec.Ports.Any(port => port.Fixed is not null);
 
     private static IEnumerable<SpecError> Spread(ComponentSpec spec)
     {
         if (spec.StaysIn.Length > 0 && !Names.IsName(spec.StaysIn))
         {
-            yield return new SpecError("stays_in", $"'{Clip.To(spec.StaysIn, 64)}' is not a valid location; use datacenter, group or the key of a tag");
+            yield return new SpecError(
+                "stays_in",
+                $"'{Clip.To(spec.StaysIn, 64)}' is not a valid location; use datacenter, group or the key of a tag"
+            );
         }
 
         if (spec.Spread.Count > SpecLimits.SpreadDomains)
@@ -193,7 +267,10 @@ public static partial class SpecRules
             }
             else if (!Names.IsName(spec.Spread[i]))
             {
-                yield return new SpecError($"spread[{i}]", $"'{Clip.To(spec.Spread[i], 64)}' is not a valid failure domain; use datacenter, group or the key of a tag");
+                yield return new SpecError(
+                    $"spread[{i}]",
+                    $"'{Clip.To(spec.Spread[i], 64)}' is not a valid failure domain; use datacenter, group or the key of a tag"
+                );
             }
             else if (spec.Spread.Take(i).Contains(spec.Spread[i], StringComparer.Ordinal))
             {
@@ -232,7 +309,10 @@ public static partial class SpecRules
 
         if (!IsStopSignal(stop.Signal))
         {
-            yield return new SpecError("stop.signal", $"'{Clip.To(stop.Signal, 64)}' is not a valid stop signal; use one such as {string.Join(", ", Signals)}, or SIGRTMIN+3");
+            yield return new SpecError(
+                "stop.signal",
+                $"'{Clip.To(stop.Signal, 64)}' is not a valid stop signal; use one such as {string.Join(", ", Signals)}, or SIGRTMIN+3"
+            );
         }
 
         if (Time("stop.grace", stop.GraceMs, 0, SpecLimits.DayMs) is { } grace)
@@ -247,17 +327,26 @@ public static partial class SpecRules
 
         if (spec is { Capabilities.Count: > 0, Image: not null })
         {
-            yield return new SpecError("capabilities", "a container gets its capabilities from the engine; write 'container: { cap_add: [...] }'");
+            yield return new SpecError(
+                "capabilities",
+                "a container gets its capabilities from the engine; write 'container: { cap_add: [...] }'"
+            );
         }
 
         if (spec.Capabilities.FirstOrDefault(name => !Capabilities.All.Contains(name)) is { } unknown)
         {
-            yield return new SpecError("capabilities", $"'{Clip.To(unknown, 64)}' is not a known capability, such as NET_BIND_SERVICE.{SpellingSuggestion.Hint(Clip.To(unknown, 64), Capabilities.All)}");
+            yield return new SpecError(
+                "capabilities",
+                $"'{Clip.To(unknown, 64)}' is not a known capability, such as NET_BIND_SERVICE.{SpellingSuggestion.Hint(Clip.To(unknown, 64), Capabilities.All)}"
+            );
         }
 
         if (logs.FileBytes is < SpecLimits.MinLogFileBytes or > SpecLimits.MaxLogFileBytes)
         {
-            yield return new SpecError("logs.file_size", $"file_size must be from {SpecLimits.MinLogFileBytes >> 10} KiB to {SpecLimits.MaxLogFileBytes >> 30} GiB");
+            yield return new SpecError(
+                "logs.file_size",
+                $"file_size must be from {SpecLimits.MinLogFileBytes >> 10} KiB to {SpecLimits.MaxLogFileBytes >> 30} GiB"
+            );
         }
 
         if (IsOutOfRange(logs.Files, 1, 100))
@@ -280,11 +369,17 @@ public static partial class SpecRules
             var path = $"routes.{host}{route.Path}";
             if (!IsHostName(HostPattern.Example(host)))
             {
-                yield return new SpecError(path, $"'{Clip.To(host, 64)}' is not a valid host name; use labels of at most 63 lower-case letters, digits and -, joined by dots");
+                yield return new SpecError(
+                    path,
+                    $"'{Clip.To(host, 64)}' is not a valid host name; use labels of at most 63 lower-case letters, digits and -, joined by dots"
+                );
             }
             else if (route.Path.Length > 0 && !IsRoutePath(route.Path))
             {
-                yield return new SpecError(path, $"'{Clip.To(route.Path, 64)}' is not a valid route path; it must start with / and have letters, digits and ._~- between single slashes");
+                yield return new SpecError(
+                    path,
+                    $"'{Clip.To(route.Path, 64)}' is not a valid route path; it must start with / and have letters, digits and ._~- between single slashes"
+                );
             }
             else if (!hosts.Add(host + route.Path))
             {
@@ -298,7 +393,10 @@ public static partial class SpecRules
 
             if (toFollowers && !spec.IsReplicated)
             {
-                yield return new SpecError(path, "the route leads to followers, but there are none; add replicas, or remove role");
+                yield return new SpecError(
+                    path,
+                    "the route leads to followers, but there are none; add replicas, or remove role"
+                );
             }
         }
     }
@@ -309,25 +407,47 @@ public static partial class SpecRules
         var max = spec.Parts.Count > 0 ? SpecLimits.BytesWithParts : SpecLimits.Bytes;
         if (bytes > max)
         {
-            yield return new SpecError("", $"the component has {bytes} bytes as JSON; at most {max} are allowed. Move large content into the artifact");
+            yield return new SpecError(
+                "",
+                $"the component has {bytes} bytes as JSON; at most {max} are allowed. Move large content into the artifact"
+            );
         }
     }
 
-    private static IEnumerable<SpecError> Traffic(ComponentSpec spec) => spec.Traffic.Length == 0 || IsFileName(spec.Traffic)
-        ? []
-        : [new SpecError("traffic", $"'{Clip.To(spec.Traffic, 64)}' is not a valid file name; name a file directly in the instance's data folder, such as access.json")];
+    private static IEnumerable<SpecError> Traffic(ComponentSpec spec) =>
+        spec.Traffic.Length == 0 || IsFileName(spec.Traffic)
+            ? []
+            :
+            [
+                new SpecError(
+                    "traffic",
+                    $"'{Clip.To(spec.Traffic, 64)}' is not a valid file name; name a file directly in the instance's data folder, such as access.json"
+                ),
+            ];
 
-    private static bool IsFileName(string name) => name.Length <= SpecLimits.FileNameCharacters && Names.IsName(name) && name[0] is not ('.' or '-');
+    private static bool IsFileName(string name) =>
+        name.Length <= SpecLimits.FileNameCharacters && Names.IsName(name) && name[0] is not ('.' or '-');
 
     private static bool IsRoutePath(string path) =>
-        path.Length <= SpecLimits.FileNameCharacters && path[0] == '/' && path[1..].Split('/').All(part => part.Length > 0 && part is not ("." or "..") && part.AsSpan().IndexOfAnyExcept(PathCharacters) < 0);
+        path.Length <= SpecLimits.FileNameCharacters
+        && path[0] == '/'
+        && path[1..]
+            .Split('/')
+            .All(part => part.Length > 0 && part is not ("." or "..") && part.AsSpan().IndexOfAnyExcept(PathCharacters) < 0);
 
     private static bool IsLabel(string label) =>
-        label.Length is > 0 and <= 63 && label.AsSpan().IndexOfAnyExcept(LabelCharacters) < 0 && label[0] != '-' && label[^1] != '-';
+        label.Length is > 0 and <= 63
+        && label.AsSpan().IndexOfAnyExcept(LabelCharacters) < 0
+        && label[0] != '-'
+        && label[^1] != '-';
 
-    private static readonly System.Buffers.SearchValues<char> PathCharacters = System.Buffers.SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._~-");
+    private static readonly System.Buffers.SearchValues<char> PathCharacters = System.Buffers.SearchValues.Create(
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._~-"
+    );
 
-    private static readonly System.Buffers.SearchValues<char> LabelCharacters = System.Buffers.SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789-");
+    private static readonly System.Buffers.SearchValues<char> LabelCharacters = System.Buffers.SearchValues.Create(
+        "abcdefghijklmnopqrstuvwxyz0123456789-"
+    );
 
     private static string? NoSuchPort(ComponentSpec spec, string port)
     {
@@ -342,16 +462,22 @@ public static partial class SpecRules
 
     private static bool IsOutOfRange(long value, long min, long max) => value < min || value > max;
 
-    private static SpecError TooMany(string path, int count, int max) => new(path, $"there are {count} entries; at most {max} are allowed");
+    private static SpecError TooMany(string path, int count, int max) =>
+        new(path, $"there are {count} entries; at most {max} are allowed");
 
-    private static SpecError? Time(string path, int ms, int minMs, int maxMs) => IsOutOfRange(ms, minMs, maxMs)
-        ? new SpecError(path, $"{path[(path.LastIndexOf('.') + 1)..]} must be from {FormatDuration(minMs)} to {FormatDuration(maxMs)}")
-        : null;
+    private static SpecError? Time(string path, int ms, int minMs, int maxMs) =>
+        IsOutOfRange(ms, minMs, maxMs)
+            ? new SpecError(
+                path,
+                $"{path[(path.LastIndexOf('.') + 1)..]} must be from {FormatDuration(minMs)} to {FormatDuration(maxMs)}"
+            )
+            : null;
 
-    private static string FormatDuration(int ms) => ms switch
-    {
-        >= SpecLimits.HourMs when ms % SpecLimits.HourMs == 0 => $"{ms / SpecLimits.HourMs}h",
-        >= SpecLimits.SecondMs when ms % SpecLimits.SecondMs == 0 => $"{ms / SpecLimits.SecondMs}s",
-        _ => $"{ms}ms",
-    };
+    private static string FormatDuration(int ms) =>
+        ms switch
+        {
+            >= SpecLimits.HourMs when ms % SpecLimits.HourMs == 0 => $"{ms / SpecLimits.HourMs}h",
+            >= SpecLimits.SecondMs when ms % SpecLimits.SecondMs == 0 => $"{ms / SpecLimits.SecondMs}s",
+            _ => $"{ms}ms",
+        };
 }

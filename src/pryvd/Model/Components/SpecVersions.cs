@@ -1,5 +1,5 @@
-using Pryvd.Model.Schema;
 using System.Text.Json;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Model.Components;
 
@@ -27,5 +27,6 @@ public static class SpecVersions
 
     /// <summary>Older nodes accept a part's count but start only one process.</summary>
     private static bool HasMultiProcessPart(JsonElement spec) =>
-        spec.TryGetProperty("parts", out var parts) && parts.EnumerateArray().Any(part => part.TryGetProperty("count", out var count) && count.GetInt32() != 1);
+        spec.TryGetProperty("parts", out var parts)
+        && parts.EnumerateArray().Any(part => part.TryGetProperty("count", out var count) && count.GetInt32() != 1);
 }

@@ -41,5 +41,7 @@ public static class Standbys
     /// <param name="component">The component with the new version.</param>
     /// <param name="assignment">The instance's current assignment.</param>
     public static bool NeedsPreUpdateCopy(Component component, Assignment assignment) =>
-        component is { Update.IsTrial: true, Spec.EffectiveUpdatePolicy.RollsBackData: true } && assignment is { HomeMade: true, Spec.EffectiveUpdatePolicy.RollsBackData: true } && assignment.RunVersion != component.RunVersion;
+        component is { Update.IsTrial: true, Spec.EffectiveUpdatePolicy.RollsBackData: true }
+        && assignment is { HomeMade: true, Spec.EffectiveUpdatePolicy.RollsBackData: true }
+        && assignment.RunVersion != component.RunVersion;
 }

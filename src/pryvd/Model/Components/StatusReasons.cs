@@ -23,15 +23,20 @@ public static class StatusReasons
     public const string PortTaken = "was assigned by the cluster, but is in use by";
 
     /// <summary>Returns the detail for a note that has no further information.</summary>
-    public static string Sentence(this StatusReason reason) => reason switch
-    {
-        StatusReason.Done => "it has run once and ended with exit code 0",
-        StatusReason.ChecksAwaited => "its changed checks have not passed yet",
-        StatusReason.RestartAwaited => "its configuration has changed; it waits for a restart",
-        StatusReason.FilesAwaited => "the files of its new version are being made",
-        StatusReason.Verified => "its version was verified",
-        StatusReason.Releasing => Releasing,
-        StatusReason.DeletingRemovedUsers => DeletesRemovedUsers,
-        _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "The detail of this note needs further information."),
-    };
+    public static string Sentence(this StatusReason reason) =>
+        reason switch
+        {
+            StatusReason.Done => "it has run once and ended with exit code 0",
+            StatusReason.ChecksAwaited => "its changed checks have not passed yet",
+            StatusReason.RestartAwaited => "its configuration has changed; it waits for a restart",
+            StatusReason.FilesAwaited => "the files of its new version are being made",
+            StatusReason.Verified => "its version was verified",
+            StatusReason.Releasing => Releasing,
+            StatusReason.DeletingRemovedUsers => DeletesRemovedUsers,
+            _ => throw new ArgumentOutOfRangeException(
+                nameof(reason),
+                reason,
+                "The detail of this note needs further information."
+            ),
+        };
 }

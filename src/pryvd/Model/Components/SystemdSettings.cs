@@ -11,7 +11,8 @@ public static class SystemdSettings
     public const string Stop = "ExecStop";
 
     /// <summary>Settings that may be repeated, with each value adding to the previous ones.</summary>
-    private static readonly HashSet<string> Lists = SplitNames("""
+    private static readonly HashSet<string> Lists = SplitNames(
+        """
         ExecCondition ExecStartPre ExecStartPost ExecReload ExecStop ExecStopPost
         SupplementaryGroups PassEnvironment UnsetEnvironment CapabilityBoundingSet SecureBits
         RuntimeDirectory StateDirectory CacheDirectory LogsDirectory ConfigurationDirectory
@@ -20,9 +21,11 @@ public static class SystemdSettings
         DeviceAllow IPAddressAllow IPAddressDeny SocketBindAllow SocketBindDeny IPIngressFilterPath IPEgressFilterPath BPFProgram
         IODeviceWeight IODeviceLatencyTargetSec IOReadBandwidthMax IOWriteBandwidthMax IOReadIOPSMax IOWriteIOPSMax
         LoadCredential LoadCredentialEncrypted SetCredential SetCredentialEncrypted ImportCredential
-        """);
+        """
+    );
 
-    private static readonly HashSet<string> Single = SplitNames("""
+    private static readonly HashSet<string> Single = SplitNames(
+        """
         Type PIDFile GuessMainPID BusName NotifyAccess FileDescriptorStoreMax FileDescriptorStorePreserve
         TimeoutStartSec TimeoutAbortSec TimeoutStartFailureMode RuntimeMaxSec RuntimeRandomizedExtraSec WatchdogSec WatchdogSignal RootDirectoryStartOnly PermissionsStartOnly
         KillMode SendSIGHUP SendSIGKILL FinalKillSignal OOMPolicy
@@ -38,7 +41,8 @@ public static class SystemdSettings
         MemoryMin MemoryLow MemoryHigh MemorySwapMax MemoryZSwapMax MemoryZSwapWriteback StartupMemoryLow StartupMemoryHigh StartupMemoryMax StartupMemorySwapMax
         IOWeight StartupIOWeight ManagedOOMSwap ManagedOOMMemoryPressure ManagedOOMMemoryPressureLimit ManagedOOMPreference MemoryPressureWatch MemoryPressureThresholdSec
         StandardOutput StandardError TTYPath TTYReset TTYVHangup TTYRows TTYColumns TTYVTDisallocate UtmpIdentifier UtmpMode LogRateLimitIntervalSec LogRateLimitBurst LogLevelMax SyslogIdentifier SyslogFacility SyslogLevel
-        """);
+        """
+    );
 
     public static IEnumerable<string> All => Lists.Concat(Single);
 
@@ -51,25 +55,29 @@ public static class SystemdSettings
     public static string SectionOf(string name) => name == "RequiresMountsFor" ? "Unit" : "Service";
 
     /// <summary>Returns the allowed values of a setting, or null if validation is left to systemd.</summary>
-    public static IReadOnlyList<string>? AllowedValues(string name) => name switch
-    {
-        Type => ["simple", "exec", "forking", "notify", "notify-reload", "dbus", "idle"],
-        KillMode => ["control-group", "mixed", "process", "none"],
-        _ => null,
-    };
+    public static IReadOnlyList<string>? AllowedValues(string name) =>
+        name switch
+        {
+            Type => ["simple", "exec", "forking", "notify", "notify-reload", "dbus", "idle"],
+            KillMode => ["control-group", "mixed", "process", "none"],
+            _ => null,
+        };
 
     /// <summary>Returns the component file key that replaces a systemd setting, or null.</summary>
-    public static string? KeyFor(string name) => name switch
-    {
-        "ExecStart" => "command",
-        "Environment" or "EnvironmentFile" => "environment",
-        "User" => "user",
-        "AmbientCapabilities" => "capabilities",
-        "MemoryMax" or "MemoryLimit" or "CPUQuota" or "TasksMax" => "limits",
-        "KillSignal" or "TimeoutStopSec" or "TimeoutSec" => "stop",
-        _ when name.StartsWith("Restart", StringComparison.Ordinal) || name.StartsWith("StartLimit", StringComparison.Ordinal) => "restart",
-        _ => null,
-    };
+    public static string? KeyFor(string name) =>
+        name switch
+        {
+            "ExecStart" => "command",
+            "Environment" or "EnvironmentFile" => "environment",
+            "User" => "user",
+            "AmbientCapabilities" => "capabilities",
+            "MemoryMax" or "MemoryLimit" or "CPUQuota" or "TasksMax" => "limits",
+            "KillSignal" or "TimeoutStopSec" or "TimeoutSec" => "stop",
+            _ when name.StartsWith("Restart", StringComparison.Ordinal)
+                    || name.StartsWith("StartLimit", StringComparison.Ordinal) => "restart",
+            _ => null,
+        };
 
-    private static HashSet<string> SplitNames(string text) => [.. text.Split([' ', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries)];
+    private static HashSet<string> SplitNames(string text) =>
+        [.. text.Split([' ', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries)];
 }

@@ -37,22 +37,38 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
         }
 
         var running = state.Running;
-        var obstacle = running.Assignments.ForComponent(component.Name).Where(assignment => component.Spec.Has(assignment.Instance))
-            .Select(assignment => DataObstacle(state, component, assignment)).FirstOrDefault(text => text is not null);
+        var obstacle = running
+            .Assignments.ForComponent(component.Name)
+            .Where(assignment => component.Spec.Has(assignment.Instance))
+            .Select(assignment => DataObstacle(state, component, assignment))
+            .FirstOrDefault(text => text is not null);
         if (obstacle is not null)
         {
             return new UpdateProgress(UpdatePhase.Halted, obstacle);
         }
 
-        var wanted = running.Assignments.ForComponent(component.Name).Where(assignment => assignment.Wanted && component.Spec.Has(assignment.Instance)).ToList();
+        var wanted = running
+            .Assignments.ForComponent(component.Name)
+            .Where(assignment => assignment.Wanted && component.Spec.Has(assignment.Instance))
+            .ToList();
         var updated = wanted.Where(assignment => assignment.RunVersion == component.RunVersion).ToList();
 
         // Without instances the stage never ends, so it must not count as in progress.
-        var isInProgress = updated.Count < wanted.Count || (component.Update.Stage != UpdateStage.None && running.Assignments.ForComponent(component.Name).Any(assignment => component.Spec.Has(assignment.Instance)));
+        var isInProgress =
+            updated.Count < wanted.Count
+            || (
+                component.Update.Stage != UpdateStage.None
+                && running.Assignments.ForComponent(component.Name).Any(assignment => component.Spec.Has(assignment.Instance))
+            );
         var failed = component.Update.Failed > 0 ? $"version {component.Update.Failed} failed: {component.Update.Reason}" : "";
 
         // Instances on unresponsive or removed nodes get the new version when they return, and do not block a restart.
-        var onlyAbsentRemain = component.Update.Stage == UpdateStage.None && wanted.TrueForAll(assignment => assignment.RunVersion == component.RunVersion || state.Nodes.Find(assignment.Node) is null or { IsUnresponsive: true } or { IsRemoved: true });
+        var onlyAbsentRemain =
+            component.Update.Stage == UpdateStage.None
+            && wanted.TrueForAll(assignment =>
+                assignment.RunVersion == component.RunVersion
+                || state.Nodes.Find(assignment.Node) is null or { IsUnresponsive: true } or { IsRemoved: true }
+            );
         if ((!isInProgress || onlyAbsentRemain) && RestartProgress(state, component, wanted) is { } restart)
         {
             return restart;
@@ -60,7 +76,10 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
 
         if (component.Update.IsPaused)
         {
-            return new UpdateProgress(UpdatePhase.Paused, $"{CountText(updated, wanted)} the new version; {ResumeHint(component)}");
+            return new UpdateProgress(
+                UpdatePhase.Paused,
+                $"{CountText(updated, wanted)} the new version; {ResumeHint(component)}"
+            );
         }
 
         if (!isInProgress)
@@ -80,7 +99,10 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
 
         if (IsWaiting(running, component, updated, wanted.Count))
         {
-            return new UpdateProgress(UpdatePhase.Waiting, $"{updated[0].Instance} is healthy with version {component.Version}; continue with 'pryvd component promote {component.Name}', or roll back with 'pryvd component rollback {component.Name}'");
+            return new UpdateProgress(
+                UpdatePhase.Waiting,
+                $"{updated[0].Instance} is healthy with version {component.Version}; continue with 'pryvd component promote {component.Name}', or roll back with 'pryvd component rollback {component.Name}'"
+            );
         }
 
         return new UpdateProgress(UpdatePhase.Updating, $"{CountText(updated, wanted)} the new version");
@@ -107,14 +129,17 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
         {
             var isReachable = data.Copy is { } copy && state.Nodes.Find(copy.Node) is { IsRemoved: false, IsUnresponsive: false };
             var hasFailed = lastJob is { State: JobState.Failed or JobState.Cancelled } && lastJob.Changed > component.Changed;
-            return isReachable && !hasFailed ? null
+            return isReachable && !hasFailed
+                ? null
                 : $"{assignment.Instance} cannot get its data from before the update. "
                     + $"'pryvd backup restore {assignment.Instance}' uses a backup instead, and {waive} continues with the newer data";
         }
 
         // During a trial, the deadline ends the wait with a rollback.
         var isLate = state.TimeMs - state.PastMs(assignment.VersionAssignedMs) > component.Spec.EffectiveUpdatePolicy.DeadlineMs;
-        var isAlone = !state.Nodes.Active.Any(node => node.Id != assignment.Node && !node.IsUnresponsive && node.Role != NodeRole.Witness);
+        var isAlone = !state.Nodes.Active.Any(node =>
+            node.Id != assignment.Node && !node.IsUnresponsive && node.Role != NodeRole.Witness
+        );
         return assignment.SpecVersion == component.Version && !WillRollBack(state.Running, component) && (isLate || isAlone)
             ? $"{assignment.Instance} is stopped because no other node has copied its data for the update. {waive} starts it without a copy"
             : null;
@@ -124,7 +149,12 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
     private static UpdateProgress? RestartProgress(ClusterState state, Component component, List<Assignment> wanted)
     {
         var restarted = wanted.Where(assignment => !assignment.IsRestartPending(component)).ToList();
-        if (!wanted.Exists(assignment => assignment.IsRestartPending(component) && state.Nodes.Find(assignment.Node) is { State: NodeState.Ready or NodeState.Draining }))
+        if (
+            !wanted.Exists(assignment =>
+                assignment.IsRestartPending(component)
+                && state.Nodes.Find(assignment.Node) is { State: NodeState.Ready or NodeState.Draining }
+            )
+        )
         {
             return null;
         }
@@ -142,20 +172,38 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
         return new UpdateProgress(UpdatePhase.Restarting, $"{CountText(restarted, wanted)} restarted");
     }
 
-    private static string CountText(List<Assignment> subset, List<Assignment> all) => string.Create(CultureInfo.InvariantCulture, $"{subset.Count} of {all.Count} instances have");
+    private static string CountText(List<Assignment> subset, List<Assignment> all) =>
+        string.Create(CultureInfo.InvariantCulture, $"{subset.Count} of {all.Count} instances have");
 
     private static string ResumeHint(Component component) => $"continue with 'pryvd component resume {component.Name}'";
 
-    private static string? HaltReason(ComponentTables running, Component component, IEnumerable<Assignment> subset) => subset
-        .Select(assignment => running.StatusOf(assignment) is { } status && (status.Reason == StatusReason.GivenUp || (status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart)) ? status : null).OfType<InstanceStatus>()
-        .Where(status => status.Reason == StatusReason.GivenUp || (status.SpecVersion == component.RunVersion && component.Update.IsFailedBy(status.State)))
-        .Select(status => $"{status.Instance} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}")
-        .FirstOrDefault();
+    private static string? HaltReason(ComponentTables running, Component component, IEnumerable<Assignment> subset) =>
+        subset
+            .Select(assignment =>
+                running.StatusOf(assignment) is { } status
+                && (
+                    status.Reason == StatusReason.GivenUp
+                    || (status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart)
+                )
+                    ? status
+                    : null
+            )
+            .OfType<InstanceStatus>()
+            .Where(status =>
+                status.Reason == StatusReason.GivenUp
+                || (status.SpecVersion == component.RunVersion && component.Update.IsFailedBy(status.State))
+            )
+            .Select(status =>
+                $"{status.Instance} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}"
+            )
+            .FirstOrDefault();
 
     private static bool WillRollBack(ComponentTables running, Component component) =>
-        component is { Update.IsTrial: true, Spec.EffectiveUpdatePolicy.Rollback: true } && running.Versions.LastThatRan(component) is not null;
+        component is { Update.IsTrial: true, Spec.EffectiveUpdatePolicy.Rollback: true }
+        && running.Versions.LastThatRan(component) is not null;
 
     private static bool IsWaiting(ComponentTables running, Component component, List<Assignment> updated, int all) =>
-        component is { Update.Stage: UpdateStage.Canary, Spec.EffectiveUpdatePolicy: { Verify: null } policy } && updated.Count >= Math.Min(policy.Canaries, all)
+        component is { Update.Stage: UpdateStage.Canary, Spec.EffectiveUpdatePolicy: { Verify: null } policy }
+        && updated.Count >= Math.Min(policy.Canaries, all)
         && updated.TrueForAll(running.IsHealthyAndCurrent);
 }

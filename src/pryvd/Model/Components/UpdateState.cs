@@ -37,7 +37,13 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
     /// trial: the node restarts the instance until the deadline or a crash loop.
     /// </summary>
     public bool IsFailedBy(InstanceState state) =>
-        state is InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed or InstanceState.Unhealthy or InstanceState.DataLost || (state == InstanceState.Backoff && !IsTrial);
+        state
+            is InstanceState.CrashLoop
+                or InstanceState.GaveUp
+                or InstanceState.Failed
+                or InstanceState.Unhealthy
+                or InstanceState.DataLost
+        || (state == InstanceState.Backoff && !IsTrial);
 
     /// <summary>Returns the initial state of the update to a new version.</summary>
     /// <param name="previous">The component before the change, or null if it is new and needs no update.</param>

@@ -21,22 +21,35 @@ public sealed record VersionTable
     /// Returns the target of a rollback that names no version: the newest earlier version that ran and has a different spec. If
     /// none is known to have run, the newest one that did not fail.
     /// </summary>
-    public ComponentVersion? DefaultRollbackTarget(Component current) => LastThatRan(current) ?? VersionsOf(current.Name).Values
-        .LastOrDefault(item => item.Version < current.Version && item.Fate != VersionOutcome.Failed && item.SpecJson != current.SpecJson);
+    public ComponentVersion? DefaultRollbackTarget(Component current) =>
+        LastThatRan(current)
+        ?? VersionsOf(current.Name)
+            .Values.LastOrDefault(item =>
+                item.Version < current.Version && item.Fate != VersionOutcome.Failed && item.SpecJson != current.SpecJson
+            );
 
     /// <summary>
     /// Returns the target of an automatic rollback: the newest earlier version that ran and has a different spec.
     /// </summary>
-    public ComponentVersion? LastThatRan(Component current) => VersionsOf(current.Name).Values
-        .LastOrDefault(item => item.Version < current.Version && item.Fate == VersionOutcome.Ran && item.SpecJson != current.SpecJson);
+    public ComponentVersion? LastThatRan(Component current) =>
+        VersionsOf(current.Name)
+            .Values.LastOrDefault(item =>
+                item.Version < current.Version && item.Fate == VersionOutcome.Ran && item.SpecJson != current.SpecJson
+            );
 
     public VersionTable Put(ComponentVersion item) =>
-        this with { ByComponent = ByComponent.SetItem(item.Component, VersionsOf(item.Component).SetItem(item.Version, item)) };
+        this with
+        {
+            ByComponent = ByComponent.SetItem(item.Component, VersionsOf(item.Component).SetItem(item.Version, item)),
+        };
 
     public VersionTable Remove(ComponentVersion item)
     {
         var remaining = VersionsOf(item.Component).Remove(item.Version);
-        return this with { ByComponent = remaining.IsEmpty ? ByComponent.Remove(item.Component) : ByComponent.SetItem(item.Component, remaining) };
+        return this with
+        {
+            ByComponent = remaining.IsEmpty ? ByComponent.Remove(item.Component) : ByComponent.SetItem(item.Component, remaining),
+        };
     }
 
     private ImmutableSortedDictionary<long, ComponentVersion> VersionsOf(string component) =>

@@ -28,14 +28,15 @@ public sealed record LastCopy(InstanceId Instance, LastCopyKind Kind)
     /// <summary>Whether the instance is down and needs this copy to recover.</summary>
     public bool IsNeededNow => Kind is LastCopyKind.Standby or LastCopyKind.Replica or LastCopyKind.Retired;
 
-    private string Description => Kind switch
-    {
-        LastCopyKind.Standby => "its standby; the home is unavailable",
-        LastCopyKind.Replica => "its last available replica",
-        LastCopyKind.Retired => "an earlier home; the current one is unavailable",
-        LastCopyKind.ScaledDown => "scaled down",
-        _ => "deleted, but not purged",
-    };
+    private string Description =>
+        Kind switch
+        {
+            LastCopyKind.Standby => "its standby; the home is unavailable",
+            LastCopyKind.Replica => "its last available replica",
+            LastCopyKind.Retired => "an earlier home; the current one is unavailable",
+            LastCopyKind.ScaledDown => "scaled down",
+            _ => "deleted, but not purged",
+        };
 
     public static string Warning(string node, IReadOnlyList<LastCopy> copies)
     {
@@ -66,7 +67,13 @@ public static partial class CopyPolicy
             .Where(copy => !catalog.Any(other => IsNewerElsewhere(state, other, copy)))
             .Select(copy => new LastCopy(copy.Instance!.Value, LastCopyKind.Retired));
         var present = catalog.Where(copy => copy.Node == node).Select(copy => copy.Instance).ToHashSet();
-        return [.. LastCopiesOn(state, node).Where(copy => present.Contains(copy.Instance)).Concat(retired).DistinctBy(copy => copy.Instance)];
+        return
+        [
+            .. LastCopiesOn(state, node)
+                .Where(copy => present.Contains(copy.Instance))
+                .Concat(retired)
+                .DistinctBy(copy => copy.Instance),
+        ];
     }
 
     /// <summary>
@@ -79,8 +86,11 @@ public static partial class CopyPolicy
     private static bool IsNewerElsewhere(ClusterState state, DataCopy other, DataCopy copy)
     {
         var isLostHome = other.Role == CopyRole.Home && AssignmentOfCopy(state, other) is { } held && HasLostHome(state, held);
-        return other.Node != copy.Node && other.Instance?.First == copy.Instance?.First
-            && IsGood(other) && !isLostHome && other.TimeMs >= copy.TimeMs;
+        return other.Node != copy.Node
+            && other.Instance?.First == copy.Instance?.First
+            && IsGood(other)
+            && !isLostHome
+            && other.TimeMs >= copy.TimeMs;
     }
 
     private static LastCopy? LastCopyOn(ClusterState state, NodeId node, Assignment held)
@@ -96,7 +106,8 @@ public static partial class CopyPolicy
             return null;
         }
 
-        var hasOtherReplica = state.Running.Assignments.CopiesOf(held.Instance)
+        var hasOtherReplica = state
+            .Running.Assignments.CopiesOf(held.Instance)
             .Where(other => other.Instance != held.Instance && other.HomeMade && !IsHomeUnavailable(state, other))
             .Any(other => other.Role != InstanceRole.Follower || other.InSync || !held.InSync);
         return hasOtherReplica ? null : new LastCopy(held.Instance, LastCopyKind.Replica);

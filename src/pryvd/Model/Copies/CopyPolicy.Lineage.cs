@@ -53,7 +53,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>A node that takes no new instances still takes over those whose standby it has: no other node can.</summary>
-    public static bool AcceptsFailover(Node keeper) => keeper.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance;
+    public static bool AcceptsFailover(Node keeper) =>
+        keeper.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance;
 
     /// <summary>Whether the copy is complete, of the current lineage, and made in the current term of its node.</summary>
     public static bool IsCurrent(Assignment held, StandbyCopy? copy) =>
@@ -108,7 +109,8 @@ public static partial class CopyPolicy
     {
         var isStandbyNewer = IsMember(state, held.Standby) && (standbyMs is not { } momentMs || disk.IsBefore(momentMs));
         var hasArrivedLater = state.Jobs.GetValueOrDefault(held.HomeJob) is { } job && disk.MayLack(job.ChangedMs);
-        var hasReplica = state.Running.Assignments.CopiesOf(held.Instance)
+        var hasReplica = state
+            .Running.Assignments.CopiesOf(held.Instance)
             .Any(copy => copy.Instance != held.Instance && copy.HomeMade && IsMember(state, copy.Node));
         return isStandbyNewer || hasArrivedLater || hasReplica || IsOutdated(state, held.Instance, held.History, disk);
     }
@@ -134,15 +136,19 @@ public static partial class CopyPolicy
         || IsMember(state, history.FormerStandby)
         || (history.ReplacedMs > 0 && disk.MayLack(history.ReplacedMs));
 
-    private static bool HasLeftReplica(ClusterState state, OrphanedHome left) => state.Running.OrphanedHomes.Values
-        .Any(other => other.Instance != left.Instance && other.Instance.First == left.Instance.First && IsMember(state, other.Node));
+    private static bool HasLeftReplica(ClusterState state, OrphanedHome left) =>
+        state.Running.OrphanedHomes.Values.Any(other =>
+            other.Instance != left.Instance && other.Instance.First == left.Instance.First && IsMember(state, other.Node)
+        );
 
     private static bool HasLostHome(ClusterState state, Assignment held) =>
         held.HomeFrom > 0 || state.Running.StatusOf(held) is { State: InstanceState.DataLost };
 
-    private static long LastBackupMs(ClusterState state, InstanceId instance) => state.Backups.GetValueOrDefault($"{instance.First}");
+    private static long LastBackupMs(ClusterState state, InstanceId instance) =>
+        state.Backups.GetValueOrDefault($"{instance.First}");
 
-    private static bool IsMember(ClusterState state, NodeId? node) => node is { } id && state.Nodes.Find(id) is { IsRemoved: false };
+    private static bool IsMember(ClusterState state, NodeId? node) =>
+        node is { } id && state.Nodes.Find(id) is { IsRemoved: false };
 
     private static bool IsAnswering(ClusterState state, NodeId? node) =>
         node is { } id && state.Nodes.Find(id) is { IsRemoved: false, IsUnresponsive: false };

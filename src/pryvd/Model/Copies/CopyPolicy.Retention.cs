@@ -29,7 +29,11 @@ public static partial class CopyPolicy
     /// outage may also have destroyed the current data.
     /// </param>
     public static IReadOnlyList<RetentionDecision> PlanRetention(
-        IReadOnlyList<DataCopy> copies, ClusterState state, long nowMs, long runningSinceMs = 0)
+        IReadOnlyList<DataCopy> copies,
+        ClusterState state,
+        long nowMs,
+        long runningSinceMs = 0
+    )
     {
         var byInstance = copies.ToLookup(copy => copy.Instance);
         var decisions = new List<RetentionDecision>();
@@ -158,7 +162,10 @@ public static partial class CopyPolicy
         var assignment = AssignmentOfCopy(state, copy);
 
         // An instance keeps running in its folder if the marker is deleted or damaged meanwhile.
-        var runsHere = assignment?.Node == copy.Node && assignment.Wanted && copy.Folder == $"{assignment.Instance}"
+        var runsHere =
+            assignment?.Node == copy.Node
+            && assignment.Wanted
+            && copy.Folder == $"{assignment.Instance}"
             && state.Running.StatusOf(assignment)?.State != InstanceState.DataLost;
         if (runsHere || IsLive(state, copy))
         {
@@ -198,14 +205,15 @@ public static partial class CopyPolicy
             return false;
         }
 
-        return OpenJobsOn(state, instance).Any() || copy.Role switch
-        {
-            CopyRole.Home => !copy.IsComplete,
-            CopyRole.Staging => !IsJobOver(state, copy.Job),
-            CopyRole.Standby => assignment?.Standby == copy.Node || IsAwaitedByUpdate(state, copy),
-            CopyRole.PreUpdate => IsAwaitedByUpdate(state, copy),
-            _ => false,
-        };
+        return OpenJobsOn(state, instance).Any()
+            || copy.Role switch
+            {
+                CopyRole.Home => !copy.IsComplete,
+                CopyRole.Staging => !IsJobOver(state, copy.Job),
+                CopyRole.Standby => assignment?.Standby == copy.Node || IsAwaitedByUpdate(state, copy),
+                CopyRole.PreUpdate => IsAwaitedByUpdate(state, copy),
+                _ => false,
+            };
     }
 
     private static RetentionDecision? DecideRetention(DataCopy copy, RetentionContext context)
@@ -389,7 +397,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>Whether an update or a data rollback is under way that may take the pre-update copy from this folder.</summary>
-    private static bool IsAwaitedByUpdate(ClusterState state, DataCopy copy) => IsUpdating(state, copy.Instance!.Value)
+    private static bool IsAwaitedByUpdate(ClusterState state, DataCopy copy) =>
+        IsUpdating(state, copy.Instance!.Value)
         || (RollbackDataOf(state, copy.Instance.Value) is { ReturnTo: > 0 } data && data.Copy?.Node == copy.Node);
 
     private static RollbackData? RollbackDataOf(ClusterState state, InstanceId instance) =>
@@ -399,10 +408,11 @@ public static partial class CopyPolicy
         state.Running.Components.GetValueOrDefault(instance.Component) is { Update.Stage: not UpdateStage.None };
 
     /// <summary>The move that took this home's data to another node. Null if the instance continued without the data.</summary>
-    private static Job? MoveThatCopied(ClusterState state, DataCopy home, long lastJob) => JobsOn(state, home.Instance!.Value)
-        .Where(job => job.Kind == MoveKind && job.Id > home.HomeJob && state.Nodes.FindActive(job[Job.From])?.Id == home.Node)
-        .Where(job => job.Id == lastJob || job.State == JobState.Done)
-        .FirstOrDefault(job => !WasRehomedAfter(state, home.Instance.Value, job.Id));
+    private static Job? MoveThatCopied(ClusterState state, DataCopy home, long lastJob) =>
+        JobsOn(state, home.Instance!.Value)
+            .Where(job => job.Kind == MoveKind && job.Id > home.HomeJob && state.Nodes.FindActive(job[Job.From])?.Id == home.Node)
+            .Where(job => job.Id == lastJob || job.State == JobState.Done)
+            .FirstOrDefault(job => !WasRehomedAfter(state, home.Instance.Value, job.Id));
 
     private static bool WasRehomedAfter(ClusterState state, InstanceId instance, long job) =>
         JobsOn(state, instance).Any(later => later.Id > job && later is { Kind: RehomeKind, State: JobState.Done });
@@ -441,5 +451,10 @@ public static partial class CopyPolicy
     /// <param name="LocalHome">The home of the same instance on the same node.</param>
     /// <param name="PreUpdate">The pre-update copy of the same instance on the same node.</param>
     private sealed record RetentionContext(
-        ClusterState State, long NowMs, long RunningSinceMs, DataCopy? LocalHome, DataCopy? PreUpdate);
+        ClusterState State,
+        long NowMs,
+        long RunningSinceMs,
+        DataCopy? LocalHome,
+        DataCopy? PreUpdate
+    );
 }

@@ -56,7 +56,11 @@ public sealed record Job
     public string this[string name] => Values.GetValueOrDefault(name, "");
 
     /// <summary>Sets a value. An empty string removes it.</summary>
-    public Job With(string name, string value) => this with { Values = value.Length == 0 ? Values.Remove(name) : Values.SetItem(name, value) };
+    public Job With(string name, string value) =>
+        this with
+        {
+            Values = value.Length == 0 ? Values.Remove(name) : Values.SetItem(name, value),
+        };
 }
 
 /// <summary>A job's record after a step, and the node changes that are applied together with it.</summary>

@@ -84,7 +84,8 @@ public sealed record JobWork
     public long AssignedAt => ParseAssignedAt(Id);
 
     /// <summary>Extracts the log index from a task id.</summary>
-    public static long ParseAssignedAt(string id) => long.Parse(id.AsSpan(id.IndexOf('-', StringComparison.Ordinal) + 1), CultureInfo.InvariantCulture);
+    public static long ParseAssignedAt(string id) =>
+        long.Parse(id.AsSpan(id.IndexOf('-', StringComparison.Ordinal) + 1), CultureInfo.InvariantCulture);
 
     /// <summary>
     /// Returns the instance id under which drivers and logs know a job's commands. No component can have such a name.
@@ -92,13 +93,20 @@ public sealed record JobWork
     public static InstanceId RunOf(long job) => new(string.Create(CultureInfo.InvariantCulture, $"{RunPrefix}{job}"), 0);
 
     /// <summary>Returns the paths that belong to jobs with lower numbers.</summary>
-    public static IEnumerable<string> FoldersBefore(long job, IEnumerable<string> paths) => paths.Where(path =>
-        path.LastIndexOf($"/{RunPrefix}", StringComparison.Ordinal) is >= 0 and var at
-        && long.TryParse(path.AsSpan(at + 1 + RunPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id) && id < job);
+    public static IEnumerable<string> FoldersBefore(long job, IEnumerable<string> paths) =>
+        paths.Where(path =>
+            path.LastIndexOf($"/{RunPrefix}", StringComparison.Ordinal) is >= 0 and var at
+            && long.TryParse(path.AsSpan(at + 1 + RunPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+            && id < job
+        );
 
     public static bool IsRun(InstanceId instance) => instance.Component.StartsWith(RunPrefix, StringComparison.Ordinal);
 
     /// <summary>Returns a node's current tasks with their job numbers.</summary>
     public static IReadOnlyList<(long Job, JobWork Work)> For(ClusterState state, NodeId node) =>
-        [.. state.Jobs.Values.Where(job => job is { IsOpen: true, Work: { } work } && work.Node == node).Select(job => (job.Id, job.Work!))];
+        [
+            .. state
+                .Jobs.Values.Where(job => job is { IsOpen: true, Work: { } work } && work.Node == node)
+                .Select(job => (job.Id, job.Work!)),
+        ];
 }

@@ -12,7 +12,13 @@ namespace Pryvd.Model.Receivers;
 /// <param name="SentMs">Cluster time at which the last message was delivered.</param>
 /// <param name="DelayMs">Minimum time between that message and the next.</param>
 /// <param name="Open">Alerts that are active, or whose resolution has not been sent, by <see cref="Notice.Key"/>.</param>
-public sealed record NotificationState(string Receiver, string Error, long SentMs, int DelayMs, ImmutableSortedDictionary<string, OpenAlert> Open)
+public sealed record NotificationState(
+    string Receiver,
+    string Error,
+    long SentMs,
+    int DelayMs,
+    ImmutableSortedDictionary<string, OpenAlert> Open
+)
 {
     /// <summary>Maximum number of open alerts. Further alerts are sent when others have resolved.</summary>
     public const int MaxOpen = 1_000;
@@ -22,14 +28,16 @@ public sealed record NotificationState(string Receiver, string Error, long SentM
     /// <summary>Prefix of the error while the receiver's setting cannot be read.</summary>
     private const string UnreadablePrefix = "its setting cannot be read: ";
 
-    public static NotificationState Initial(string receiver) => new(receiver, "", 0, 0, ImmutableSortedDictionary.Create<string, OpenAlert>(StringComparer.Ordinal));
+    public static NotificationState Initial(string receiver) =>
+        new(receiver, "", 0, 0, ImmutableSortedDictionary.Create<string, OpenAlert>(StringComparer.Ordinal));
 
     /// <summary>True if the leader cannot read the receiver's setting, and so does not know the destination.</summary>
     public bool IsSettingUnreadable => Error.StartsWith(UnreadablePrefix, StringComparison.Ordinal);
 
     public static string UnreadableError(string reason) => UnreadablePrefix + reason;
 
-    public bool HasSameContent(NotificationState other) => (Error, SentMs, DelayMs) == (other.Error, other.SentMs, other.DelayMs) && Open.SequenceEqual(other.Open);
+    public bool HasSameContent(NotificationState other) =>
+        (Error, SentMs, DelayMs) == (other.Error, other.SentMs, other.DelayMs) && Open.SequenceEqual(other.Open);
 }
 
 /// <summary>An alert that is being tracked for a receiver.</summary>

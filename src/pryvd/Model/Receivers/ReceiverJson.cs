@@ -40,7 +40,10 @@ public static class ReceiverJson
         using var document = JsonDocument.Parse(json);
         var value = document.RootElement;
         var type = TypeKeys.Single(type => value.TryGetProperty(type, out _));
-        var target = type == "command" ? value.GetProperty(type).EnumerateArray().Select(argument => argument.GetString()!).ToList() : [Text(value, type)];
+        var target =
+            type == "command"
+                ? value.GetProperty(type).EnumerateArray().Select(argument => argument.GetString()!).ToList()
+                : [Text(value, type)];
         return new ReceiverSetting
         {
             Name = name,
@@ -51,7 +54,11 @@ public static class ReceiverJson
             User = Text(value, "user"),
             Password = Text(value, "password"),
             From = Text(value, "from"),
-            Headers = value.TryGetProperty("headers", out var headers) ? headers.EnumerateObject().ToDictionary(header => header.Name, header => header.Value.GetString()!, StringComparer.OrdinalIgnoreCase) : new Dictionary<string, string>(),
+            Headers = value.TryGetProperty("headers", out var headers)
+                ? headers
+                    .EnumerateObject()
+                    .ToDictionary(header => header.Name, header => header.Value.GetString()!, StringComparer.OrdinalIgnoreCase)
+                : new Dictionary<string, string>(),
             Body = value.TryGetProperty("body", out var body) ? body.GetRawText() : "",
             Components = ReadStrings(value, "components"),
             Groups = ReadStrings(value, "groups"),
@@ -59,19 +66,35 @@ public static class ReceiverJson
         };
     }
 
-    private static string? Validate(JsonElement value) => value.ValueKind != JsonValueKind.Object
-        ? """must be an object, such as {"mail": "ops@example.com", "server": "smtp.example.com"} or {"slack": "https://hooks.slack.com/..."}"""
-        : ValidateKeys(value, Keys) ?? ValidateDestination(value) ?? ValidateMail(value) ?? ValidateHttp(value) ?? ValidateFilters(value);
+    private static string? Validate(JsonElement value) =>
+        value.ValueKind != JsonValueKind.Object
+            ? """must be an object, such as {"mail": "ops@example.com", "server": "smtp.example.com"} or {"slack": "https://hooks.slack.com/..."}"""
+            : ValidateKeys(value, Keys)
+                ?? ValidateDestination(value)
+                ?? ValidateMail(value)
+                ?? ValidateHttp(value)
+                ?? ValidateFilters(value);
 
     private static string? ValidateDestination(JsonElement value)
     {
         var presentTypes = TypeKeys.Where(type => value.TryGetProperty(type, out _)).ToList();
-        return presentTypes.Count != 1 ? $"needs one of {string.Join(", ", TypeKeys)}; it has {(presentTypes.Count == 0 ? "none" : string.Join(" and ", presentTypes))}" : presentTypes[0] switch
-        {
-            "mail" => IsText(value, "mail") && Text(value, "mail").Split(',').All(address => address.Contains('@', StringComparison.Ordinal)) ? null : "needs addresses as 'mail', such as \"ops@example.com\"",
-            "command" => IsCommand(value.GetProperty("command")) ? null : $"needs a list as 'command': the absolute path of a program, and at most {MaxArguments - 1} arguments",
-            var type => IsText(value, type) && IsUrl(Text(value, type)) && Uri.TryCreate(Text(value, type), UriKind.Absolute, out _) ? null : $"needs an address that begins with http:// or https:// as '{type}'",
-        };
+        return presentTypes.Count != 1
+            ? $"needs one of {string.Join(", ", TypeKeys)}; it has {(presentTypes.Count == 0 ? "none" : string.Join(" and ", presentTypes))}"
+            : presentTypes[0] switch
+            {
+                "mail" => IsText(value, "mail")
+                && Text(value, "mail").Split(',').All(address => address.Contains('@', StringComparison.Ordinal))
+                    ? null
+                    : "needs addresses as 'mail', such as \"ops@example.com\"",
+                "command" => IsCommand(value.GetProperty("command"))
+                    ? null
+                    : $"needs a list as 'command': the absolute path of a program, and at most {MaxArguments - 1} arguments",
+                var type => IsText(value, type)
+                && IsUrl(Text(value, type))
+                && Uri.TryCreate(Text(value, type), UriKind.Absolute, out _)
+                    ? null
+                    : $"needs an address that begins with http:// or https:// as '{type}'",
+            };
     }
 
     private static string? ValidateMail(JsonElement value)
@@ -96,7 +119,9 @@ public static class ReceiverJson
             return "needs an address as 'from'";
         }
 
-        return value.TryGetProperty("user", out _) != value.TryGetProperty("password", out _) ? "needs 'user' and 'password' together" : null;
+        return value.TryGetProperty("user", out _) != value.TryGetProperty("password", out _)
+            ? "needs 'user' and 'password' together"
+            : null;
     }
 
     private static string? ValidateHttp(JsonElement value)
@@ -117,7 +142,11 @@ public static class ReceiverJson
             return "has 'headers', which are for web requests only";
         }
 
-        if (headers.ValueKind != JsonValueKind.Object || headers.EnumerateObject().Count() > MaxHeaders || !headers.EnumerateObject().All(header => Names.IsName(header.Name) && IsText(headers, header.Name)))
+        if (
+            headers.ValueKind != JsonValueKind.Object
+            || headers.EnumerateObject().Count() > MaxHeaders
+            || !headers.EnumerateObject().All(header => Names.IsName(header.Name) && IsText(headers, header.Name))
+        )
         {
             return """needs texts as 'headers', such as {"Authorization": "Bearer ..."}""";
         }
@@ -147,7 +176,10 @@ public static class ReceiverJson
     }
 
     private static bool IsNames(JsonElement names) =>
-        names.ValueKind == JsonValueKind.Array && names.GetArrayLength() is > 0 and <= MaxNames && names.EnumerateArray().All(name => name.ValueKind == JsonValueKind.String && Names.IsName(name.GetString()!));
+        names.ValueKind == JsonValueKind.Array
+        && names.GetArrayLength() is > 0 and <= MaxNames
+        && names.EnumerateArray().All(name => name.ValueKind == JsonValueKind.String && Names.IsName(name.GetString()!));
 
-    private static IReadOnlyList<string> ReadStrings(JsonElement value, string key) => value.TryGetProperty(key, out var list) ? [.. list.EnumerateArray().Select(item => item.GetString()!)] : [];
+    private static IReadOnlyList<string> ReadStrings(JsonElement value, string key) =>
+        value.TryGetProperty(key, out var list) ? [.. list.EnumerateArray().Select(item => item.GetString()!)] : [];
 }

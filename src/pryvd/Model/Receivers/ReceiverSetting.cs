@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Pryvd.Model.Components;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Receivers;
 
@@ -51,7 +51,8 @@ public sealed record ReceiverSetting
     public IReadOnlyList<string> Kinds { get; init; } = [];
 
     /// <summary>Returns true if the key defines a receiver.</summary>
-    public static bool IsKey(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsName(key[Prefix.Length..]);
+    public static bool IsKey(string key) =>
+        key.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsName(key[Prefix.Length..]);
 
     /// <summary>Returns the variables of all receivers. Their values are encrypted.</summary>
     public static IEnumerable<ExtraVar> In(VarTable vars) => vars.InScope(VarScope.Cluster).Where(item => IsKey(item.Name.Key));
@@ -64,14 +65,19 @@ public sealed record ReceiverSetting
         && notice.Subject != $"receiver/{Name}";
 
     private static IEnumerable<string> ComponentsOf(Notice notice) =>
-        notice.Subject.Split('/') is ["instance" or "component" or "user", var component, ..] ? notice.Components.Append(component) : notice.Components;
+        notice.Subject.Split('/') is ["instance" or "component" or "user", var component, ..]
+            ? notice.Components.Append(component)
+            : notice.Components;
 
     /// <summary>
     /// Returns the group of the node that the notice names, or the groups of the nodes that host its components.
     /// </summary>
-    private static IEnumerable<string> GroupsOf(ClusterState state, Notice notice) => notice.Subject.Split('/') is ["node", var name]
-        ? [state.Nodes.Find(name)?.Group ?? ""]
-        : ComponentsOf(notice).SelectMany(component => state.Running.Assignments.ForComponent(component)).Select(assignment => state.Nodes.Find(assignment.Node)?.Group ?? "");
+    private static IEnumerable<string> GroupsOf(ClusterState state, Notice notice) =>
+        notice.Subject.Split('/') is ["node", var name]
+            ? [state.Nodes.Find(name)?.Group ?? ""]
+            : ComponentsOf(notice)
+                .SelectMany(component => state.Running.Assignments.ForComponent(component))
+                .Select(assignment => state.Nodes.Find(assignment.Node)?.Group ?? "");
 }
 
 /// <summary>How a notification is sent. The lower-case names are keys of the setting.</summary>

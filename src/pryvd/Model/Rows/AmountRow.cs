@@ -10,15 +10,20 @@ public static class AmountRow
 {
     public static byte[] Write(KeyValuePair<NodeId, long> grace) => Write("node", grace.Key.Value, "grace_ms", grace.Value);
 
-    public static byte[] Write(KeyValuePair<InstanceId, long> users) => Write("instance", users.Key.ToString(), "users", users.Value);
+    public static byte[] Write(KeyValuePair<InstanceId, long> users) =>
+        Write("instance", users.Key.ToString(), "users", users.Value);
 
     public static byte[] Write(KeyValuePair<string, long> backup) => Write("subject", backup.Key, "time_ms", backup.Value);
 
-    public static KeyValuePair<NodeId, long> ReadGrace(string key, string json) => RowReader.Read(key, json, row => KeyValuePair.Create(new NodeId(row.Text("node")), row.Number("grace_ms")));
+    public static KeyValuePair<NodeId, long> ReadGrace(string key, string json) =>
+        RowReader.Read(key, json, row => KeyValuePair.Create(new NodeId(row.Text("node")), row.Number("grace_ms")));
 
-    public static KeyValuePair<InstanceId, long> ReadUsers(string key, string json) => RowReader.Read(key, json, row => KeyValuePair.Create(row.Instance(), row.Number("users")));
+    public static KeyValuePair<InstanceId, long> ReadUsers(string key, string json) =>
+        RowReader.Read(key, json, row => KeyValuePair.Create(row.Instance(), row.Number("users")));
 
-    public static KeyValuePair<string, long> ReadBackup(string key, string json) => RowReader.Read(key, json, row => KeyValuePair.Create(row.Text("subject"), row.Number("time_ms")));
+    public static KeyValuePair<string, long> ReadBackup(string key, string json) =>
+        RowReader.Read(key, json, row => KeyValuePair.Create(row.Text("subject"), row.Number("time_ms")));
 
-    private static byte[] Write(string name, string value, string unit, long amount) => new CanonicalJson().Text(name, value).Number(unit, amount).End();
+    private static byte[] Write(string name, string value, string unit, long amount) =>
+        new CanonicalJson().Text(name, value).Number(unit, amount).End();
 }

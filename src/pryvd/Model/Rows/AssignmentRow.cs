@@ -13,75 +13,105 @@ public static class AssignmentRow
     /// <summary>Parses a row.</summary>
     /// <param name="specOf">Returns the spec of a component version, or throws <see cref="FormatException"/> if there is
     /// none.</param>
-    public static Assignment Read(string key, string json, Func<string, long, ComponentSpec> specOf) => RowReader.Read(key, json, row => new Assignment
-    {
-        Instance = row.Instance(),
-        Node = new NodeId(row.Text("node")),
-        Generation = row.Number("generation"),
-        SpecVersion = row.Number("spec_version"),
-        RunVersion = row.Number("run_version"),
-        Spec = specOf(row.Instance().Component, row.Number("spec_version")),
-        Wanted = row.Flag("wanted"),
-        HomeMade = row.Flag("home_made"),
-        Restart = row.Number("restart"),
-        Release = row.OptionalNumber("release"),
-        RestartsChanged = row.Has("restarts_changed"),
-        Unchanged = row.Has("unchanged") ? ReadNumbers(row.Object("unchanged"), (parts, name) => parts.Number(name)) : Assignment.NoParts,
-        Ports = ReadNumbers(row.Object("ports"), (ports, name) => ports.Int(name)),
-        HomeJob = row.OptionalNumber("home_job"),
-        HomeFrom = row.OptionalNumber("home_from"),
-        VersionAssignedMs = row.OptionalNumber("given_ms"),
-        Verify = row.OptionalNumber("verify"),
-        Role = row.Has("role") ? row.Choice<InstanceRole>("role") : InstanceRole.Alone,
-        ArrivalGeneration = row.OptionalNumber("came"),
-        InSync = row.Has("in_sync"),
-        SyncMs = row.OptionalNumber("sync_ms"),
-        AwaitingMs = row.OptionalNumber("awaiting_ms"),
-        ScheduleCheckedMs = row.OptionalNumber("seen_ms"),
-        Runs = row.Has("runs") ? row.Objects("runs", run => new PastRun(run.Number("start_ms"), run.Number("end_ms"), run.OptionalText("failure"))) : [],
-        Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
-        Rollback = RollbackDataRow.Read(row),
-        History = DataHistoryRow.Read(row),
-        Reason = row.Text("reason"),
-        Changed = row.Index("changed"),
-    });
+    public static Assignment Read(string key, string json, Func<string, long, ComponentSpec> specOf) =>
+        RowReader.Read(key, json, row => new Assignment
+        {
+            Instance = row.Instance(),
+            Node = new NodeId(row.Text("node")),
+            Generation = row.Number("generation"),
+            SpecVersion = row.Number("spec_version"),
+            RunVersion = row.Number("run_version"),
+            Spec = specOf(row.Instance().Component, row.Number("spec_version")),
+            Wanted = row.Flag("wanted"),
+            HomeMade = row.Flag("home_made"),
+            Restart = row.Number("restart"),
+            Release = row.OptionalNumber("release"),
+            RestartsChanged = row.Has("restarts_changed"),
+            Unchanged = row.Has("unchanged")
+                ? ReadNumbers(row.Object("unchanged"), (parts, name) => parts.Number(name))
+                : Assignment.NoParts,
+            Ports = ReadNumbers(row.Object("ports"), (ports, name) => ports.Int(name)),
+            HomeJob = row.OptionalNumber("home_job"),
+            HomeFrom = row.OptionalNumber("home_from"),
+            VersionAssignedMs = row.OptionalNumber("given_ms"),
+            Verify = row.OptionalNumber("verify"),
+            Role = row.Has("role") ? row.Choice<InstanceRole>("role") : InstanceRole.Alone,
+            ArrivalGeneration = row.OptionalNumber("came"),
+            InSync = row.Has("in_sync"),
+            SyncMs = row.OptionalNumber("sync_ms"),
+            AwaitingMs = row.OptionalNumber("awaiting_ms"),
+            ScheduleCheckedMs = row.OptionalNumber("seen_ms"),
+            Runs = row.Has("runs")
+                ? row.Objects("runs", run => new PastRun(
+                    run.Number("start_ms"),
+                    run.Number("end_ms"),
+                    run.OptionalText("failure")
+                ))
+                : [],
+            Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
+            Rollback = RollbackDataRow.Read(row),
+            History = DataHistoryRow.Read(row),
+            Reason = row.Text("reason"),
+            Changed = row.Index("changed"),
+        });
 
     // The field is omitted if the list is empty.
-    private static CanonicalJson Runs(this CanonicalJson json, IReadOnlyList<PastRun> runs) => runs.Count == 0 ? json
-        : json.Objects("runs", runs.Select(run => new CanonicalJson().Number("start_ms", run.StartMs).Number("end_ms", run.EndMs).OptionalText("failure", run.Failure)));
+    private static CanonicalJson Runs(this CanonicalJson json, IReadOnlyList<PastRun> runs) =>
+        runs.Count == 0
+            ? json
+            : json.Objects(
+                "runs",
+                runs.Select(run =>
+                    new CanonicalJson()
+                        .Number("start_ms", run.StartMs)
+                        .Number("end_ms", run.EndMs)
+                        .OptionalText("failure", run.Failure)
+                )
+            );
 
-    private static CanonicalJson Unchanged(this CanonicalJson json, IReadOnlyDictionary<string, long> parts) => parts.Count == 0 ? json
-        : json.Object("unchanged", parts.OrderBy(part => part.Key, StringComparer.Ordinal).Aggregate(new CanonicalJson(), (all, part) => all.Number(part.Key, part.Value)));
+    private static CanonicalJson Unchanged(this CanonicalJson json, IReadOnlyDictionary<string, long> parts) =>
+        parts.Count == 0
+            ? json
+            : json.Object(
+                "unchanged",
+                parts
+                    .OrderBy(part => part.Key, StringComparer.Ordinal)
+                    .Aggregate(new CanonicalJson(), (all, part) => all.Number(part.Key, part.Value))
+            );
 
-    private static CanonicalJson Fields(Assignment item) => new CanonicalJson()
-        .Text("instance", item.Instance.ToString())
-        .Text("node", item.Node.Value)
-        .Number("generation", item.Generation)
-        .Number("spec_version", item.SpecVersion)
-        .Number("run_version", item.RunVersion)
-        .Flag("wanted", item.Wanted)
-        .Flag("home_made", item.HomeMade)
-        .Number("restart", item.Restart)
-        .Object("ports", item.Ports.OrderBy(port => port.Key, StringComparer.Ordinal)
-            .Aggregate(new CanonicalJson(), (ports, port) => ports.Number(port.Key, port.Value)))
-        .OptionalNumber("home_job", item.HomeJob)
-        .OptionalNumber("home_from", item.HomeFrom)
-        .OptionalNumber("given_ms", item.VersionAssignedMs)
-        .OptionalNumber("verify", item.Verify)
-        .OptionalNumber("came", item.ArrivalGeneration)
-        .OptionalNumber("in_sync", item.InSync ? 1 : 0)
-        .OptionalNumber("sync_ms", item.SyncMs)
-        .OptionalNumber("awaiting_ms", item.AwaitingMs)
-        .OptionalNumber("seen_ms", item.ScheduleCheckedMs)
-        .Runs(item.Runs)
-        .OptionalNumber("release", item.Release)
-        .OptionalNumber("restarts_changed", item.RestartsChanged ? 1 : 0)
-        .Unchanged(item.Unchanged)
-        .OptionalText("standby", item.Standby?.Value)
-        .Rollback(item.Rollback)
-        .History(item.History)
-        .OptionalText("role", item.Role == InstanceRole.Alone ? null : item.Role.Word())
-        .Text("reason", item.Reason);
+    private static CanonicalJson Fields(Assignment item) =>
+        new CanonicalJson()
+            .Text("instance", item.Instance.ToString())
+            .Text("node", item.Node.Value)
+            .Number("generation", item.Generation)
+            .Number("spec_version", item.SpecVersion)
+            .Number("run_version", item.RunVersion)
+            .Flag("wanted", item.Wanted)
+            .Flag("home_made", item.HomeMade)
+            .Number("restart", item.Restart)
+            .Object(
+                "ports",
+                item.Ports.OrderBy(port => port.Key, StringComparer.Ordinal)
+                    .Aggregate(new CanonicalJson(), (ports, port) => ports.Number(port.Key, port.Value))
+            )
+            .OptionalNumber("home_job", item.HomeJob)
+            .OptionalNumber("home_from", item.HomeFrom)
+            .OptionalNumber("given_ms", item.VersionAssignedMs)
+            .OptionalNumber("verify", item.Verify)
+            .OptionalNumber("came", item.ArrivalGeneration)
+            .OptionalNumber("in_sync", item.InSync ? 1 : 0)
+            .OptionalNumber("sync_ms", item.SyncMs)
+            .OptionalNumber("awaiting_ms", item.AwaitingMs)
+            .OptionalNumber("seen_ms", item.ScheduleCheckedMs)
+            .Runs(item.Runs)
+            .OptionalNumber("release", item.Release)
+            .OptionalNumber("restarts_changed", item.RestartsChanged ? 1 : 0)
+            .Unchanged(item.Unchanged)
+            .OptionalText("standby", item.Standby?.Value)
+            .Rollback(item.Rollback)
+            .History(item.History)
+            .OptionalText("role", item.Role == InstanceRole.Alone ? null : item.Role.Word())
+            .Text("reason", item.Reason);
 
     private static SortedDictionary<string, T> ReadNumbers<T>(RowReader row, Func<RowReader, string, T> read)
     {

@@ -64,7 +64,8 @@ public sealed class CanonicalJson
     public CanonicalJson Bytes(string name, Google.Protobuf.ByteString value) => Text(name, value.ToBase64());
 
     /// <summary>Writes the bytes as Base64, or omits the field if there are none.</summary>
-    public CanonicalJson OptionalBytes(string name, Google.Protobuf.ByteString value) => value.IsEmpty ? this : Bytes(name, value);
+    public CanonicalJson OptionalBytes(string name, Google.Protobuf.ByteString value) =>
+        value.IsEmpty ? this : Bytes(name, value);
 
     /// <summary>Writes raw JSON unchanged, or omits the field if the text is empty.</summary>
     public CanonicalJson Json(string name, string json)
@@ -116,11 +117,8 @@ public sealed class CanonicalJson
         return Object(name, inner);
     }
 
-    public CanonicalJson Actor(string name, Actor actor) => BeginObject(name)
-        .Text("node", actor.Node)
-        .Number("uid", actor.Uid)
-        .Number("pid", actor.Pid)
-        .EndObject();
+    public CanonicalJson Actor(string name, Actor actor) =>
+        BeginObject(name).Text("node", actor.Node).Number("uid", actor.Uid).Number("pid", actor.Pid).EndObject();
 
     public CanonicalJson Numbers(string name, IReadOnlyList<long> values)
     {
@@ -208,7 +206,8 @@ public sealed class CanonicalJson
     }
 
     private static readonly System.Buffers.SearchValues<char> Special = System.Buffers.SearchValues.Create(
-        "\"\\" + string.Concat(Enumerable.Range(0, 0x20).Select(code => (char)code)));
+        "\"\\" + string.Concat(Enumerable.Range(0, 0x20).Select(code => (char)code))
+    );
 
     private void Escape(char character)
     {

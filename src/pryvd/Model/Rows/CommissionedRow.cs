@@ -8,11 +8,9 @@ public static class CommissionedRow
     /// <summary>Formats the record for an event.</summary>
     public static string Show(Commissioned commissioned) => Build(commissioned).EndText();
 
-    public static Commissioned Read(string key, string json) => RowReader.Read(
-        key, json, row => new Commissioned(row.Text("name"), row.Text("group"), row.Tags("tags")));
+    public static Commissioned Read(string key, string json) =>
+        RowReader.Read(key, json, row => new Commissioned(row.Text("name"), row.Text("group"), row.Tags("tags")));
 
-    private static CanonicalJson Build(Commissioned commissioned) => new CanonicalJson()
-        .Text("name", commissioned.Name)
-        .Text("group", commissioned.Group)
-        .Tags("tags", commissioned.Tags);
+    private static CanonicalJson Build(Commissioned commissioned) =>
+        new CanonicalJson().Text("name", commissioned.Name).Text("group", commissioned.Group).Tags("tags", commissioned.Tags);
 }

@@ -15,20 +15,20 @@ public static class ComponentRow
         component.Update == UpdateState.None ? "" : WriteUpdate(component.Update).Number("version", component.Version).EndText();
 
     public static Component Read(string key, string json) => RowReader.Read(key, json, row => new Component
-    {
-        Spec = SpecJson.Read(row.Json("spec")),
-        SpecJson = row.Json("spec"),
-        Version = row.Number("version"),
-        RunVersion = row.Number("run_version"),
-        Stopped = row.Flag("stopped"),
-        Deleting = row.Flag("deleting"),
-        RestartFrom = row.OptionalNumber("restart"),
-        Released = row.OptionalNumber("released"),
-        DataRetention = row.Has("left_data") ? row.Choice<DataRetention>("left_data") : DataRetention.Stays,
-        EmptyFrom = row.OptionalNumber("empty_from"),
-        Update = row.Has("update") ? ReadUpdate(row.Object("update")) : UpdateState.None,
-        Changed = row.Index("changed"),
-    });
+        {
+            Spec = SpecJson.Read(row.Json("spec")),
+            SpecJson = row.Json("spec"),
+            Version = row.Number("version"),
+            RunVersion = row.Number("run_version"),
+            Stopped = row.Flag("stopped"),
+            Deleting = row.Flag("deleting"),
+            RestartFrom = row.OptionalNumber("restart"),
+            Released = row.OptionalNumber("released"),
+            DataRetention = row.Has("left_data") ? row.Choice<DataRetention>("left_data") : DataRetention.Stays,
+            EmptyFrom = row.OptionalNumber("empty_from"),
+            Update = row.Has("update") ? ReadUpdate(row.Object("update")) : UpdateState.None,
+            Changed = row.Index("changed"),
+        });
 
     private static CanonicalJson Fields(Component component)
     {
@@ -39,15 +39,20 @@ public static class ComponentRow
             .Flag("deleting", component.Deleting);
 
         // Fields with default values are omitted, so that the row matches those of earlier versions.
-        return (component.Update == UpdateState.None ? json : json.Object("update", WriteUpdate(component.Update))).OptionalNumber("restart", component.RestartFrom).OptionalNumber("released", component.Released)
-            .OptionalText("left_data", component.DataRetention == DataRetention.Stays ? "" : component.DataRetention.Word()).OptionalNumber("empty_from", component.EmptyFrom).Json("spec", component.SpecJson);
+        return (component.Update == UpdateState.None ? json : json.Object("update", WriteUpdate(component.Update)))
+            .OptionalNumber("restart", component.RestartFrom)
+            .OptionalNumber("released", component.Released)
+            .OptionalText("left_data", component.DataRetention == DataRetention.Stays ? "" : component.DataRetention.Word())
+            .OptionalNumber("empty_from", component.EmptyFrom)
+            .Json("spec", component.SpecJson);
     }
 
-    private static CanonicalJson WriteUpdate(UpdateState update) => new CanonicalJson()
-        .Text("stage", update.Stage.Word())
-        .Flag("paused", update.IsPaused)
-        .OptionalNumber("failed", update.Failed)
-        .OptionalText("reason", update.Reason);
+    private static CanonicalJson WriteUpdate(UpdateState update) =>
+        new CanonicalJson()
+            .Text("stage", update.Stage.Word())
+            .Flag("paused", update.IsPaused)
+            .OptionalNumber("failed", update.Failed)
+            .OptionalText("reason", update.Reason);
 
     private static UpdateState ReadUpdate(RowReader row) =>
         new(row.Choice<UpdateStage>("stage"), row.Flag("paused"), row.OptionalNumber("failed"), row.OptionalText("reason"));

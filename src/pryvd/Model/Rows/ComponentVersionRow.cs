@@ -5,26 +5,27 @@ namespace Pryvd.Model.Rows;
 /// <summary>A row of table component_versions, with the same key as <see cref="SpecRow"/>.</summary>
 public static class ComponentVersionRow
 {
-    public static byte[] Write(ComponentVersion item) => new CanonicalJson()
-        .Text("component", item.Component)
-        .Number("version", item.Version)
-        .Number("time_ms", item.TimeMs)
-        .Actor("actor", item.Actor)
-        .Text("cause", item.Cause)
-        .Text("fate", item.Fate.Word())
-        .OptionalText("reason", item.Reason)
-        .Json("spec", item.SpecJson)
-        .End();
+    public static byte[] Write(ComponentVersion item) =>
+        new CanonicalJson()
+            .Text("component", item.Component)
+            .Number("version", item.Version)
+            .Number("time_ms", item.TimeMs)
+            .Actor("actor", item.Actor)
+            .Text("cause", item.Cause)
+            .Text("fate", item.Fate.Word())
+            .OptionalText("reason", item.Reason)
+            .Json("spec", item.SpecJson)
+            .End();
 
     public static ComponentVersion Read(string key, string json) => RowReader.Read(key, json, row => new ComponentVersion
-    {
-        Component = row.Text("component"),
-        Version = row.Number("version"),
-        TimeMs = row.Number("time_ms"),
-        Actor = row.Actor("actor"),
-        Cause = row.Text("cause"),
-        Fate = row.Choice<VersionOutcome>("fate"),
-        Reason = row.OptionalText("reason"),
-        SpecJson = row.Json("spec"),
-    });
+        {
+            Component = row.Text("component"),
+            Version = row.Number("version"),
+            TimeMs = row.Number("time_ms"),
+            Actor = row.Actor("actor"),
+            Cause = row.Text("cause"),
+            Fate = row.Choice<VersionOutcome>("fate"),
+            Reason = row.OptionalText("reason"),
+            SpecJson = row.Json("spec"),
+        });
 }

@@ -5,21 +5,22 @@ namespace Pryvd.Model.Rows;
 /// <summary>The fields of a <see cref="DataHistory"/> in the rows of assignments and left homes. Empty ones are omitted.</summary>
 internal static class DataHistoryRow
 {
-    public static CanonicalJson History(this CanonicalJson json, DataHistory history) => json
-        .OptionalNumber("lineage", history.Lineage)
-        .OptionalNumber("replaced_ms", history.ReplacedMs)
-        .OptionalNumber("standby_term", history.StandbyTerm)
-        .OptionalText("former_standby", history.FormerStandby?.Value)
-        .OptionalNumber("former_standby_term", history.FormerStandbyTerm)
-        .OptionalNumber("used_ms", history.UsedMs);
+    public static CanonicalJson History(this CanonicalJson json, DataHistory history) =>
+        json.OptionalNumber("lineage", history.Lineage)
+            .OptionalNumber("replaced_ms", history.ReplacedMs)
+            .OptionalNumber("standby_term", history.StandbyTerm)
+            .OptionalText("former_standby", history.FormerStandby?.Value)
+            .OptionalNumber("former_standby_term", history.FormerStandbyTerm)
+            .OptionalNumber("used_ms", history.UsedMs);
 
-    public static DataHistory Read(RowReader row) => new()
-    {
-        Lineage = row.OptionalNumber("lineage"),
-        ReplacedMs = row.OptionalNumber("replaced_ms"),
-        StandbyTerm = row.OptionalNumber("standby_term"),
-        FormerStandby = row.Has("former_standby") ? new NodeId(row.Text("former_standby")) : null,
-        FormerStandbyTerm = row.OptionalNumber("former_standby_term"),
-        UsedMs = row.OptionalNumber("used_ms"),
-    };
+    public static DataHistory Read(RowReader row) =>
+        new()
+        {
+            Lineage = row.OptionalNumber("lineage"),
+            ReplacedMs = row.OptionalNumber("replaced_ms"),
+            StandbyTerm = row.OptionalNumber("standby_term"),
+            FormerStandby = row.Has("former_standby") ? new NodeId(row.Text("former_standby")) : null,
+            FormerStandbyTerm = row.OptionalNumber("former_standby_term"),
+            UsedMs = row.OptionalNumber("used_ms"),
+        };
 }

@@ -5,17 +5,21 @@ namespace Pryvd.Model.Rows;
 /// <summary>A row of table deleted_components, keyed by component name.</summary>
 public static class DeletedComponentRow
 {
-    public static byte[] Write(DeletedComponent item) => new CanonicalJson()
-        .Text("name", item.Name)
-        .Number("version", item.Version)
-        .Number("deleted", item.Deleted.Value)
-        .OptionalNumber("stopped", item.Stopped ? 1 : 0)
-        .OptionalNumber("ends", item.ExpiresMs)
-        .OptionalNumber("empty_from", item.EmptyFrom)
-        .End();
+    public static byte[] Write(DeletedComponent item) =>
+        new CanonicalJson()
+            .Text("name", item.Name)
+            .Number("version", item.Version)
+            .Number("deleted", item.Deleted.Value)
+            .OptionalNumber("stopped", item.Stopped ? 1 : 0)
+            .OptionalNumber("ends", item.ExpiresMs)
+            .OptionalNumber("empty_from", item.EmptyFrom)
+            .End();
 
-    public static DeletedComponent Read(string key, string json) => RowReader.Read(key, json, row =>
-        new DeletedComponent(row.Text("name"), row.Number("version"), row.Index("deleted"))
+    public static DeletedComponent Read(string key, string json) => RowReader.Read(key, json, row => new DeletedComponent(
+            row.Text("name"),
+            row.Number("version"),
+            row.Index("deleted")
+        )
         {
             Stopped = row.OptionalNumber("stopped") == 1,
             ExpiresMs = row.OptionalNumber("ends"),

@@ -26,28 +26,29 @@ public static class JobRow
     public static string Show(Job job) => PublicFields(job).EndText();
 
     public static Job Read(string key, string json) => RowReader.Read(key, json, row => new Job
-    {
-        Id = row.Number("id"),
-        Kind = row.Text("kind"),
-        Subjects = [.. row.Texts("subjects")],
-        Values = ReadValues(row.Object("values")),
-        State = ReadState(row.Text("state")),
-        Step = row.Text("step"),
-        Message = row.Text("message"),
-        Work = row.Has("work") ? ReadWork(row.Object("work")) : null,
-        Actor = row.Actor("actor"),
-        Cause = row.Text("cause"),
-        StartedMs = row.Number("started_ms"),
-        ChangedMs = row.Number("changed_ms"),
-        Changed = row.Index("changed"),
-    });
+        {
+            Id = row.Number("id"),
+            Kind = row.Text("kind"),
+            Subjects = [.. row.Texts("subjects")],
+            Values = ReadValues(row.Object("values")),
+            State = ReadState(row.Text("state")),
+            Step = row.Text("step"),
+            Message = row.Text("message"),
+            Work = row.Has("work") ? ReadWork(row.Object("work")) : null,
+            Actor = row.Actor("actor"),
+            Cause = row.Text("cause"),
+            StartedMs = row.Number("started_ms"),
+            ChangedMs = row.Number("changed_ms"),
+            Changed = row.Index("changed"),
+        });
 
-    private static CanonicalJson PublicFields(Job job) => new CanonicalJson()
-        .Text("kind", job.Kind)
-        .Texts("subjects", job.Subjects)
-        .Text("state", job.State.Word())
-        .Text("step", job.Step)
-        .Text("message", job.Message);
+    private static CanonicalJson PublicFields(Job job) =>
+        new CanonicalJson()
+            .Text("kind", job.Kind)
+            .Texts("subjects", job.Subjects)
+            .Text("state", job.State.Word())
+            .Text("step", job.Step)
+            .Text("message", job.Message);
 
     private static CanonicalJson Write(ImmutableSortedDictionary<string, string> values)
     {
@@ -60,24 +61,27 @@ public static class JobRow
         return row;
     }
 
-    private static CanonicalJson Write(JobWork work) => new CanonicalJson()
-        .Text("id", work.Id)
-        .Text("node", work.Node.Value)
-        .Text("action", work.Action)
-        .Text("command", work.Command)
-        .Flag("stop", work.Stop);
+    private static CanonicalJson Write(JobWork work) =>
+        new CanonicalJson()
+            .Text("id", work.Id)
+            .Text("node", work.Node.Value)
+            .Text("action", work.Action)
+            .Text("command", work.Command)
+            .Flag("stop", work.Stop);
 
-    private static JobWork ReadWork(RowReader row) => new()
-    {
-        Id = row.Text("id"),
-        Node = new NodeId(row.Text("node")),
-        Action = row.Text("action"),
-        Command = row.Text("command"),
-        Stop = row.Flag("stop"),
-    };
+    private static JobWork ReadWork(RowReader row) =>
+        new()
+        {
+            Id = row.Text("id"),
+            Node = new NodeId(row.Text("node")),
+            Action = row.Text("action"),
+            Command = row.Text("command"),
+            Stop = row.Flag("stop"),
+        };
 
     private static ImmutableSortedDictionary<string, string> ReadValues(RowReader row) =>
         row.Names.ToImmutableSortedDictionary(name => name, row.Text, StringComparer.Ordinal);
 
-    private static JobState ReadState(string word) => EnumNames.TryParseJobState(word, out var state) ? state : throw new FormatException($"'{word}' is no state of a job");
+    private static JobState ReadState(string word) =>
+        EnumNames.TryParseJobState(word, out var state) ? state : throw new FormatException($"'{word}' is no state of a job");
 }

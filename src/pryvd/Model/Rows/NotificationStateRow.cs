@@ -6,18 +6,32 @@ namespace Pryvd.Model.Rows;
 /// <summary>A row of table told, which holds the notification state, keyed by receiver name.</summary>
 public static class NotificationStateRow
 {
-    public static byte[] Write(NotificationState notifications) => new CanonicalJson()
-        .Text("receiver", notifications.Receiver)
-        .OptionalText("problem", notifications.Error)
-        .OptionalNumber("sent_ms", notifications.SentMs)
-        .OptionalNumber("pause_ms", notifications.DelayMs)
-        .Objects("open", notifications.Open.Select(item => new CanonicalJson().Text("key", item.Key).Number("since_ms", item.Value.SinceMs).Flag("told", item.Value.IsNotified)))
-        .End();
+    public static byte[] Write(NotificationState notifications) =>
+        new CanonicalJson()
+            .Text("receiver", notifications.Receiver)
+            .OptionalText("problem", notifications.Error)
+            .OptionalNumber("sent_ms", notifications.SentMs)
+            .OptionalNumber("pause_ms", notifications.DelayMs)
+            .Objects(
+                "open",
+                notifications.Open.Select(item =>
+                    new CanonicalJson()
+                        .Text("key", item.Key)
+                        .Number("since_ms", item.Value.SinceMs)
+                        .Flag("told", item.Value.IsNotified)
+                )
+            )
+            .End();
 
-    public static NotificationState Read(string key, string json) => RowReader.Read(key, json, row => new NotificationState(
-        row.Text("receiver"),
-        row.OptionalText("problem"),
-        row.OptionalNumber("sent_ms"),
-        (int)row.OptionalNumber("pause_ms"),
-        row.Objects("open", item => KeyValuePair.Create(item.Text("key"), new OpenAlert(item.Number("since_ms"), item.Flag("told")))).ToImmutableSortedDictionary(StringComparer.Ordinal)));
+    public static NotificationState Read(string key, string json) =>
+        RowReader.Read(key, json, row => new NotificationState(
+            row.Text("receiver"),
+            row.OptionalText("problem"),
+            row.OptionalNumber("sent_ms"),
+            (int)row.OptionalNumber("pause_ms"),
+            row.Objects("open", item =>
+                    KeyValuePair.Create(item.Text("key"), new OpenAlert(item.Number("since_ms"), item.Flag("told")))
+                )
+                .ToImmutableSortedDictionary(StringComparer.Ordinal)
+        ));
 }

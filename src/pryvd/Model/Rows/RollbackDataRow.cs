@@ -14,16 +14,21 @@ internal static class RollbackDataRow
             return json;
         }
 
-        var fields = new CanonicalJson().OptionalNumber("data_version", data.DataVersion).OptionalNumber("return_to", data.ReturnTo);
+        var fields = new CanonicalJson()
+            .OptionalNumber("data_version", data.DataVersion)
+            .OptionalNumber("return_to", data.ReturnTo);
         if (data.Copy is { } copy)
         {
-            fields.Object("copy", new CanonicalJson()
-                .Text("node", copy.Node.Value)
-                .Number("moment_ms", copy.MomentMs)
-                .Number("data_version", copy.DataVersion)
-                .Number("first_version", copy.FirstVersion)
-                .Number("last_run_version", copy.LastRunVersion)
-                .OptionalNumber("returned_ms", copy.ReturnedMs));
+            fields.Object(
+                "copy",
+                new CanonicalJson()
+                    .Text("node", copy.Node.Value)
+                    .Number("moment_ms", copy.MomentMs)
+                    .Number("data_version", copy.DataVersion)
+                    .Number("first_version", copy.FirstVersion)
+                    .Number("last_run_version", copy.LastRunVersion)
+                    .OptionalNumber("returned_ms", copy.ReturnedMs)
+            );
         }
 
         return json.Object(Field, fields);
@@ -41,13 +46,15 @@ internal static class RollbackDataRow
         return new RollbackData(fields.OptionalNumber("data_version"), copy, fields.OptionalNumber("return_to"));
     }
 
-    private static PreUpdateCopy ReadCopy(RowReader row) => new(
-        new NodeId(row.Text("node")),
-        row.Number("moment_ms"),
-        row.Number("data_version"),
-        row.Number("first_version"),
-        row.Number("last_run_version"))
-    {
-        ReturnedMs = row.OptionalNumber("returned_ms"),
-    };
+    private static PreUpdateCopy ReadCopy(RowReader row) =>
+        new(
+            new NodeId(row.Text("node")),
+            row.Number("moment_ms"),
+            row.Number("data_version"),
+            row.Number("first_version"),
+            row.Number("last_run_version")
+        )
+        {
+            ReturnedMs = row.OptionalNumber("returned_ms"),
+        };
 }

@@ -11,6 +11,10 @@ public static class RowKey
     /// <summary>Formats a key and returns the used part of the buffer.</summary>
     /// <param name="buffer">A buffer of <see cref="BufferLength"/> characters.</param>
     public static ReadOnlySpan<char> Write(
-        Span<char> buffer, [InterpolatedStringHandlerArgument(nameof(buffer))] scoped ref MemoryExtensions.TryWriteInterpolatedStringHandler key) =>
-        buffer.TryWrite(ref key, out var length) ? buffer[..length] : throw new ArgumentException($"a key has more than {buffer.Length} characters", nameof(key));
+        Span<char> buffer,
+        [InterpolatedStringHandlerArgument(nameof(buffer))] scoped ref MemoryExtensions.TryWriteInterpolatedStringHandler key
+    ) =>
+        buffer.TryWrite(ref key, out var length)
+            ? buffer[..length]
+            : throw new ArgumentException($"a key has more than {buffer.Length} characters", nameof(key));
 }

@@ -22,7 +22,8 @@ public readonly struct RowReader
             using var document = JsonDocument.Parse(json);
             return read(new RowReader(document.RootElement));
         }
-        catch (Exception damage) when (damage is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        catch (Exception damage)
+            when (damage is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             throw new RowDamageException($"row '{name}' does not hold what was written there ({damage.Message})");
         }
@@ -60,7 +61,11 @@ public readonly struct RowReader
     public bool Has(string name) => _row.TryGetProperty(name, out _);
 
     public IReadOnlyList<string> Texts(string name) =>
-        [.. _row.GetProperty(name).EnumerateArray().Select(text => text.GetString() ?? throw new FormatException($"{name} holds null"))];
+        [
+            .. _row.GetProperty(name)
+                .EnumerateArray()
+                .Select(text => text.GetString() ?? throw new FormatException($"{name} holds null")),
+        ];
 
     public IReadOnlyList<T> Objects<T>(string name, Func<RowReader, T> read) =>
         [.. _row.GetProperty(name).EnumerateArray().Select(item => read(new RowReader(item)))];
@@ -68,16 +73,25 @@ public readonly struct RowReader
     /// <summary>The names of the object's fields in the order in which they were written.</summary>
     public IReadOnlyList<string> Names => [.. _row.EnumerateObject().Select(item => item.Name)];
 
-    public TagSet Tags(string name) => TagSet.From(_row.GetProperty(name).EnumerateObject()
-        .Select(tag => KeyValuePair.Create(tag.Name, tag.Value.GetString() ?? "")));
+    public TagSet Tags(string name) =>
+        TagSet.From(
+            _row.GetProperty(name).EnumerateObject().Select(tag => KeyValuePair.Create(tag.Name, tag.Value.GetString() ?? ""))
+        );
 
-    public IReadOnlyList<long> Numbers(string name) => [.. _row.GetProperty(name).EnumerateArray().Select(number => number.GetInt64())];
+    public IReadOnlyList<long> Numbers(string name) =>
+        [.. _row.GetProperty(name).EnumerateArray().Select(number => number.GetInt64())];
 
     /// <summary>Parses an enum value from its stored name.</summary>
     public T Choice<T>(string name)
-        where T : struct, Enum => ComponentEnumNames.TryParse<T>(Text(name), out var value) ? value : throw new FormatException($"'{Text(name)}' is no {name}");
+        where T : struct, Enum =>
+        ComponentEnumNames.TryParse<T>(Text(name), out var value)
+            ? value
+            : throw new FormatException($"'{Text(name)}' is no {name}");
 
-    public InstanceId Instance() => InstanceId.TryParse(Text("instance"), out var id) ? id : throw new FormatException($"'{Text("instance")}' is no instance");
+    public InstanceId Instance() =>
+        InstanceId.TryParse(Text("instance"), out var id)
+            ? id
+            : throw new FormatException($"'{Text("instance")}' is no instance");
 
     public Actor Actor(string name)
     {

@@ -22,10 +22,17 @@ public class Table(int number, string name)
 /// <param name="put">Adds a row to the in-memory state.</param>
 /// <param name="remove">Removes a row from the in-memory state.</param>
 public sealed class Table<T>(
-    int number, string name, Func<T, string> key, Func<T, byte[]> write, Func<string, string, T> read, Func<ClusterState, T, ClusterState> put, Func<ClusterState, T, ClusterState> remove)
-    : Table(number, name)
+    int number,
+    string name,
+    Func<T, string> key,
+    Func<T, byte[]> write,
+    Func<string, string, T> read,
+    Func<ClusterState, T, ClusterState> put,
+    Func<ClusterState, T, ClusterState> remove
+) : Table(number, name)
 {
-    public override ClusterState Load(ClusterState state, IEnumerable<KeyValuePair<string, string>> rows) => rows.Aggregate(state, (all, row) => put(all, read(row.Key, row.Value)));
+    public override ClusterState Load(ClusterState state, IEnumerable<KeyValuePair<string, string>> rows) =>
+        rows.Aggregate(state, (all, row) => put(all, read(row.Key, row.Value)));
 
     public ClusterState Put(ClusterState state, T item, RowChanges changes)
     {

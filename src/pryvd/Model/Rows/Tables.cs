@@ -11,12 +11,22 @@ public static class Tables
     private static readonly List<Table> Registered = [];
 
     public static readonly Table<ClusterInfo> Cluster = InMemory(
-        "cluster", _ => ClusterRow.Key, ClusterRow.Write, ClusterRow.Read, (state, cluster) => state with { Cluster = cluster }, (state, _) => state with { Cluster = null });
+        "cluster",
+        _ => ClusterRow.Key,
+        ClusterRow.Write,
+        ClusterRow.Read,
+        (state, cluster) => state with { Cluster = cluster },
+        (state, _) => state with { Cluster = null }
+    );
 
     public static readonly Table<Node> Nodes = InMemory(
-        "nodes", node => node.Id.Value, NodeRow.Write, NodeRow.Read,
+        "nodes",
+        node => node.Id.Value,
+        NodeRow.Write,
+        NodeRow.Read,
         (state, node) => state with { Nodes = state.Nodes.Put(node) },
-        (state, node) => state with { Nodes = state.Nodes.Remove(node) });
+        (state, node) => state with { Nodes = state.Nodes.Remove(node) }
+    );
 
     public static readonly Table NodeHistory = OnDisk("node_history");
 
@@ -29,33 +39,54 @@ public static class Tables
     public static readonly Table VarHistory = OnDisk("var_history");
 
     public static readonly Table<Token> Tokens = InMemory(
-        "tokens", token => token.Id, TokenRow.Write, TokenRow.Read,
+        "tokens",
+        token => token.Id,
+        TokenRow.Write,
+        TokenRow.Read,
         (state, token) => state with { Tokens = state.Tokens.SetItem(token.Id, token) },
-        (state, token) => state with { Tokens = state.Tokens.Remove(token.Id) });
+        (state, token) => state with { Tokens = state.Tokens.Remove(token.Id) }
+    );
 
     public static readonly Table<RevokedCertificate> Revoked = InMemory(
-        "revoked", revoked => revoked.Serial, RevokedRow.Write, RevokedRow.Read,
+        "revoked",
+        revoked => revoked.Serial,
+        RevokedRow.Write,
+        RevokedRow.Read,
         (state, revoked) => state with { Revoked = state.Revoked.SetItem(revoked.Serial, revoked) },
-        (state, revoked) => state with { Revoked = state.Revoked.Remove(revoked.Serial) });
+        (state, revoked) => state with { Revoked = state.Revoked.Remove(revoked.Serial) }
+    );
 
     public static readonly Table<Commissioned> Commissioned = InMemory(
-        "commissioned", name => name.Name, CommissionedRow.Write, CommissionedRow.Read,
+        "commissioned",
+        name => name.Name,
+        CommissionedRow.Write,
+        CommissionedRow.Read,
         (state, name) => state with { Commissioned = state.Commissioned.SetItem(name.Name, name) },
-        (state, name) => state with { Commissioned = state.Commissioned.Remove(name.Name) });
+        (state, name) => state with { Commissioned = state.Commissioned.Remove(name.Name) }
+    );
 
     public static readonly Table Events = OnDisk("events");
 
     public static readonly Table Requests = OnDisk("requests");
 
     public static readonly Table<Component> Components = InMemory(
-        "components", component => component.Name, ComponentRow.Write, ComponentRow.Read,
-        (state, component) => state.With(running => running with { Components = running.Components.SetItem(component.Name, component) }),
-        (state, component) => state.With(running => running with { Components = running.Components.Remove(component.Name) }));
+        "components",
+        component => component.Name,
+        ComponentRow.Write,
+        ComponentRow.Read,
+        (state, component) =>
+            state.With(running => running with { Components = running.Components.SetItem(component.Name, component) }),
+        (state, component) => state.With(running => running with { Components = running.Components.Remove(component.Name) })
+    );
 
     public static readonly Table<DeletedComponent> DeletedComponents = InMemory(
-        "deleted_components", deleted => deleted.Name, DeletedComponentRow.Write, DeletedComponentRow.Read,
+        "deleted_components",
+        deleted => deleted.Name,
+        DeletedComponentRow.Write,
+        DeletedComponentRow.Read,
         (state, deleted) => state.With(running => running with { Deleted = running.Deleted.SetItem(deleted.Name, deleted) }),
-        (state, deleted) => state.With(running => running with { Deleted = running.Deleted.Remove(deleted.Name) }));
+        (state, deleted) => state.With(running => running with { Deleted = running.Deleted.Remove(deleted.Name) })
+    );
 
     public static readonly Table Specs = OnDisk("specs");
 
@@ -63,58 +94,103 @@ public static class Tables
     public static readonly Table Assignments = OnDisk("assignments");
 
     public static readonly Table<InstanceStatus> InstanceStatuses = InMemory(
-        "instance_statuses", status => status.Instance.ToString(), InstanceStatusRow.Write, InstanceStatusRow.Read,
+        "instance_statuses",
+        status => status.Instance.ToString(),
+        InstanceStatusRow.Write,
+        InstanceStatusRow.Read,
         (state, status) => state.With(running => running with { Statuses = running.Statuses.SetItem(status.Instance, status) }),
-        (state, status) => state.With(running => running with { Statuses = running.Statuses.Remove(status.Instance) }));
+        (state, status) => state.With(running => running with { Statuses = running.Statuses.Remove(status.Instance) })
+    );
 
     public static readonly Table<KeyValuePair<NodeId, long>> Graces = InMemory(
-        "graces", grace => grace.Key.Value, AmountRow.Write, AmountRow.ReadGrace,
+        "graces",
+        grace => grace.Key.Value,
+        AmountRow.Write,
+        AmountRow.ReadGrace,
         (state, grace) => state.With(running => running with { Graces = running.Graces.SetItem(grace.Key, grace.Value) }),
-        (state, grace) => state.With(running => running with { Graces = running.Graces.Remove(grace.Key) }));
+        (state, grace) => state.With(running => running with { Graces = running.Graces.Remove(grace.Key) })
+    );
 
     public static readonly Table<OrphanedHome> OrphanedHomes = InMemory(
-        "left_homes", home => home.Instance.ToString(), OrphanedHomeRow.Write, OrphanedHomeRow.Read,
-        (state, home) => state.With(running => running with { OrphanedHomes = running.OrphanedHomes.SetItem(home.Instance, home) }),
-        (state, home) => state.With(running => running with { OrphanedHomes = running.OrphanedHomes.Remove(home.Instance) }));
+        "left_homes",
+        home => home.Instance.ToString(),
+        OrphanedHomeRow.Write,
+        OrphanedHomeRow.Read,
+        (state, home) =>
+            state.With(running => running with { OrphanedHomes = running.OrphanedHomes.SetItem(home.Instance, home) }),
+        (state, home) => state.With(running => running with { OrphanedHomes = running.OrphanedHomes.Remove(home.Instance) })
+    );
 
     public static readonly Table<ComponentVersion> ComponentVersions = InMemory(
-        "component_versions", item => SpecRow.Key(item.Component, item.Version), ComponentVersionRow.Write, ComponentVersionRow.Read,
+        "component_versions",
+        item => SpecRow.Key(item.Component, item.Version),
+        ComponentVersionRow.Write,
+        ComponentVersionRow.Read,
         (state, item) => state.With(running => running with { Versions = running.Versions.Put(item) }),
-        (state, item) => state.With(running => running with { Versions = running.Versions.Remove(item) }));
+        (state, item) => state.With(running => running with { Versions = running.Versions.Remove(item) })
+    );
 
     public static readonly Table<Job> Jobs = InMemory(
-        "jobs", job => JobRow.Key(job.Id), JobRow.Write, JobRow.Read,
+        "jobs",
+        job => JobRow.Key(job.Id),
+        JobRow.Write,
+        JobRow.Read,
         (state, job) => state with { Jobs = state.Jobs.SetItem(job.Id, job) },
-        (state, job) => state with { Jobs = state.Jobs.Remove(job.Id) });
+        (state, job) => state with { Jobs = state.Jobs.Remove(job.Id) }
+    );
 
     public static readonly Table<MachineSource> MachineSources = InMemory(
-        "machine_sources", source => source.Name, MachineSourceRow.Write, MachineSourceRow.Read,
+        "machine_sources",
+        source => source.Name,
+        MachineSourceRow.Write,
+        MachineSourceRow.Read,
         (state, source) => state with { Sources = state.Sources.SetItem(source.Name, source) },
-        (state, source) => state with { Sources = state.Sources.Remove(source.Name) });
+        (state, source) => state with { Sources = state.Sources.Remove(source.Name) }
+    );
 
     public static readonly Table Users = OnDisk("users");
 
     public static readonly Table<KeyValuePair<InstanceId, long>> UserCounts = InMemory(
-        "user_counts", count => count.Key.ToString(), AmountRow.Write, AmountRow.ReadUsers,
+        "user_counts",
+        count => count.Key.ToString(),
+        AmountRow.Write,
+        AmountRow.ReadUsers,
         (state, count) => state with { UserCounts = state.UserCounts.SetItem(count.Key, count.Value) },
-        (state, count) => state with { UserCounts = state.UserCounts.Remove(count.Key) });
+        (state, count) => state with { UserCounts = state.UserCounts.Remove(count.Key) }
+    );
 
     public static readonly Table<KeyValuePair<string, long>> Backups = InMemory(
-        "backups", backup => backup.Key, AmountRow.Write, AmountRow.ReadBackup,
+        "backups",
+        backup => backup.Key,
+        AmountRow.Write,
+        AmountRow.ReadBackup,
         (state, backup) => state with { Backups = state.Backups.SetItem(backup.Key, backup.Value) },
-        (state, backup) => state with { Backups = state.Backups.Remove(backup.Key) });
+        (state, backup) => state with { Backups = state.Backups.Remove(backup.Key) }
+    );
 
     public static readonly Table<UserReplica> UserReplicas = InMemory(
-        "user_replicas", replica => replica.Id, UserReplicaRow.Write, UserReplicaRow.Read,
+        "user_replicas",
+        replica => replica.Id,
+        UserReplicaRow.Write,
+        UserReplicaRow.Read,
         (state, replica) => state with { UserReplicas = state.UserReplicas.Put(replica) },
-        (state, replica) => state with { UserReplicas = state.UserReplicas.Remove(replica) });
+        (state, replica) => state with { UserReplicas = state.UserReplicas.Remove(replica) }
+    );
 
     public static readonly Table UserTombstones = OnDisk("former_users");
 
     public static readonly Table<NotificationState> Notifications = InMemory(
-        "told", notifications => notifications.Receiver, NotificationStateRow.Write, NotificationStateRow.Read,
-        (state, notifications) => state with { Notifications = state.Notifications.SetItem(notifications.Receiver, notifications) },
-        (state, notifications) => state with { Notifications = state.Notifications.Remove(notifications.Receiver) });
+        "told",
+        notifications => notifications.Receiver,
+        NotificationStateRow.Write,
+        NotificationStateRow.Read,
+        (state, notifications) =>
+            state with
+            {
+                Notifications = state.Notifications.SetItem(notifications.Receiver, notifications),
+            },
+        (state, notifications) => state with { Notifications = state.Notifications.Remove(notifications.Receiver) }
+    );
 
     /// <summary>All tables, in the order in which they are written and are created in a new database.</summary>
     public static IReadOnlyList<Table> All => Registered;
@@ -122,8 +198,13 @@ public static class Tables
     private static Table OnDisk(string name) => Add(new Table(Registered.Count, name));
 
     private static Table<T> InMemory<T>(
-        string name, Func<T, string> key, Func<T, byte[]> write, Func<string, string, T> read, Func<ClusterState, T, ClusterState> put, Func<ClusterState, T, ClusterState> remove) =>
-        Add(new Table<T>(Registered.Count, name, key, write, read, put, remove));
+        string name,
+        Func<T, string> key,
+        Func<T, byte[]> write,
+        Func<string, string, T> read,
+        Func<ClusterState, T, ClusterState> put,
+        Func<ClusterState, T, ClusterState> remove
+    ) => Add(new Table<T>(Registered.Count, name, key, write, read, put, remove));
 
     private static T Add<T>(T table)
         where T : Table
@@ -132,5 +213,9 @@ public static class Tables
         return table;
     }
 
-    private static ClusterState With(this ClusterState state, Func<ComponentTables, ComponentTables> change) => state with { Running = change(state.Running) };
+    private static ClusterState With(this ClusterState state, Func<ComponentTables, ComponentTables> change) =>
+        state with
+        {
+            Running = change(state.Running),
+        };
 }

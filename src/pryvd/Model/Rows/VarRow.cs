@@ -18,28 +18,32 @@ public static class VarRow
         RowKey.Write(buffer, $"{version}:{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
 
     /// <summary>The returned bytes are valid until the scratch writer is reused.</summary>
-    public static ReadOnlySpan<byte> Write(ExtraVar item, CanonicalJson scratch) => scratch.Clear()
-        .Json("deleted", item.Deleted ? "true" : "")
-        .OptionalBytes("sealed", item.Sealed)
-        .Json("json", item.Value)
-        .Number("version", item.Version)
-        .Number("oldest_version", item.OldestVersion)
-        .Number("index", item.Index.Value)
-        .Number("time_ms", item.TimeMs)
-        .Actor("actor", item.Actor)
-        .Close();
+    public static ReadOnlySpan<byte> Write(ExtraVar item, CanonicalJson scratch) =>
+        scratch
+            .Clear()
+            .Json("deleted", item.Deleted ? "true" : "")
+            .OptionalBytes("sealed", item.Sealed)
+            .Json("json", item.Value)
+            .Number("version", item.Version)
+            .Number("oldest_version", item.OldestVersion)
+            .Number("index", item.Index.Value)
+            .Number("time_ms", item.TimeMs)
+            .Actor("actor", item.Actor)
+            .Close();
 
     /// <summary>Parses a row of var_history. Rows of vars are read by <see cref="VarRowReader"/>.</summary>
     public static ExtraVar ReadVersion(string key, string json) => RowReader.Read(key, json, row => new ExtraVar
-    {
-        Name = VarName.TryParse(key[(key.IndexOf(':') + 1)..], out var name) ? name : throw new FormatException("its key names no variable"),
-        Value = Utf8Text.From(row.Json("json")),
-        Sealed = row.OptionalBytes("sealed"),
-        Deleted = row.Has("deleted"),
-        Version = row.Number("version"),
-        OldestVersion = row.Number("oldest_version"),
-        Index = row.Index("index"),
-        TimeMs = row.Number("time_ms"),
-        Actor = row.Actor("actor"),
-    });
+        {
+            Name = VarName.TryParse(key[(key.IndexOf(':') + 1)..], out var name)
+                ? name
+                : throw new FormatException("its key names no variable"),
+            Value = Utf8Text.From(row.Json("json")),
+            Sealed = row.OptionalBytes("sealed"),
+            Deleted = row.Has("deleted"),
+            Version = row.Number("version"),
+            OldestVersion = row.Number("oldest_version"),
+            Index = row.Index("index"),
+            TimeMs = row.Number("time_ms"),
+            Actor = row.Actor("actor"),
+        });
 }

@@ -25,7 +25,9 @@ public sealed class VarRowReader
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException or FormatException)
         {
-            throw new RowDamageException($"row '{Encoding.UTF8.GetString(key)}' does not hold what was written there ({damage.Message})");
+            throw new RowDamageException(
+                $"row '{Encoding.UTF8.GetString(key)}' does not hold what was written there ({damage.Message})"
+            );
         }
     }
 
@@ -55,7 +57,9 @@ public sealed class VarRowReader
         var scope = key[..Math.Max(0, colon)];
         if (!scope.SequenceEqual(_scopeText) || scope.IsEmpty)
         {
-            _scope = VarScope.TryParse(Encoding.UTF8.GetString(scope), out var found) ? found : throw new FormatException("its key names no variable");
+            _scope = VarScope.TryParse(Encoding.UTF8.GetString(scope), out var found)
+                ? found
+                : throw new FormatException("its key names no variable");
             _scopeText = scope.ToArray();
         }
 

@@ -13,27 +13,55 @@ internal static class CheckCodecs
 
     /// <summary>The format of a health check.</summary>
     public static readonly RecordCodec<CheckSpec> Check = AddTimingKeys(
-        AddTargetKeys(new RecordCodec<CheckSpec>(new CheckSpec("", CheckKind.Command, "", "", [], 2 * SecondMs, 2 * SecondMs, 3, 1, 30 * SecondMs)) { OneOf = ["http", "https", "tcp", "grpc", "command"] }, "/health", isHealthCheck: true),
-        "a check that takes longer fails",
-        "consecutive failures that make the instance unhealthy",
-        "consecutive successes that make the instance healthy again")
-        .Add("startup", Codecs.Time.WithLegacyMax(SpecLimits.HourMs), c => c.StartupMs, (c, ms) => c with { StartupMs = ms }, "time after a start during which failures do not count", stored: "startup_ms", always: 1);
+            AddTargetKeys(
+                new RecordCodec<CheckSpec>(
+                    new CheckSpec("", CheckKind.Command, "", "", [], 2 * SecondMs, 2 * SecondMs, 3, 1, 30 * SecondMs)
+                )
+                {
+                    OneOf = ["http", "https", "tcp", "grpc", "command"],
+                },
+                "/health",
+                isHealthCheck: true
+            ),
+            "a check that takes longer fails",
+            "consecutive failures that make the instance unhealthy",
+            "consecutive successes that make the instance healthy again"
+        )
+        .Add(
+            "startup",
+            Codecs.Time.WithLegacyMax(SpecLimits.HourMs),
+            c => c.StartupMs,
+            (c, ms) => c with { StartupMs = ms },
+            "time after a start during which failures do not count",
+            stored: "startup_ms",
+            always: 1
+        );
 
     /// <summary>
     /// The format of the check that verifies a new version. It needs only one result, so its default timeout is longer and one
     /// failure is enough.
     /// </summary>
     public static readonly RecordCodec<CheckSpec> Verify = AddTimingKeys(
-        AddTargetKeys(new RecordCodec<CheckSpec>(new CheckSpec("", CheckKind.Command, "", "", [], 2 * SecondMs, 60 * SecondMs, 1, 1, 0)) { OneOf = ["http", "https", "command"] }, "/version", isHealthCheck: false),
-        "an attempt that takes longer fails",
-        "consecutive attempts that must fail",
-        "consecutive attempts that must pass")
+            AddTargetKeys(
+                new RecordCodec<CheckSpec>(new CheckSpec("", CheckKind.Command, "", "", [], 2 * SecondMs, 60 * SecondMs, 1, 1, 0))
+                {
+                    OneOf = ["http", "https", "command"],
+                },
+                "/version",
+                isHealthCheck: false
+            ),
+            "an attempt that takes longer fails",
+            "consecutive attempts that must fail",
+            "consecutive attempts that must pass"
+        )
         .AddStored("startup_ms", Codecs.Time, c => c.StartupMs, (c, ms) => c with { StartupMs = ms }, always: 1);
 
     /// <summary>Fills in the port, so that a component with a single port need not name it in each check.</summary>
-    public static CheckSpec WithPort(CheckSpec check, string port) => UsesPortKey(check) && check.Port.Length == 0 ? check with { Port = port } : check;
+    public static CheckSpec WithPort(CheckSpec check, string port) =>
+        UsesPortKey(check) && check.Port.Length == 0 ? check with { Port = port } : check;
 
-    public static CheckSpec WithoutPort(CheckSpec check, string port) => UsesPortKey(check) && check.Port == port ? check with { Port = "" } : check;
+    public static CheckSpec WithoutPort(CheckSpec check, string port) =>
+        UsesPortKey(check) && check.Port == port ? check with { Port = "" } : check;
 
     private static CheckSpec WithKind(CheckKind kind, CheckSpec check) => check with { Kind = kind, Name = kind.Word() };
 
@@ -44,50 +72,67 @@ internal static class CheckCodecs
         codec.AddKey(
             "http",
             new StringSchema($"a path, such as {path}"),
-            (check, file) => file.Find("http") is YamlText text ? WithKind(CheckKind.Http, check) with { Path = text.Value } : check,
+            (check, file) =>
+                file.Find("http") is YamlText text ? WithKind(CheckKind.Http, check) with { Path = text.Value } : check,
             (check, _) => check.Kind == CheckKind.Http ? YamlNodes.From(check.Path) : null,
-            "path that must answer with a status from 200 to 399");
+            "path that must answer with a status from 200 to 399"
+        );
         codec.AddKey(
             "https",
             new StringSchema($"a path, such as {path}"),
-            (check, file) => file.Find("https") is YamlText text ? WithKind(CheckKind.Https, check) with { Path = text.Value } : check,
+            (check, file) =>
+                file.Find("https") is YamlText text ? WithKind(CheckKind.Https, check) with { Path = text.Value } : check,
             (check, _) => check.Kind == CheckKind.Https ? YamlNodes.From(check.Path) : null,
-            "like `http`, for a port that serves HTTPS with any certificate; proxies then forward requests to it over HTTPS");
+            "like `http`, for a port that serves HTTPS with any certificate; proxies then forward requests to it over HTTPS"
+        );
         if (isHealthCheck)
         {
             codec.AddKey(
                 "tcp",
                 PortName,
-                (check, file) => file.Find("tcp") is YamlText text ? WithKind(CheckKind.Tcp, check) with { Port = text.Value } : check,
+                (check, file) =>
+                    file.Find("tcp") is YamlText text ? WithKind(CheckKind.Tcp, check) with { Port = text.Value } : check,
                 (check, _) => check.Kind == CheckKind.Tcp ? YamlNodes.From(check.Port) : null,
-                "name of the port that must accept a connection");
+                "name of the port that must accept a connection"
+            );
             codec.AddKey(
                 "grpc",
                 new StringSchema("the name of a service, or \"\" for the whole server"),
-                (check, file) => file.Find("grpc") is YamlText text ? WithKind(CheckKind.Grpc, check) with { Path = text.Value } : check,
+                (check, file) =>
+                    file.Find("grpc") is YamlText text ? WithKind(CheckKind.Grpc, check) with { Path = text.Value } : check,
                 (check, _) => check.Kind == CheckKind.Grpc ? YamlNodes.From(check.Path) : null,
-                "service that must report as serving in the gRPC health protocol; \"\" for the whole server");
+                "service that must report as serving in the gRPC health protocol; \"\" for the whole server"
+            );
         }
 
         codec.AddKey(
             "command",
             Codecs.Arguments.Schema,
-            (check, file) => file.Find("command") is { } command ? WithKind(CheckKind.Command, check) with { Command = YamlNodes.Command(command) } : check,
+            (check, file) =>
+                file.Find("command") is { } command
+                    ? WithKind(CheckKind.Command, check) with
+                    {
+                        Command = YamlNodes.Command(command),
+                    }
+                    : check,
             (check, _) => check.Kind == CheckKind.Command ? YamlNodes.From(check.Command) : null,
-            "program and arguments; exit code 0 is healthy. It runs as the instance's user, with its environment");
+            "program and arguments; exit code 0 is healthy. It runs as the instance's user, with its environment"
+        );
         codec.AddKey(
             "host",
             new HostSchema(),
             (check, file) => check.IsHttp ? check with { Command = YamlNodes.Strings(file.Find("host")) } : check,
             (check, _) => check.Host is { } host ? YamlNodes.From(host) : null,
             "Host header that `http` and `https` send",
-            "the node's address and the port");
+            "the node's address and the port"
+        );
         codec.AddKey(
             "port",
             PortName,
             (check, file) => UsesPortKey(check) ? check with { Port = file.Text("port") } : check,
             (check, _) => UsesPortKey(check) && check.Port.Length > 0 ? YamlNodes.From(check.Port) : null,
-            $"name of the port for http{(isHealthCheck ? ", https and grpc" : " and https")}; not needed if there is only one port");
+            $"name of the port for http{(isHealthCheck ? ", https and grpc" : " and https")}; not needed if there is only one port"
+        );
         if (isHealthCheck)
         {
             codec.AddKey(
@@ -96,20 +141,63 @@ internal static class CheckCodecs
                 (check, file) => check with { Name = file.Text("name", check.Name) },
                 (check, _) => check.Name == check.Kind.Word() ? null : YamlNodes.From(check.Name),
                 "name of the check in messages",
-                "its kind");
+                "its kind"
+            );
         }
 
         return codec
             .AddStored("name", Codecs.Word, c => c.Name, (c, name) => c with { Name = name }, always: 1)
-            .AddStored("kind", Codecs.Choice<CheckKind>("process tcp http grpc command", fourth: "https"), c => c.Kind, (c, kind) => c with { Kind = kind }, always: 1)
+            .AddStored(
+                "kind",
+                Codecs.Choice<CheckKind>("process tcp http grpc command", fourth: "https"),
+                c => c.Kind,
+                (c, kind) => c with { Kind = kind },
+                always: 1
+            )
             .AddStored("port", Codecs.Word, c => c.Port, (c, port) => c with { Port = port }, always: 1)
             .AddStored("path", Codecs.Word, c => c.Path, (c, text) => c with { Path = text }, always: 1)
             .AddStored("command", Codecs.Arguments, c => c.Command, (c, command) => c with { Command = command }, always: 1);
     }
 
-    private static RecordCodec<CheckSpec> AddTimingKeys(RecordCodec<CheckSpec> codec, string timeout, string failures, string successes) => codec
-        .Add("every", Codecs.Time.WithLegacyMax(SpecLimits.HourMs), c => c.IntervalMs, (c, ms) => c with { IntervalMs = ms }, "interval between checks", stored: "interval_ms", always: 1)
-        .Add("timeout", Codecs.Time.WithLegacyMax(LegacyMaxTimeoutMs), c => c.TimeoutMs, (c, ms) => c with { TimeoutMs = ms }, timeout, stored: "timeout_ms", always: 1)
-        .Add("failures", Codecs.Number(1, SpecLimits.CheckFailures).WithLegacyMax(LegacyMaxFailures), c => c.Failures, (c, count) => c with { Failures = count }, failures, always: 1)
-        .Add("successes", Codecs.Number(1, 100), c => c.Successes, (c, count) => c with { Successes = count }, successes, always: 1);
+    private static RecordCodec<CheckSpec> AddTimingKeys(
+        RecordCodec<CheckSpec> codec,
+        string timeout,
+        string failures,
+        string successes
+    ) =>
+        codec
+            .Add(
+                "every",
+                Codecs.Time.WithLegacyMax(SpecLimits.HourMs),
+                c => c.IntervalMs,
+                (c, ms) => c with { IntervalMs = ms },
+                "interval between checks",
+                stored: "interval_ms",
+                always: 1
+            )
+            .Add(
+                "timeout",
+                Codecs.Time.WithLegacyMax(LegacyMaxTimeoutMs),
+                c => c.TimeoutMs,
+                (c, ms) => c with { TimeoutMs = ms },
+                timeout,
+                stored: "timeout_ms",
+                always: 1
+            )
+            .Add(
+                "failures",
+                Codecs.Number(1, SpecLimits.CheckFailures).WithLegacyMax(LegacyMaxFailures),
+                c => c.Failures,
+                (c, count) => c with { Failures = count },
+                failures,
+                always: 1
+            )
+            .Add(
+                "successes",
+                Codecs.Number(1, 100),
+                c => c.Successes,
+                (c, count) => c with { Successes = count },
+                successes,
+                always: 1
+            );
 }

@@ -11,18 +11,47 @@ internal static class Codecs
 
     public static readonly FieldCodec<string> Word = Text("a word");
 
-    public static readonly FieldCodec<bool> Flag = new ScalarCodec<bool>(new BooleanSchema(), text => text == "true", flag => flag ? "true" : "false", (row, name) => row.Flag(name), (row, name, flag) => row.Flag(name, flag)) { IsPlain = true };
+    public static readonly FieldCodec<bool> Flag = new ScalarCodec<bool>(
+        new BooleanSchema(),
+        text => text == "true",
+        flag => flag ? "true" : "false",
+        (row, name) => row.Flag(name),
+        (row, name, flag) => row.Flag(name, flag)
+    )
+    {
+        IsPlain = true,
+    };
 
     /// <summary>Stored only as a flag that says whether anything is rolled back.</summary>
     public static readonly FieldCodec<RollbackScope> Rollback = new ScalarCodec<RollbackScope>(
         new EitherSchema(new BooleanSchema(), new KeywordSchema(["data"])),
-        text => text switch { "data" => Components.RollbackScope.Data, "true" => Components.RollbackScope.Version, _ => Components.RollbackScope.Nothing },
-        scope => scope switch { Components.RollbackScope.Data => "data", Components.RollbackScope.Version => "true", _ => "false" },
+        text =>
+            text switch
+            {
+                "data" => Components.RollbackScope.Data,
+                "true" => Components.RollbackScope.Version,
+                _ => Components.RollbackScope.Nothing,
+            },
+        scope =>
+            scope switch
+            {
+                Components.RollbackScope.Data => "data",
+                Components.RollbackScope.Version => "true",
+                _ => "false",
+            },
         (row, name) => row.Flag(name) ? Components.RollbackScope.Version : Components.RollbackScope.Nothing,
-        (row, name, scope) => row.Flag(name, scope != Components.RollbackScope.Nothing)) { IsPlain = true };
+        (row, name, scope) => row.Flag(name, scope != Components.RollbackScope.Nothing)
+    )
+    {
+        IsPlain = true,
+    };
 
     /// <summary>A duration in milliseconds.</summary>
-    public static readonly FieldCodec<int> Time = Amount(new DurationSchema(), text => Quantities.TryMilliseconds(text, out var ms) ? ms : 0, Quantities.Time);
+    public static readonly FieldCodec<int> Time = Amount(
+        new DurationSchema(),
+        text => Quantities.TryMilliseconds(text, out var ms) ? ms : 0,
+        Quantities.Time
+    );
 
     /// <summary>A duration in milliseconds: null if unspecified, 0 for <c>none</c>.</summary>
     public static readonly FieldCodec<int?> TimeOrNone = new ScalarCodec<int?>(
@@ -30,64 +59,111 @@ internal static class Codecs
         text => Quantities.TryMilliseconds(text, out var ms) ? ms : 0,
         ms => ms is null or 0 ? "none" : Quantities.Time(ms.Value),
         (row, name) => row.IsNull(name) ? null : row.Int(name),
-        (row, name, ms) => _ = ms is { } some ? row.Number(name, some) : row.Null(name));
+        (row, name, ms) => _ = ms is { } some ? row.Number(name, some) : row.Null(name)
+    );
 
     /// <summary>CPU in millicores.</summary>
     public static readonly FieldCodec<int> Cpu = Amount(
-        new CpuSchema(), text => Quantities.TryCpuMillis(text, out var cpu) ? cpu : 0, millis => millis % 1_000 == 0 ? FormatInt(millis / 1_000) : $"{FormatInt(millis)}m");
+        new CpuSchema(),
+        text => Quantities.TryCpuMillis(text, out var cpu) ? cpu : 0,
+        millis => millis % 1_000 == 0 ? FormatInt(millis / 1_000) : $"{FormatInt(millis)}m"
+    );
 
     /// <summary>Memory in mebibytes, rounded up.</summary>
     public static readonly FieldCodec<int> Memory = Amount(
-        new SizeSchema(), text => (int)Math.Min((Bytes(text) + BytesPerMb - 1) / BytesPerMb, int.MaxValue), mebibytes => Quantities.Size((long)mebibytes * BytesPerMb));
+        new SizeSchema(),
+        text => (int)Math.Min((Bytes(text) + BytesPerMb - 1) / BytesPerMb, int.MaxValue),
+        mebibytes => Quantities.Size((long)mebibytes * BytesPerMb)
+    );
 
-    public static readonly FieldCodec<long> Size = new ScalarCodec<long>(new SizeSchema(), Bytes, Quantities.Size, (row, name) => row.Number(name), (row, name, bytes) => row.Number(name, bytes));
+    public static readonly FieldCodec<long> Size = new ScalarCodec<long>(
+        new SizeSchema(),
+        Bytes,
+        Quantities.Size,
+        (row, name) => row.Number(name),
+        (row, name, bytes) => row.Number(name, bytes)
+    );
 
     public static readonly FieldCodec<int> Mode = new ScalarCodec<int>(
         new FileModeSchema(),
         text => FileSpec.ParseMode(text) ?? FileSpec.DefaultMode,
         FileSpec.FormatMode,
         (row, name) => FileSpec.ParseMode(row.Text(name)) ?? throw new RowDamageException("mode of a file"),
-        (row, name, mode) => row.Text(name, FileSpec.FormatMode(mode)));
+        (row, name, mode) => row.Text(name, FileSpec.FormatMode(mode))
+    );
 
     /// <summary>An executable and its arguments.</summary>
     public static readonly FieldCodec<IReadOnlyList<string>> Arguments = new StringListCodec(
-        new EitherSchema(new CommandSchema(), new ListSchema(Word.Schema, "a list of program and arguments, such as [./core, --port, \"${PRYVD_PORT_HTTP}\"]"))) { IsCommand = true };
+        new EitherSchema(
+            new CommandSchema(),
+            new ListSchema(Word.Schema, "a list of program and arguments, such as [./core, --port, \"${PRYVD_PORT_HTTP}\"]")
+        )
+    )
+    {
+        IsCommand = true,
+    };
 
     /// <summary>A single string or a list of strings.</summary>
-    public static readonly FieldCodec<IReadOnlyList<string>> Strings = new StringListCodec(new EitherSchema(new StringSchema("a text"), new ListSchema(new StringSchema("a text"), "a list of texts"))) { WritesSingleAsScalar = true };
+    public static readonly FieldCodec<IReadOnlyList<string>> Strings = new StringListCodec(
+        new EitherSchema(new StringSchema("a text"), new ListSchema(new StringSchema("a text"), "a list of texts"))
+    )
+    {
+        WritesSingleAsScalar = true,
+    };
 
     public static FieldCodec<string> Text(string meaning) =>
-        new ScalarCodec<string>(new StringSchema(meaning), text => text, text => text, (row, name) => row.Text(name), (row, name, text) => row.Text(name, text));
+        new ScalarCodec<string>(
+            new StringSchema(meaning),
+            text => text,
+            text => text,
+            (row, name) => row.Text(name),
+            (row, name, text) => row.Text(name, text)
+        );
 
-    public static FieldCodec<IReadOnlyList<string>> WordList(string meaning) => new StringListCodec(new EitherSchema(Word.Schema, new ListSchema(Word.Schema, meaning)));
+    public static FieldCodec<IReadOnlyList<string>> WordList(string meaning) =>
+        new StringListCodec(new EitherSchema(Word.Schema, new ListSchema(Word.Schema, meaning)));
 
     public static FieldCodec<int> Number(int min, int max) => Amount(new NumberSchema(min, max), ParseInt, FormatInt);
 
     /// <summary>An optional value. An absent value is stored as JSON null.</summary>
-    public static FieldCodec<int?> NumberOrNone(int min, int max) => new ScalarCodec<int?>(
-        new NumberSchema(min, max),
-        text => ParseInt(text),
-        number => FormatInt(number ?? 0),
-        (row, name) => row.IsNull(name) ? null : row.Int(name),
-        (row, name, number) => _ = number is { } some ? row.Number(name, some) : row.Null(name));
+    public static FieldCodec<int?> NumberOrNone(int min, int max) =>
+        new ScalarCodec<int?>(
+            new NumberSchema(min, max),
+            text => ParseInt(text),
+            number => FormatInt(number ?? 0),
+            (row, name) => row.IsNull(name) ? null : row.Int(name),
+            (row, name, number) => _ = number is { } some ? row.Number(name, some) : row.Null(name)
+        );
 
     /// <inheritdoc cref="NumberOrNone"/>
-    public static FieldCodec<string?> TextOrNone() => new ScalarCodec<string?>(
-        Word.Schema, text => text, text => text ?? "", (row, name) => row.IsNull(name) ? null : row.Text(name), (row, name, text) => _ = text is null ? row.Null(name) : row.Text(name, text));
+    public static FieldCodec<string?> TextOrNone() =>
+        new ScalarCodec<string?>(
+            Word.Schema,
+            text => text,
+            text => text ?? "",
+            (row, name) => row.IsNull(name) ? null : row.Text(name),
+            (row, name, text) => _ = text is null ? row.Null(name) : row.Text(name, text)
+        );
 
     /// <param name="first">Words that 0.1 knows.</param>
     /// <param name="second">Words that 0.2 knows, too.</param>
     /// <param name="third">Words that 0.3 knows, too.</param>
     /// <param name="fourth">Words that 0.4 knows, too.</param>
     public static FieldCodec<T> Choice<T>(string first = "", string second = "", string third = "", string fourth = "")
-        where T : struct, Enum => new ScalarCodec<T>(
+        where T : struct, Enum =>
+        new ScalarCodec<T>(
             new KeywordSchema(ComponentEnumNames.All<T>()),
             text => ComponentEnumNames.TryParse<T>(text, out var value) ? value : default,
             ComponentEnumNames.WordOf,
             (row, name) => row.Choice<T>(name),
-            (row, name, value) => row.Text(name, ComponentEnumNames.WordOf(value))) { Known = new ValuesByRelease(first, second, third, fourth) };
+            (row, name, value) => row.Text(name, ComponentEnumNames.WordOf(value))
+        )
+        {
+            Known = new ValuesByRelease(first, second, third, fourth),
+        };
 
-    private static ScalarCodec<int> Amount(ValueSchema schema, Func<string, int> read, Func<int, string> write) => new(schema, read, write, (row, name) => row.Int(name), (row, name, number) => row.Number(name, number));
+    private static ScalarCodec<int> Amount(ValueSchema schema, Func<string, int> read, Func<int, string> write) =>
+        new(schema, read, write, (row, name) => row.Int(name), (row, name, number) => row.Number(name, number));
 
     private static int ParseInt(string text) => NumberSchema.TryRead(text, out var value) ? (int)value : 0;
 

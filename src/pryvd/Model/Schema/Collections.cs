@@ -15,13 +15,15 @@ internal sealed class StringListCodec(ValueSchema schema) : FieldCodec<IReadOnly
 
     public override IReadOnlyList<string> Read(YamlNode node) => IsCommand ? YamlNodes.Command(node) : YamlNodes.Strings(node);
 
-    public override YamlNode Write(IReadOnlyList<string> value) => WritesSingleAsScalar && value is [var only] ? YamlNodes.From(only) : YamlNodes.From(value);
+    public override YamlNode Write(IReadOnlyList<string> value) =>
+        WritesSingleAsScalar && value is [var only] ? YamlNodes.From(only) : YamlNodes.From(value);
 
     public override IReadOnlyList<string> Load(RowReader row, string name) => row.Texts(name);
 
     public override void Store(CanonicalJson row, string name, IReadOnlyList<string> value) => row.Texts(name, value);
 
-    public override bool IsSame(IReadOnlyList<string> one, IReadOnlyList<string> other) => one.SequenceEqual(other, StringComparer.Ordinal);
+    public override bool IsSame(IReadOnlyList<string> one, IReadOnlyList<string> other) =>
+        one.SequenceEqual(other, StringComparer.Ordinal);
 }
 
 /// <summary>The codec for an ordered list of records.</summary>
@@ -33,15 +35,19 @@ internal class ListCodec<T>(RecordCodec<T> item, string description) : FieldCode
 
     public override IReadOnlyList<T> Read(YamlNode node) => [.. ((YamlList)node).Items.Select(item.Read)];
 
-    public override YamlNode Write(IReadOnlyList<T> value) => new YamlList(default, [.. value.Select(one => item.Entries(one, item.Empty))]);
+    public override YamlNode Write(IReadOnlyList<T> value) =>
+        new YamlList(default, [.. value.Select(one => item.Entries(one, item.Empty))]);
 
     public override IReadOnlyList<T> Load(RowReader row, string name) => row.Objects(name, item.Load);
 
-    public override void Store(CanonicalJson row, string name, IReadOnlyList<T> value) => row.Objects(name, value.Select(item.Stored));
+    public override void Store(CanonicalJson row, string name, IReadOnlyList<T> value) =>
+        row.Objects(name, value.Select(item.Stored));
 
-    public override bool IsSame(IReadOnlyList<T> one, IReadOnlyList<T> other) => one.Count == other.Count && one.Zip(other).All(pair => item.IsSame(pair.First, pair.Second));
+    public override bool IsSame(IReadOnlyList<T> one, IReadOnlyList<T> other) =>
+        one.Count == other.Count && one.Zip(other).All(pair => item.IsSame(pair.First, pair.Second));
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) => stored.EnumerateArray().Aggregate(1u, (needs, one) => Math.Max(needs, item.RequiredVersion(one, newest)));
+    public override uint RequiredVersion(JsonElement stored, uint newest) =>
+        stored.EnumerateArray().Aggregate(1u, (needs, one) => Math.Max(needs, item.RequiredVersion(one, newest)));
 }
 
 /// <summary>The codec for a map of named values, stored sorted by name.</summary>
@@ -54,9 +60,11 @@ internal sealed class MapCodec<T>(FieldCodec<T> value, ValueSchema schema) : Fie
 
     public override ValueSchema Schema => schema;
 
-    public override IReadOnlyDictionary<string, T> Read(YamlNode node) => Sorted(((YamlMap)node).Entries.Select(entry => KeyValuePair.Create(entry.Key.Value, value.Read(entry.Value))));
+    public override IReadOnlyDictionary<string, T> Read(YamlNode node) =>
+        Sorted(((YamlMap)node).Entries.Select(entry => KeyValuePair.Create(entry.Key.Value, value.Read(entry.Value))));
 
-    public override YamlNode Write(IReadOnlyDictionary<string, T> all) => YamlNodes.Map(all.Select(item => (item.Key, (YamlNode?)value.Write(item.Value))));
+    public override YamlNode Write(IReadOnlyDictionary<string, T> all) =>
+        YamlNodes.Map(all.Select(item => (item.Key, (YamlNode?)value.Write(item.Value))));
 
     public override IReadOnlyDictionary<string, T> Load(RowReader row, string name)
     {
@@ -79,7 +87,14 @@ internal sealed class MapCodec<T>(FieldCodec<T> value, ValueSchema schema) : Fie
         one.Count == other.Count && one.All(item => other.TryGetValue(item.Key, out var same) && value.IsSame(item.Value, same));
 
     public override uint RequiredVersion(JsonElement stored, uint newest) =>
-        stored.EnumerateObject().Aggregate(1u, (needs, item) => Math.Max(needs, Math.Max(Known?.RequiredVersion(item.Name, newest) ?? 1, value.RequiredVersion(item.Value, newest))));
+        stored
+            .EnumerateObject()
+            .Aggregate(1u, (needs, item) =>
+                Math.Max(
+                    needs,
+                    Math.Max(Known?.RequiredVersion(item.Name, newest) ?? 1, value.RequiredVersion(item.Value, newest))
+                )
+            );
 
     /// <summary>If a name occurs twice, the last value wins.</summary>
     private static SortedDictionary<string, T> Sorted(IEnumerable<KeyValuePair<string, T>> items)
@@ -118,17 +133,25 @@ internal sealed class OptionalCodec<T>(RecordCodec<T> codec) : FieldCodec<T?>
         }
     }
 
-    public override bool IsSame(T? one, T? other) => one is null || other is null ? ReferenceEquals(one, other) : codec.IsSame(one, other);
+    public override bool IsSame(T? one, T? other) =>
+        one is null || other is null ? ReferenceEquals(one, other) : codec.IsSame(one, other);
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) => stored.ValueKind == JsonValueKind.Null ? 1 : codec.RequiredVersion(stored, newest);
+    public override uint RequiredVersion(JsonElement stored, uint newest) =>
+        stored.ValueKind == JsonValueKind.Null ? 1 : codec.RequiredVersion(stored, newest);
 }
 
 /// <summary>The codec for a list of records that a file writes as a map keyed by their names.</summary>
-internal sealed class NamedListCodec<T>(RecordCodec<T> item, ValueSchema schema, Func<string, YamlNode, T> read, Func<T, (string Name, YamlNode Value)> write) : ListCodec<T>(item, "")
+internal sealed class NamedListCodec<T>(
+    RecordCodec<T> item,
+    ValueSchema schema,
+    Func<string, YamlNode, T> read,
+    Func<T, (string Name, YamlNode Value)> write
+) : ListCodec<T>(item, "")
 {
     public override ValueSchema Schema => schema;
 
-    public override IReadOnlyList<T> Read(YamlNode node) => [.. ((YamlMap)node).Entries.Select(entry => read(entry.Key.Value, entry.Value))];
+    public override IReadOnlyList<T> Read(YamlNode node) =>
+        [.. ((YamlMap)node).Entries.Select(entry => read(entry.Key.Value, entry.Value))];
 
     public override YamlNode Write(IReadOnlyList<T> value) => YamlNodes.Map(value.Select(one => ((string, YamlNode?))write(one)));
 }

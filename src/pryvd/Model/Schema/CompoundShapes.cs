@@ -10,7 +10,8 @@ internal sealed record ListSchema(ValueSchema Item, string Meaning) : ValueSchem
 
     public override bool Matches(YamlNode node) => node is YamlList;
 
-    public override IEnumerable<SchemaError> Check(YamlNode node) => ((YamlList)node).Items.SelectMany(item => Item.Validate("an entry", item));
+    public override IEnumerable<SchemaError> Check(YamlNode node) =>
+        ((YamlList)node).Items.SelectMany(item => Item.Validate("an entry", item));
 
     public override JsonObject ToJsonSchema() => new() { ["type"] = "array", ["items"] = Item.ToJsonSchema() };
 }
@@ -22,7 +23,8 @@ internal sealed record MapSchema(ValueSchema Value, string Meaning) : ValueSchem
 
     public override bool Matches(YamlNode node) => node is YamlMap;
 
-    public override IEnumerable<SchemaError> Check(YamlNode node) => ((YamlMap)node).Entries.SelectMany(entry => Value.Validate($"'{entry.Key.Value}'", entry.Value));
+    public override IEnumerable<SchemaError> Check(YamlNode node) =>
+        ((YamlMap)node).Entries.SelectMany(entry => Value.Validate($"'{entry.Key.Value}'", entry.Value));
 
     public override JsonObject ToJsonSchema() => new() { ["type"] = "object", ["additionalProperties"] = Value.ToJsonSchema() };
 }
@@ -33,18 +35,26 @@ internal sealed record SchemaKey(string Name, ValueSchema Schema, string Descrip
 /// <summary>An object with a fixed set of keys, each with its own schema.</summary>
 /// <param name="OneOf">Exactly one of these keys must be present. Empty if none is required.</param>
 /// <param name="AtMostOneOf">At most one of these keys may be present.</param>
-internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList<string> OneOf, IReadOnlyList<string> AtMostOneOf) : ValueSchema
+internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList<string> OneOf, IReadOnlyList<string> AtMostOneOf)
+    : ValueSchema
 {
     /// <summary>Maps the key names of other tools to ours, for suggestions.</summary>
     private static readonly Dictionary<string, string> Synonyms = new(StringComparer.Ordinal)
     {
-        ["name"] = "component", ["cmd"] = "command", ["exec"] = "command", ["env"] = "environment", ["health"] = "checks", ["healthcheck"] = "checks", ["instances"] = "count", ["scale"] = "count", ["volumes"] = "data", ["cron"] = "schedule",
+        ["name"] = "component",
+        ["cmd"] = "command",
+        ["exec"] = "command",
+        ["env"] = "environment",
+        ["health"] = "checks",
+        ["healthcheck"] = "checks",
+        ["instances"] = "count",
+        ["scale"] = "count",
+        ["volumes"] = "data",
+        ["cron"] = "schedule",
     };
 
     public ObjectSchema(params SchemaKey[] keys)
-        : this(keys, [], [])
-    {
-    }
+        : this(keys, [], []) { }
 
     private IEnumerable<string> Names => Keys.Select(key => key.Name);
 
@@ -59,8 +69,13 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
     {
         var map = (YamlMap)node;
         var meant = map.Entries.Select(entry => SuggestKey(entry.Key)).OfType<string>().ToHashSet(StringComparer.Ordinal);
-        var firstUnknown = map.Entries.Select(entry => entry.Key).FirstOrDefault(key => !Names.Contains(key.Value) && SuggestKey(key) is null);
-        return map.Entries.SelectMany(entry => Check(entry, listsKnownKeys: ReferenceEquals(entry.Key, firstUnknown))).Concat(CheckRequiredKeys(map, meant)).Concat(CheckKeyGroups(map, meant));
+        var firstUnknown = map
+            .Entries.Select(entry => entry.Key)
+            .FirstOrDefault(key => !Names.Contains(key.Value) && SuggestKey(key) is null);
+        return map
+            .Entries.SelectMany(entry => Check(entry, listsKnownKeys: ReferenceEquals(entry.Key, firstUnknown)))
+            .Concat(CheckRequiredKeys(map, meant))
+            .Concat(CheckKeyGroups(map, meant));
     }
 
     public override JsonObject ToJsonSchema()
@@ -138,9 +153,9 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
 
     /// <summary>Reports required keys that are missing.</summary>
     /// <param name="meant">Keys that are present but misspelled, and so are not reported again.</param>
-    private IEnumerable<SchemaError> CheckRequiredKeys(YamlMap map, HashSet<string> meant) => Keys
-        .Where(key => key.IsRequired && map.Find(key.Name) is null && !meant.Contains(key.Name))
-        .Select(key => new SchemaError(map.At, $"'{key.Name}' is missing: {key.Description}"));
+    private IEnumerable<SchemaError> CheckRequiredKeys(YamlMap map, HashSet<string> meant) =>
+        Keys.Where(key => key.IsRequired && map.Find(key.Name) is null && !meant.Contains(key.Name))
+            .Select(key => new SchemaError(map.At, $"'{key.Name}' is missing: {key.Description}"));
 
     private IEnumerable<SchemaError> CheckKeyGroups(YamlMap map, HashSet<string> meant)
     {
@@ -151,7 +166,10 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
 
         if (AnyOf.Count > 0 && AnyOf.All(name => map.Find(name) is null && !meant.Contains(name)))
         {
-            yield return new SchemaError(map.At, $"'{AnyOf[0]}' is missing: {Keys.First(key => key.Name == AnyOf[0]).Description}");
+            yield return new SchemaError(
+                map.At,
+                $"'{AnyOf[0]}' is missing: {Keys.First(key => key.Name == AnyOf[0]).Description}"
+            );
         }
 
         if (AtMostOneOf.Count(name => map.Find(name) is not null) > 1)
@@ -169,7 +187,8 @@ internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList
 
     private static JsonNode Requires(string name) => Requires([name]);
 
-    private static JsonNode Requires(params string[] names) => new JsonObject { ["required"] = new JsonArray([.. names.Select(name => (JsonNode)name)]) };
+    private static JsonNode Requires(params string[] names) =>
+        new JsonObject { ["required"] = new JsonArray([.. names.Select(name => (JsonNode)name)]) };
 }
 
 /// <summary>A value with a short and a long form, which are distinguished by the type of the YAML node.</summary>

@@ -58,7 +58,9 @@ internal sealed class Field<T>
     /// <summary>Converts help text to one sentence without Markdown, for the JSON Schema and for error messages.</summary>
     public static string Description(string meaning, string defaultText)
     {
-        var plain = Regex.Replace(meaning, @",? ?\[see [^\]]*\]\([^)]*\)|\[([^\]]*)\]\([^)]*\)", "$1").Replace("`", "", StringComparison.Ordinal);
+        var plain = Regex
+            .Replace(meaning, @",? ?\[see [^\]]*\]\([^)]*\)|\[([^\]]*)\]\([^)]*\)", "$1")
+            .Replace("`", "", StringComparison.Ordinal);
         return $"{char.ToUpperInvariant(plain[0])}{plain[1..]}{(defaultText is "" or Required ? "" : $" (default {defaultText.Replace("`", "", StringComparison.Ordinal)})")}.";
     }
 }

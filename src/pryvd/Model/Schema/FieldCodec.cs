@@ -35,7 +35,13 @@ internal abstract class FieldCodec<T>
 }
 
 /// <summary>The codec for a single keyword, number or string.</summary>
-internal sealed class ScalarCodec<T>(ValueSchema schema, Func<string, T> read, Func<T, string> write, Func<RowReader, string, T> load, Action<CanonicalJson, string, T> store) : FieldCodec<T>
+internal sealed class ScalarCodec<T>(
+    ValueSchema schema,
+    Func<string, T> read,
+    Func<T, string> write,
+    Func<RowReader, string, T> load,
+    Action<CanonicalJson, string, T> store
+) : FieldCodec<T>
 {
     /// <summary>If true, the value is always written without quotes.</summary>
     public bool IsPlain { get; init; }
@@ -53,7 +59,8 @@ internal sealed class ScalarCodec<T>(ValueSchema schema, Func<string, T> read, F
 
     public override void Store(CanonicalJson row, string name, T value) => store(row, name, value);
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) => Known?.RequiredVersion(stored.GetString() ?? "", newest) ?? 1;
+    public override uint RequiredVersion(JsonElement stored, uint newest) =>
+        Known?.RequiredVersion(stored.GetString() ?? "", newest) ?? 1;
 }
 
 /// <summary>Words by the release since which nodes know them. What is not named here needs the newest.</summary>
@@ -65,5 +72,8 @@ internal sealed class ValuesByRelease(string first, string second = "", string t
 {
     private readonly string[][] _releases = [first.Split(' '), second.Split(' '), third.Split(' '), fourth.Split(' ')];
 
-    public uint RequiredVersion(string value, uint newest) => Array.FindIndex(_releases, values => values.Contains(value, StringComparer.Ordinal)) is >= 0 and var release ? (uint)release + 1 : newest;
+    public uint RequiredVersion(string value, uint newest) =>
+        Array.FindIndex(_releases, values => values.Contains(value, StringComparer.Ordinal)) is >= 0 and var release
+            ? (uint)release + 1
+            : newest;
 }

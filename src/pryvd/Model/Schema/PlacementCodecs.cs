@@ -7,94 +7,195 @@ internal static class PlacementCodecs
 {
     private static readonly ValueSchema PortName = new StringSchema("the name of a port");
 
-    private static readonly ValueSchema NodePort = new EitherSchema(new KeywordSchema(["auto"]), new NumberSchema(1, SpecLimits.MaxPort));
+    private static readonly ValueSchema NodePort = new EitherSchema(
+        new KeywordSchema(["auto"]),
+        new NumberSchema(1, SpecLimits.MaxPort)
+    );
 
-    private static readonly ValueSchema Port = new EitherSchema(NodePort, new ObjectSchema(
-        new SchemaKey("part", Codecs.Word.Schema, "The part that listens on the port.", IsRequired: true),
-        new SchemaKey("port", new NumberSchema(1, SpecLimits.MaxPort), "The port number inside the container."),
-        new SchemaKey("node", NodePort, "The port on the node: a number, or auto to let the cluster assign one (default auto)."),
-        new SchemaKey("protocol", new KeywordSchema([.. ComponentEnumNames.All<PortProtocol>()]), "tcp, udp or both (default tcp)."),
-        new SchemaKey("local", new BooleanSchema(), "Whether the port is reachable only from its own node (default false)."),
-        new SchemaKey("address", Codecs.WordList("a list of IP addresses").Schema, "The IP address of the node on which the port is published, or a list of addresses (default all).")));
+    private static readonly ValueSchema Port = new EitherSchema(
+        NodePort,
+        new ObjectSchema(
+            new SchemaKey("part", Codecs.Word.Schema, "The part that listens on the port.", IsRequired: true),
+            new SchemaKey("port", new NumberSchema(1, SpecLimits.MaxPort), "The port number inside the container."),
+            new SchemaKey(
+                "node",
+                NodePort,
+                "The port on the node: a number, or auto to let the cluster assign one (default auto)."
+            ),
+            new SchemaKey(
+                "protocol",
+                new KeywordSchema([.. ComponentEnumNames.All<PortProtocol>()]),
+                "tcp, udp or both (default tcp)."
+            ),
+            new SchemaKey("local", new BooleanSchema(), "Whether the port is reachable only from its own node (default false)."),
+            new SchemaKey(
+                "address",
+                Codecs.WordList("a list of IP addresses").Schema,
+                "The IP address of the node on which the port is published, or a list of addresses (default all)."
+            )
+        )
+    );
 
     private static readonly ValueSchema Route = new EitherSchema(
         PortName,
         new ObjectSchema(
             new SchemaKey("port", PortName, "Name of the port; not needed if there is only one port."),
-            new SchemaKey("role", new KeywordSchema([InstanceRole.Primary.Word(), InstanceRole.Follower.Word()]), "With replicas: whether the route leads to primaries (default) or to followers, for reading.")));
+            new SchemaKey(
+                "role",
+                new KeywordSchema([InstanceRole.Primary.Word(), InstanceRole.Follower.Word()]),
+                "With replicas: whether the route leads to primaries (default) or to followers, for reading."
+            )
+        )
+    );
 
-    public static readonly RecordCodec<TagConstraint> Constraint = new RecordCodec<TagConstraint>(new TagConstraint("", [], Not: false)) { AtMostOneOf = ["is", "not", "absent"] }
-        .Add("tag", Codecs.Word, c => c.Key, (c, key) => c with { Key = key }, "key of the tag; datacenter, group and node count as tags. On its own: the node must have the tag, with any value", Field<TagConstraint>.Required, "key", always: 1)
-        .AddKey("is", Codecs.WordList("a list of words").Schema, (c, map) => map.Find("is") is { } values ? c with { Values = YamlNodes.Strings(values) } : c, (c, _) => c.Not ? null : Values(c), "the value that the tag must have, or a list of allowed values")
-        .AddKey("not", Codecs.WordList("a list of words").Schema, (c, map) => map.Find("not") is { } values ? c with { Values = YamlNodes.Strings(values), Not = true } : c, (c, _) => c.Not ? Values(c) : null, "the value that the tag must not have, or a list of excluded values")
-        .AddKey("absent", new BooleanSchema(), (c, map) => map.Text("absent") == "true" ? c with { Not = true } : c, (c, _) => c is { Not: true, Values.Count: 0 } ? YamlNodes.From(true) : null, "`true`: the node must not have the tag at all")
+    public static readonly RecordCodec<TagConstraint> Constraint = new RecordCodec<TagConstraint>(
+        new TagConstraint("", [], Not: false)
+    )
+    {
+        AtMostOneOf = ["is", "not", "absent"],
+    }
+        .Add(
+            "tag",
+            Codecs.Word,
+            c => c.Key,
+            (c, key) => c with { Key = key },
+            "key of the tag; datacenter, group and node count as tags. On its own: the node must have the tag, with any value",
+            Field<TagConstraint>.Required,
+            "key",
+            always: 1
+        )
+        .AddKey(
+            "is",
+            Codecs.WordList("a list of words").Schema,
+            (c, map) => map.Find("is") is { } values ? c with { Values = YamlNodes.Strings(values) } : c,
+            (c, _) => c.Not ? null : Values(c),
+            "the value that the tag must have, or a list of allowed values"
+        )
+        .AddKey(
+            "not",
+            Codecs.WordList("a list of words").Schema,
+            (c, map) => map.Find("not") is { } values ? c with { Values = YamlNodes.Strings(values), Not = true } : c,
+            (c, _) => c.Not ? Values(c) : null,
+            "the value that the tag must not have, or a list of excluded values"
+        )
+        .AddKey(
+            "absent",
+            new BooleanSchema(),
+            (c, map) => map.Text("absent") == "true" ? c with { Not = true } : c,
+            (c, _) => c is { Not: true, Values.Count: 0 } ? YamlNodes.From(true) : null,
+            "`true`: the node must not have the tag at all"
+        )
         .AddStored("values", Codecs.Arguments, c => c.Values, (c, values) => c with { Values = values }, always: 1)
         .AddStored("not", Codecs.Flag, c => c.Not, (c, isNegated) => c with { Not = isNegated }, always: 1);
 
     public static readonly FieldCodec<IReadOnlyList<PortSpec>> Ports = new NamedListCodec<PortSpec>(
         new RecordCodec<PortSpec>(new PortSpec("", null))
             .AddStored("name", Codecs.Word, p => p.Name, (p, name) => p with { Name = name }, always: 1)
-            .AddStored("fixed", Codecs.NumberOrNone(1, SpecLimits.MaxPort), p => p.Fixed, (p, number) => p with { Fixed = number }, always: 1)
+            .AddStored(
+                "fixed",
+                Codecs.NumberOrNone(1, SpecLimits.MaxPort),
+                p => p.Fixed,
+                (p, number) => p with { Fixed = number },
+                always: 1
+            )
             .AddStored("part", Codecs.Word, p => p.Part, (p, part) => p with { Part = part }, since: 3)
-            .AddStored("inside", Codecs.NumberOrNone(1, SpecLimits.MaxPort), p => p.Inside, (p, number) => p with { Inside = number }, since: 3)
+            .AddStored(
+                "inside",
+                Codecs.NumberOrNone(1, SpecLimits.MaxPort),
+                p => p.Inside,
+                (p, number) => p with { Inside = number },
+                since: 3
+            )
             .AddStored("local", Codecs.Flag, p => p.IsLocal, (p, isLocal) => p with { IsLocal = isLocal }, since: 3)
-            .AddStored("protocol", Codecs.Choice<PortProtocol>(third: "tcp udp both"), p => p.Protocol, (p, protocol) => p with { Protocol = protocol }, since: 3)
+            .AddStored(
+                "protocol",
+                Codecs.Choice<PortProtocol>(third: "tcp udp both"),
+                p => p.Protocol,
+                (p, protocol) => p with { Protocol = protocol },
+                since: 3
+            )
             .AddStored("address", Codecs.Word, p => p.Address, (p, address) => p with { Address = address }, since: 4),
         new MapSchema(Port, "names with auto or a number"),
         ReadPort,
-        port => (port.Name, WritePort(port)));
+        port => (port.Name, WritePort(port))
+    );
 
     public static readonly FieldCodec<IReadOnlyList<RouteSpec>> Routes = new NamedListCodec<RouteSpec>(
         new RecordCodec<RouteSpec>(new RouteSpec("", ""))
             .AddStored("host", Codecs.Word, r => r.Host, (r, host) => r with { Host = host }, always: 1)
             .AddStored("port", Codecs.Word, r => r.Port, (r, port) => r with { Port = port }, always: 1)
-            .AddStored("to_followers", Codecs.Flag, r => r.ToFollowers, (r, toFollowers) => r with { ToFollowers = toFollowers }, since: 2)
+            .AddStored(
+                "to_followers",
+                Codecs.Flag,
+                r => r.ToFollowers,
+                (r, toFollowers) => r with { ToFollowers = toFollowers },
+                since: 2
+            )
             .AddStored("path", Codecs.Word, r => r.Path, (r, path) => r with { Path = path }, since: 3)
             // Patterns are flagged, so that they never reach older nodes that would take them for host names.
             .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, since: 3),
         new MapSchema(Route, "host names with names of ports"),
         ReadRoute,
-        route => (route.Host + route.Path, route.ToFollowers ? YamlNodes.Map(("port", YamlNodes.From(route.Port)), ("role", YamlNodes.From(InstanceRole.Follower.Word()))) : YamlNodes.From(route.Port)));
+        route =>
+            (
+                route.Host + route.Path,
+                route.ToFollowers
+                    ? YamlNodes.Map(("port", YamlNodes.From(route.Port)), ("role", YamlNodes.From(InstanceRole.Follower.Word())))
+                    : YamlNodes.From(route.Port)
+            )
+    );
 
-    private static YamlNode? Values(TagConstraint constraint) => constraint.Values switch
-    {
-        [] => null,
-        [var one] => YamlNodes.From(one),
-        var all => YamlNodes.From(all),
-    };
+    private static YamlNode? Values(TagConstraint constraint) =>
+        constraint.Values switch
+        {
+            [] => null,
+            [var one] => YamlNodes.From(one),
+            var all => YamlNodes.From(all),
+        };
 
-    private static PortSpec ReadPort(string name, YamlNode node) => node is not YamlMap map ? new PortSpec(name, NumberOrAuto(node)) : new PortSpec(name, map.Find("node") is { } fixedPort ? NumberOrAuto(fixedPort) : null)
-    {
-        Part = map.Text("part"),
-        Inside = NumberSchema.TryRead(map.Text("port"), out var inside) ? (int)inside : null,
-        IsLocal = map.Text("local") == "true",
-        Address = string.Join(',', YamlNodes.Strings(map.Find("address"))),
-        Protocol = ComponentEnumNames.TryParse<PortProtocol>(map.Text("protocol"), out var protocol) ? protocol : PortProtocol.Tcp,
-    };
+    private static PortSpec ReadPort(string name, YamlNode node) =>
+        node is not YamlMap map
+            ? new PortSpec(name, NumberOrAuto(node))
+            : new PortSpec(name, map.Find("node") is { } fixedPort ? NumberOrAuto(fixedPort) : null)
+            {
+                Part = map.Text("part"),
+                Inside = NumberSchema.TryRead(map.Text("port"), out var inside) ? (int)inside : null,
+                IsLocal = map.Text("local") == "true",
+                Address = string.Join(',', YamlNodes.Strings(map.Find("address"))),
+                Protocol = ComponentEnumNames.TryParse<PortProtocol>(map.Text("protocol"), out var protocol)
+                    ? protocol
+                    : PortProtocol.Tcp,
+            };
 
-    private static int? NumberOrAuto(YamlNode node) => NumberSchema.TryRead(((YamlText)node).Value, out var value) ? (int)value : null;
+    private static int? NumberOrAuto(YamlNode node) =>
+        NumberSchema.TryRead(((YamlText)node).Value, out var value) ? (int)value : null;
 
     private static YamlNode WritePort(PortSpec port)
     {
         var number = port.Fixed is { } fixedPort ? YamlNodes.From(fixedPort) : YamlNodes.From("auto");
-        return port.Part.Length == 0 ? number : YamlNodes.Map(
-            ("part", YamlNodes.From(port.Part)),
-            ("port", port.Inside is { } inside ? YamlNodes.From(inside) : null),
-            ("node", port.Fixed is null ? null : number),
-            ("protocol", port.Protocol == PortProtocol.Tcp ? null : YamlNodes.From(port.Protocol.Word())),
-            ("local", port.IsLocal ? YamlNodes.From(true) : null),
-                    ("address", WriteAddress(port.Address)));
-            }
+        return port.Part.Length == 0
+            ? number
+            : YamlNodes.Map(
+                ("part", YamlNodes.From(port.Part)),
+                ("port", port.Inside is { } inside ? YamlNodes.From(inside) : null),
+                ("node", port.Fixed is null ? null : number),
+                ("protocol", port.Protocol == PortProtocol.Tcp ? null : YamlNodes.From(port.Protocol.Word())),
+                ("local", port.IsLocal ? YamlNodes.From(true) : null),
+                ("address", WriteAddress(port.Address))
+            );
+    }
 
-            private static YamlNode? WriteAddress(string address)
-            {
-                if (address.Length == 0)
-                {
-                    return null;
-                }
+    private static YamlNode? WriteAddress(string address)
+    {
+        if (address.Length == 0)
+        {
+            return null;
+        }
 
-                return address.Contains(',', StringComparison.Ordinal) ? (YamlNode)YamlNodes.From(address.Split(',')) : YamlNodes.From(address);
-            }
+        return address.Contains(',', StringComparison.Ordinal)
+            ? (YamlNode)YamlNodes.From(address.Split(','))
+            : YamlNodes.From(address);
+    }
 
     /// <summary>Reads one route.</summary>
     /// <param name="name">A host name, optionally followed by a path.</param>

@@ -8,22 +8,115 @@ namespace Pryvd.Model.Schema;
 /// </summary>
 internal static class PolicyCodecs
 {
-    public static readonly RecordCodec<Resources> Resources = new RecordCodec<Resources>(Model.Components.Resources.None) { IgnoresInheritedDefaults = true }
-        .Add("cpu", Codecs.Cpu, r => r.CpuMillis, (r, cpu) => r with { CpuMillis = cpu }, "cores that one instance needs", "0: not counted", "cpu_millis", always: 1)
-        .Add("memory", Codecs.Memory, r => r.MemoryMb, (r, memory) => r with { MemoryMb = memory }, "memory that one instance needs", "0: not counted", "memory_mb", always: 1);
+    public static readonly RecordCodec<Resources> Resources = new RecordCodec<Resources>(Model.Components.Resources.None)
+    {
+        IgnoresInheritedDefaults = true,
+    }
+        .Add(
+            "cpu",
+            Codecs.Cpu,
+            r => r.CpuMillis,
+            (r, cpu) => r with { CpuMillis = cpu },
+            "cores that one instance needs",
+            "0: not counted",
+            "cpu_millis",
+            always: 1
+        )
+        .Add(
+            "memory",
+            Codecs.Memory,
+            r => r.MemoryMb,
+            (r, memory) => r with { MemoryMb = memory },
+            "memory that one instance needs",
+            "0: not counted",
+            "memory_mb",
+            always: 1
+        );
 
     public static readonly RecordCodec<ResourceLimits> Limits = new RecordCodec<ResourceLimits>(ResourceLimits.None)
-        .Add("cpu", Codecs.Cpu, l => l.CpuMillis, (l, cpu) => l with { CpuMillis = cpu }, "maximum number of cores", "0: no limit", "cpu_millis", always: 1)
-        .Add("memory", Codecs.Memory, l => l.MemoryMb, (l, memory) => l with { MemoryMb = memory }, "maximum memory; the instance is killed if it uses more", "0: no limit", "memory_mb", always: 1)
-        .Add("tasks", Codecs.Number(0, SpecLimits.MaxTasks), l => l.Tasks, (l, tasks) => l with { Tasks = tasks }, "maximum number of processes and threads", "0: the driver's own limit", always: 1);
+        .Add(
+            "cpu",
+            Codecs.Cpu,
+            l => l.CpuMillis,
+            (l, cpu) => l with { CpuMillis = cpu },
+            "maximum number of cores",
+            "0: no limit",
+            "cpu_millis",
+            always: 1
+        )
+        .Add(
+            "memory",
+            Codecs.Memory,
+            l => l.MemoryMb,
+            (l, memory) => l with { MemoryMb = memory },
+            "maximum memory; the instance is killed if it uses more",
+            "0: no limit",
+            "memory_mb",
+            always: 1
+        )
+        .Add(
+            "tasks",
+            Codecs.Number(0, SpecLimits.MaxTasks),
+            l => l.Tasks,
+            (l, tasks) => l with { Tasks = tasks },
+            "maximum number of processes and threads",
+            "0: the driver's own limit",
+            always: 1
+        );
 
     public static readonly RecordCodec<RestartPolicy> Restart = new RecordCodec<RestartPolicy>(RestartPolicy.Default)
-        .Add("first_delay", Codecs.Time, r => r.FirstDelayMs, (r, ms) => r with { FirstDelayMs = ms, LastDelayMs = Math.Max(ms, r.LastDelayMs) }, "delay before the first restart after a crash; it doubles with each crash", stored: "first_delay_ms", always: 1)
-        .Add("last_delay", Codecs.Time, r => r.LastDelayMs, (r, ms) => r with { LastDelayMs = ms }, "maximum delay", stored: "last_delay_ms", always: 1)
-        .Add("loop_crashes", Codecs.Number(1, 1_000), r => r.LoopCrashes, (r, crashes) => r with { LoopCrashes = crashes }, "crashes within the window that make a crash loop", always: 1)
-        .Add("loop_window", Codecs.Time, r => r.LoopWindowMs, (r, ms) => r with { LoopWindowMs = ms }, "the window in which crashes are counted", stored: "loop_window_ms", always: 1)
-        .Add("unhealthy", Codecs.Flag, r => r.Unhealthy, (r, unhealthy) => r with { Unhealthy = unhealthy }, "whether an instance that fails its checks is restarted, as after a crash", always: 1)
-        .Add("retries", Codecs.NumberOrNone(0, 1_000), r => r.Retries, (r, retries) => r with { Retries = retries }, "run-once components only: how often a failed run is retried", "until it succeeds; 0 with a schedule", since: 3);
+        .Add(
+            "first_delay",
+            Codecs.Time,
+            r => r.FirstDelayMs,
+            (r, ms) => r with { FirstDelayMs = ms, LastDelayMs = Math.Max(ms, r.LastDelayMs) },
+            "delay before the first restart after a crash; it doubles with each crash",
+            stored: "first_delay_ms",
+            always: 1
+        )
+        .Add(
+            "last_delay",
+            Codecs.Time,
+            r => r.LastDelayMs,
+            (r, ms) => r with { LastDelayMs = ms },
+            "maximum delay",
+            stored: "last_delay_ms",
+            always: 1
+        )
+        .Add(
+            "loop_crashes",
+            Codecs.Number(1, 1_000),
+            r => r.LoopCrashes,
+            (r, crashes) => r with { LoopCrashes = crashes },
+            "crashes within the window that make a crash loop",
+            always: 1
+        )
+        .Add(
+            "loop_window",
+            Codecs.Time,
+            r => r.LoopWindowMs,
+            (r, ms) => r with { LoopWindowMs = ms },
+            "the window in which crashes are counted",
+            stored: "loop_window_ms",
+            always: 1
+        )
+        .Add(
+            "unhealthy",
+            Codecs.Flag,
+            r => r.Unhealthy,
+            (r, unhealthy) => r with { Unhealthy = unhealthy },
+            "whether an instance that fails its checks is restarted, as after a crash",
+            always: 1
+        )
+        .Add(
+            "retries",
+            Codecs.NumberOrNone(0, 1_000),
+            r => r.Retries,
+            (r, retries) => r with { Retries = retries },
+            "run-once components only: how often a failed run is retried",
+            "until it succeeds; 0 with a schedule",
+            since: 3
+        );
 
     public static readonly RecordCodec<StopPolicy> Stop = new RecordCodec<StopPolicy>(StopPolicy.Default)
         .Add(
@@ -33,32 +126,161 @@ internal static class PolicyCodecs
             (s, signal) => s with { Signal = signal },
             "signal that asks the instance to stop",
             "SIGTERM, or the one that the image names",
-            always: 1)
-        .Add("grace", Codecs.Time.WithLegacyMax(SpecLimits.HourMs), s => s.GraceMs, (s, ms) => s with { GraceMs = ms }, "the instance is killed after this time", stored: "grace_ms", always: 1);
+            always: 1
+        )
+        .Add(
+            "grace",
+            Codecs.Time.WithLegacyMax(SpecLimits.HourMs),
+            s => s.GraceMs,
+            (s, ms) => s with { GraceMs = ms },
+            "the instance is killed after this time",
+            stored: "grace_ms",
+            always: 1
+        );
 
     public static readonly RecordCodec<LogPolicy> Logs = new RecordCodec<LogPolicy>(LogPolicy.Default)
-        .Add("file_size", Codecs.Size, l => l.FileBytes, (l, bytes) => l with { FileBytes = bytes }, "maximum size of one log file", stored: "file_bytes", always: 1)
-        .Add("files", Codecs.Number(1, 100), l => l.Files, (l, files) => l with { Files = files }, "how many files are kept", always: 1);
+        .Add(
+            "file_size",
+            Codecs.Size,
+            l => l.FileBytes,
+            (l, bytes) => l with { FileBytes = bytes },
+            "maximum size of one log file",
+            stored: "file_bytes",
+            always: 1
+        )
+        .Add(
+            "files",
+            Codecs.Number(1, 100),
+            l => l.Files,
+            (l, files) => l with { Files = files },
+            "how many files are kept",
+            always: 1
+        );
 
-    public static readonly RecordCodec<ScheduleSpec> Schedule = new RecordCodec<ScheduleSpec>(new ScheduleSpec("", ScheduleSpec.Utc)) { HasShortForm = true }
-        .Add("at", Codecs.Text("five fields of cron, such as 0 3 * * *"), s => s.At, (s, at) => s with { At = at }, "minute, hour, day, month and weekday, in cron syntax", Field<ScheduleSpec>.Required, always: 3)
-        .Add("zone", Codecs.Text("a time zone, such as Europe/Zurich"), s => s.Zone, (s, zone) => s with { Zone = zone }, "the time zone of the schedule", always: 3);
+    public static readonly RecordCodec<ScheduleSpec> Schedule = new RecordCodec<ScheduleSpec>(
+        new ScheduleSpec("", ScheduleSpec.Utc)
+    )
+    {
+        HasShortForm = true,
+    }
+        .Add(
+            "at",
+            Codecs.Text("five fields of cron, such as 0 3 * * *"),
+            s => s.At,
+            (s, at) => s with { At = at },
+            "minute, hour, day, month and weekday, in cron syntax",
+            Field<ScheduleSpec>.Required,
+            always: 3
+        )
+        .Add(
+            "zone",
+            Codecs.Text("a time zone, such as Europe/Zurich"),
+            s => s.Zone,
+            (s, zone) => s with { Zone = zone },
+            "the time zone of the schedule",
+            always: 3
+        );
 
-    public static readonly RecordCodec<PrepareStep> Prepare = new RecordCodec<PrepareStep>(new PrepareStep([], 5 * 60 * SpecLimits.SecondMs)) { HasShortForm = true }
-        .Add("command", Codecs.Arguments, p => p.Command, (p, command) => p with { Command = command }, "program and arguments", Field<PrepareStep>.Required, always: 1)
-        .Add("timeout", Codecs.Time, p => p.TimeoutMs, (p, ms) => p with { TimeoutMs = ms }, "the command is killed after this time", stored: "timeout_ms", always: 1);
+    public static readonly RecordCodec<PrepareStep> Prepare = new RecordCodec<PrepareStep>(
+        new PrepareStep([], 5 * 60 * SpecLimits.SecondMs)
+    )
+    {
+        HasShortForm = true,
+    }
+        .Add(
+            "command",
+            Codecs.Arguments,
+            p => p.Command,
+            (p, command) => p with { Command = command },
+            "program and arguments",
+            Field<PrepareStep>.Required,
+            always: 1
+        )
+        .Add(
+            "timeout",
+            Codecs.Time,
+            p => p.TimeoutMs,
+            (p, ms) => p with { TimeoutMs = ms },
+            "the command is killed after this time",
+            stored: "timeout_ms",
+            always: 1
+        );
 
-    public static readonly RecordCodec<HookSpec> Hook = new RecordCodec<HookSpec>(new HookSpec([], HookSpec.DefaultTimeoutMs)) { HasShortForm = true }
-        .Add("command", Codecs.Arguments, h => h.Command, (h, command) => h with { Command = command }, "program and arguments", Field<HookSpec>.Required, always: 2)
-        .Add("timeout", Codecs.Time, h => h.TimeoutMs, (h, ms) => h with { TimeoutMs = ms }, "the hook is killed after this time and counts as failed", stored: "timeout_ms", always: 2)
+    public static readonly RecordCodec<HookSpec> Hook = new RecordCodec<HookSpec>(new HookSpec([], HookSpec.DefaultTimeoutMs))
+    {
+        HasShortForm = true,
+    }
+        .Add(
+            "command",
+            Codecs.Arguments,
+            h => h.Command,
+            (h, command) => h with { Command = command },
+            "program and arguments",
+            Field<HookSpec>.Required,
+            always: 2
+        )
+        .Add(
+            "timeout",
+            Codecs.Time,
+            h => h.TimeoutMs,
+            (h, ms) => h with { TimeoutMs = ms },
+            "the hook is killed after this time and counts as failed",
+            stored: "timeout_ms",
+            always: 2
+        )
         .AddStored("part", Codecs.Word, h => h.Part, (h, part) => h with { Part = part }, since: 3);
 
     public static readonly RecordCodec<UpdatePolicy> Update = new RecordCodec<UpdatePolicy>(UpdatePolicy.Default)
-        .Add("parallel", Codecs.Number(1, ComponentSpec.MaxCount), u => u.Parallel, (u, parallel) => u with { Parallel = parallel }, "how many instances are updated at a time", always: 2)
-        .Add("canary", Codecs.Number(0, ComponentSpec.MaxCount), u => u.Canary, (u, canary) => u with { Canary = canary }, "how many instances get a new version first; the others wait until it is verified, or promoted by an operator", "0; 1 with verify", always: 2)
-        .Add("healthy_for", Codecs.Time, u => u.HealthyForMs, (u, ms) => u with { HealthyForMs = ms }, "how long an instance must stay healthy before the next is updated", stored: "healthy_for_ms", always: 2)
-        .Add("deadline", Codecs.Time, u => u.DeadlineMs, (u, ms) => u with { DeadlineMs = ms }, "an instance that is not healthy this long after it got the new version has failed", stored: "deadline_ms", always: 2)
-        .Add("rollback", Codecs.Rollback, u => u.RollbackScope, (u, scope) => u with { Rollback = scope != RollbackScope.Nothing, RollsBackData = scope == RollbackScope.Data }, "whether a failed update is rolled back automatically; `data` also restores the data from before the update, which needs a [standby](data.md#standbys)", always: 2)
-        .Add("verify", new OptionalCodec<CheckSpec>(CheckCodecs.Verify), u => u.Verify, (u, verify) => u with { Verify = verify }, "runs once on a canary that is healthy; the others get the new version when it passes", since: 2)
+        .Add(
+            "parallel",
+            Codecs.Number(1, ComponentSpec.MaxCount),
+            u => u.Parallel,
+            (u, parallel) => u with { Parallel = parallel },
+            "how many instances are updated at a time",
+            always: 2
+        )
+        .Add(
+            "canary",
+            Codecs.Number(0, ComponentSpec.MaxCount),
+            u => u.Canary,
+            (u, canary) => u with { Canary = canary },
+            "how many instances get a new version first; the others wait until it is verified, or promoted by an operator",
+            "0; 1 with verify",
+            always: 2
+        )
+        .Add(
+            "healthy_for",
+            Codecs.Time,
+            u => u.HealthyForMs,
+            (u, ms) => u with { HealthyForMs = ms },
+            "how long an instance must stay healthy before the next is updated",
+            stored: "healthy_for_ms",
+            always: 2
+        )
+        .Add(
+            "deadline",
+            Codecs.Time,
+            u => u.DeadlineMs,
+            (u, ms) => u with { DeadlineMs = ms },
+            "an instance that is not healthy this long after it got the new version has failed",
+            stored: "deadline_ms",
+            always: 2
+        )
+        .Add(
+            "rollback",
+            Codecs.Rollback,
+            u => u.RollbackScope,
+            (u, scope) => u with { Rollback = scope != RollbackScope.Nothing, RollsBackData = scope == RollbackScope.Data },
+            "whether a failed update is rolled back automatically; `data` also restores the data from before the update, which needs a [standby](data.md#standbys)",
+            always: 2
+        )
+        .Add(
+            "verify",
+            new OptionalCodec<CheckSpec>(CheckCodecs.Verify),
+            u => u.Verify,
+            (u, verify) => u with { Verify = verify },
+            "runs once on a canary that is healthy; the others get the new version when it passes",
+            since: 2
+        )
         .AddStored("rollback_data", Codecs.Flag, u => u.RollsBackData, (u, data) => u with { RollsBackData = data }, since: 4);
 }

@@ -51,54 +51,98 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
     /// <param name="isHotReloadable">True if the field can change without a restart. Any other change restarts instances.</param>
     /// <param name="scope">The sections of a file in which the key is allowed.</param>
     public RecordCodec<T> Add<TValue>(
-        string name, FieldCodec<TValue> codec, Func<T, TValue> get, Func<T, TValue, T> set, string meaning, string? defaultDescription = null, string? stored = null,
-        uint always = 0, uint since = 0, bool isHotReloadable = false, KeyScope scope = KeyScope.Process)
+        string name,
+        FieldCodec<TValue> codec,
+        Func<T, TValue> get,
+        Func<T, TValue, T> set,
+        string meaning,
+        string? defaultDescription = null,
+        string? stored = null,
+        uint always = 0,
+        uint since = 0,
+        bool isHotReloadable = false,
+        KeyScope scope = KeyScope.Process
+    )
     {
         var defaultText = defaultDescription ?? FormatDefault(codec.Write(get(empty)));
-        return Add(new Field<T>
-        {
-            Key = new SchemaKey(name, codec.Schema, Field<T>.Description(meaning, defaultText), defaultDescription == Field<T>.Required),
-            Meaning = meaning,
-            DefaultText = defaultText,
-            Scope = scope,
-            Read = (record, file) => file.Find(name) is { } node ? set(record, codec.Read(node, get(record))) : record,
-            Write = (record, other) => codec.Write(get(record), get(other)),
-        }).AddStored(stored ?? name, codec, get, set, always, since, isHotReloadable);
+        return Add(
+                new Field<T>
+                {
+                    Key = new SchemaKey(
+                        name,
+                        codec.Schema,
+                        Field<T>.Description(meaning, defaultText),
+                        defaultDescription == Field<T>.Required
+                    ),
+                    Meaning = meaning,
+                    DefaultText = defaultText,
+                    Scope = scope,
+                    Read = (record, file) => file.Find(name) is { } node ? set(record, codec.Read(node, get(record))) : record,
+                    Write = (record, other) => codec.Write(get(record), get(other)),
+                }
+            )
+            .AddStored(stored ?? name, codec, get, set, always, since, isHotReloadable);
     }
 
     /// <summary>Adds a file key whose value is stored in other fields.</summary>
     public RecordCodec<T> AddKey(
-        string name, ValueSchema schema, Func<T, YamlMap, T> read, Func<T, T, YamlNode?> write, string meaning, string defaultDescription = "", KeyScope scope = KeyScope.Process) => Add(new Field<T>
-        {
-            Key = new SchemaKey(name, schema, Field<T>.Description(meaning, defaultDescription), defaultDescription == Field<T>.Required),
-            Meaning = meaning,
-            DefaultText = defaultDescription,
-            Scope = scope,
-            Read = read,
-            Write = write,
-        });
+        string name,
+        ValueSchema schema,
+        Func<T, YamlMap, T> read,
+        Func<T, T, YamlNode?> write,
+        string meaning,
+        string defaultDescription = "",
+        KeyScope scope = KeyScope.Process
+    ) =>
+        Add(
+            new Field<T>
+            {
+                Key = new SchemaKey(
+                    name,
+                    schema,
+                    Field<T>.Description(meaning, defaultDescription),
+                    defaultDescription == Field<T>.Required
+                ),
+                Meaning = meaning,
+                DefaultText = defaultDescription,
+                Scope = scope,
+                Read = read,
+                Write = write,
+            }
+        );
 
     /// <summary>Adds a stored field that files express through other keys.</summary>
-    public RecordCodec<T> AddStored<TValue>(string name, FieldCodec<TValue> codec, Func<T, TValue> get, Func<T, TValue, T> set, uint always = 0, uint since = 0, bool isHotReloadable = false)
+    public RecordCodec<T> AddStored<TValue>(
+        string name,
+        FieldCodec<TValue> codec,
+        Func<T, TValue> get,
+        Func<T, TValue, T> set,
+        uint always = 0,
+        uint since = 0,
+        bool isHotReloadable = false
+    )
     {
         bool IsSame(T one, T other) => codec.IsSame(get(one), get(other));
-        return Add(new Field<T>
-        {
-            StoredName = name,
-            Since = always + since,
-            IsHotReloadable = isHotReloadable,
-            IsSame = IsSame,
-            Reset = record => set(record, get(empty)),
-            Load = (record, row) => always > 0 || row.Has(name) ? set(record, codec.Load(row, name)) : record,
-            Store = (record, row) =>
+        return Add(
+            new Field<T>
             {
-                if (always > 0 || !IsSame(record, empty))
+                StoredName = name,
+                Since = always + since,
+                IsHotReloadable = isHotReloadable,
+                IsSame = IsSame,
+                Reset = record => set(record, get(empty)),
+                Load = (record, row) => always > 0 || row.Has(name) ? set(record, codec.Load(row, name)) : record,
+                Store = (record, row) =>
                 {
-                    codec.Store(row, name, get(record));
-                }
-            },
-            RequiredVersion = (stored, newest) => stored.ValueKind == JsonValueKind.Null ? 1 : codec.RequiredVersion(stored, newest),
-        });
+                    if (always > 0 || !IsSame(record, empty))
+                    {
+                        codec.Store(row, name, get(record));
+                    }
+                },
+                RequiredVersion = (stored, newest) =>
+                    stored.ValueKind == JsonValueKind.Null ? 1 : codec.RequiredVersion(stored, newest),
+            }
+        );
     }
 
     public override T Read(YamlNode node) => Read(node, empty);
@@ -114,10 +158,15 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
     public override YamlNode? Write(T value, T defaultValue)
     {
         var entries = Entries(value, defaultValue);
-        return HasShortForm && entries.Entries is [var (key, only)] && key.Value == _fields[0].Key!.Name ? only : entries.OrNull();
+        return HasShortForm && entries.Entries is [var (key, only)] && key.Value == _fields[0].Key!.Name
+            ? only
+            : entries.OrNull();
     }
 
-    public YamlMap Entries(T value, T defaultValue) => YamlNodes.Map(_fields.Where(field => field.Key is not null).Select(field => (field.Key!.Name, field.Write(value, defaultValue))));
+    public YamlMap Entries(T value, T defaultValue) =>
+        YamlNodes.Map(
+            _fields.Where(field => field.Key is not null).Select(field => (field.Key!.Name, field.Write(value, defaultValue)))
+        );
 
     public T Load(RowReader row) => _fields.Aggregate(empty, (record, field) => field.Load(record, row));
 
@@ -137,24 +186,30 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
         row.EndObject();
     }
 
-    public override bool IsSame(T one, T other) => ReferenceEquals(one, other) || _fields.TrueForAll(field => field.IsSame(one, other));
+    public override bool IsSame(T one, T other) =>
+        ReferenceEquals(one, other) || _fields.TrueForAll(field => field.IsSame(one, other));
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) => stored.EnumerateObject().Aggregate(1u, (required, item) => Math.Max(required, RequiredVersionOf(item, newest)));
+    public override uint RequiredVersion(JsonElement stored, uint newest) =>
+        stored.EnumerateObject().Aggregate(1u, (required, item) => Math.Max(required, RequiredVersionOf(item, newest)));
 
     private uint RequiredVersionOf(JsonProperty item, uint newest) =>
-        _fields.Find(field => field.StoredName == item.Name) is { Since: > 0 } known ? Math.Max(known.Since, known.RequiredVersion(item.Value, newest)) : newest;
+        _fields.Find(field => field.StoredName == item.Name) is { Since: > 0 } known
+            ? Math.Max(known.Since, known.RequiredVersion(item.Value, newest))
+            : newest;
 
     private void Store(CanonicalJson row, T value) => _fields.ForEach(field => field.Store(value, row));
 
     /// <summary>
     /// Formats a default for the manual: numbers as they are, other text as code, and an empty string if there is no value.
     /// </summary>
-    private static string FormatDefault(YamlNode value) => value switch
-    {
-        YamlText { Value: { Length: > 0 } text } => text.All(char.IsAsciiDigit) ? text : $"`{text}`",
-        YamlList { Items: { Count: > 0 } items } => $"`[{string.Join(", ", items.OfType<YamlText>().Select(item => item.Value))}]`",
-        _ => "",
-    };
+    private static string FormatDefault(YamlNode value) =>
+        value switch
+        {
+            YamlText { Value: { Length: > 0 } text } => text.All(char.IsAsciiDigit) ? text : $"`{text}`",
+            YamlList { Items: { Count: > 0 } items } =>
+                $"`[{string.Join(", ", items.OfType<YamlText>().Select(item => item.Value))}]`",
+            _ => "",
+        };
 
     private RecordCodec<T> Add(Field<T> field)
     {

@@ -1,7 +1,7 @@
-using Pryvd.Model.Components;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Schema;
 
@@ -30,9 +30,13 @@ internal sealed partial record CommandSchema : ValueSchema
         var error = SplitCommand.Split(text) switch
         {
             null => "this command has an unclosed quote",
-            { Arguments: [] } or { Arguments: [['-', ..], ..] } => "this command names no program: write it as one string, or as one list of arguments",
-            { Remainder: { Length: > 0 } rest } => $"'{Clip.To(rest, 64)}' needs a shell, but commands run without one: write {ShellExample}",
-            _ => Expansion().Match(text) is { Success: true } found ? $"'{found.Value}' needs a shell, but commands run without one: write ${{NAME}} for a variable, or {ShellExample}" : null,
+            { Arguments: [] } or { Arguments: [['-', ..], ..] } =>
+                "this command names no program: write it as one string, or as one list of arguments",
+            { Remainder: { Length: > 0 } rest } =>
+                $"'{Clip.To(rest, 64)}' needs a shell, but commands run without one: write {ShellExample}",
+            _ => Expansion().Match(text) is { Success: true } found
+                ? $"'{found.Value}' needs a shell, but commands run without one: write ${{NAME}} for a variable, or {ShellExample}"
+                : null,
         };
         return error is null ? [] : [new SchemaError(node.At, error)];
     }
@@ -48,14 +52,20 @@ internal sealed record NumberSchema(long Min, long Max) : ValueSchema
 {
     public override string Expected => string.Create(CultureInfo.InvariantCulture, $"a whole number from {Min} to {Max}");
 
-    public override bool Matches(YamlNode node) => node is YamlText text && TryRead(text.Value, out var value) && value >= Min && value <= Max;
+    public override bool Matches(YamlNode node) =>
+        node is YamlText text && TryRead(text.Value, out var value) && value >= Min && value <= Max;
 
-    public override JsonObject ToJsonSchema() => new()
-    {
-        ["type"] = new JsonArray("integer", "string"), ["minimum"] = Min, ["maximum"] = Max, ["pattern"] = "^[0-9]+$",
-    };
+    public override JsonObject ToJsonSchema() =>
+        new()
+        {
+            ["type"] = new JsonArray("integer", "string"),
+            ["minimum"] = Min,
+            ["maximum"] = Max,
+            ["pattern"] = "^[0-9]+$",
+        };
 
-    public static bool TryRead(string text, out long value) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
+    public static bool TryRead(string text, out long value) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
 }
 
 internal sealed record BooleanSchema : ValueSchema
@@ -73,7 +83,8 @@ internal sealed record KeywordSchema(IReadOnlyList<string> Keywords) : ValueSche
 
     public override bool Matches(YamlNode node) => node is YamlText text && Keywords.Contains(text.Value, StringComparer.Ordinal);
 
-    public override JsonObject ToJsonSchema() => new() { ["enum"] = new JsonArray([.. Keywords.Select(keyword => (JsonNode)keyword)]) };
+    public override JsonObject ToJsonSchema() =>
+        new() { ["enum"] = new JsonArray([.. Keywords.Select(keyword => (JsonNode)keyword)]) };
 }
 
 internal sealed record HostSchema : ValueSchema
@@ -82,7 +93,8 @@ internal sealed record HostSchema : ValueSchema
 
     public override string Expected => "a host name with an optional port, such as www.example.com";
 
-    public override bool Matches(YamlNode node) => node is YamlText text && Regex.IsMatch(text.Value, Pattern, RegexOptions.CultureInvariant);
+    public override bool Matches(YamlNode node) =>
+        node is YamlText text && Regex.IsMatch(text.Value, Pattern, RegexOptions.CultureInvariant);
 
     public override JsonObject ToJsonSchema() => new() { ["type"] = "string", ["pattern"] = Pattern };
 }
@@ -93,7 +105,8 @@ internal sealed record FileModeSchema : ValueSchema
 
     public override bool Matches(YamlNode node) => node is YamlText text && FileSpec.ParseMode(text.Value) is not null;
 
-    public override JsonObject ToJsonSchema() => new() { ["type"] = new JsonArray("integer", "string"), ["pattern"] = "^0?[0-7]{3}$" };
+    public override JsonObject ToJsonSchema() =>
+        new() { ["type"] = new JsonArray("integer", "string"), ["pattern"] = "^0?[0-7]{3}$" };
 }
 
 internal sealed record DurationSchema : ValueSchema
@@ -120,8 +133,12 @@ internal sealed record CpuSchema : ValueSchema
 
     public override bool Matches(YamlNode node) => node is YamlText text && Quantities.TryCpuMillis(text.Value, out _);
 
-    public override JsonObject ToJsonSchema() => new()
-    {
-        ["anyOf"] = new JsonArray(new JsonObject { ["type"] = "number", ["minimum"] = 0 }, new JsonObject { ["type"] = "string", ["pattern"] = Quantities.CpuPattern }),
-    };
+    public override JsonObject ToJsonSchema() =>
+        new()
+        {
+            ["anyOf"] = new JsonArray(
+                new JsonObject { ["type"] = "number", ["minimum"] = 0 },
+                new JsonObject { ["type"] = "string", ["pattern"] = Quantities.CpuPattern }
+            ),
+        };
 }

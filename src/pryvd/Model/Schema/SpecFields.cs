@@ -30,39 +30,75 @@ internal static class SpecFields
 
     private static readonly ListCodec<CheckSpec> HealthChecks = new(CheckCodecs.Check, "a list of checks");
 
-    private static readonly ComponentSpec Empty = new() { Name = "", Count = 1, Command = [] };
+    private static readonly ComponentSpec Empty = new()
+    {
+        Name = "",
+        Count = 1,
+        Command = [],
+    };
 
     public static readonly RecordCodec<ComponentSpec> Table = CreateTable();
 
-    private static readonly ObjectSchema Part = new([.. Keys(KeyScope.Part).Select(field => field.Key!)], [], ContentKeys) { AnyOf = ["command", "image"] };
+    private static readonly ObjectSchema Part = new([.. Keys(KeyScope.Part).Select(field => field.Key!)], [], ContentKeys)
+    {
+        AnyOf = ["command", "image"],
+    };
 
     /// <summary>The schema of a component file.</summary>
-    public static readonly ObjectSchema Document = new([.. Keys(KeyScope.Component).Select(field => field.Key!.Name == Parts ? field.Key with { Schema = new MapSchema(Part, "names with programs") } : field.Key)], [], ContentKeys)
+    public static readonly ObjectSchema Document = new(
+        [
+            .. Keys(KeyScope.Component)
+                .Select(field =>
+                    field.Key!.Name == Parts ? field.Key with { Schema = new MapSchema(Part, "names with programs") } : field.Key
+                ),
+        ],
+        [],
+        ContentKeys
+    )
     {
         AnyOf = ["command", "image", Parts],
     };
 
     /// <summary>The keys that describe a process. A component with parts has them in each part instead.</summary>
-    public static readonly IReadOnlyList<string> ProcessKeys = [.. Table.Fields.Where(field => field is { Scope: KeyScope.Process, Key: not null }).Select(field => field.Key!.Name).Where(name => name != "resources")];
+    public static readonly IReadOnlyList<string> ProcessKeys =
+    [
+        .. Table
+            .Fields.Where(field => field is { Scope: KeyScope.Process, Key: not null })
+            .Select(field => field.Key!.Name)
+            .Where(name => name != "resources"),
+    ];
 
     /// <summary>Returns the fields that a component or a part may have in a file.</summary>
-    public static IEnumerable<Field<ComponentSpec>> Keys(KeyScope kind) => Table.Fields.Where(field => field.Key is not null && (field.Scope == KeyScope.Process || field.Scope == kind));
+    public static IEnumerable<Field<ComponentSpec>> Keys(KeyScope kind) =>
+        Table.Fields.Where(field => field.Key is not null && (field.Scope == KeyScope.Process || field.Scope == kind));
 
     /// <summary>Returns the defaults for keys that a component file omits.</summary>
-    public static ComponentSpec Defaults(bool isImage, bool isScheduled) => Empty with
-    {
-        Driver = isImage ? Driver.Container : Driver.Process,
-        Restart = RestartPolicy.Default with { Retries = isScheduled ? 0 : null },
-    };
+    public static ComponentSpec Defaults(bool isImage, bool isScheduled) =>
+        Empty with
+        {
+            Driver = isImage ? Driver.Container : Driver.Process,
+            Restart = RestartPolicy.Default with { Retries = isScheduled ? 0 : null },
+        };
 
     /// <summary>Resets all fields that can change without a restart.</summary>
-    public static ComponentSpec WithoutHotReloadable(ComponentSpec spec) => Table.Fields.Where(field => field.IsHotReloadable).Aggregate(spec, (rest, field) => field.Reset(rest));
+    public static ComponentSpec WithoutHotReloadable(ComponentSpec spec) =>
+        Table.Fields.Where(field => field.IsHotReloadable).Aggregate(spec, (rest, field) => field.Reset(rest));
 
     private static RecordCodec<ComponentSpec> CreateTable()
     {
         var table = new RecordCodec<ComponentSpec>(Empty);
         return table
-            .Add("component", Codecs.Word, s => s.Name, (s, name) => s with { Name = name }, "its name: letters, digits and `._-`, at most 63", Required, "name", always: 1, scope: KeyScope.Component)
+            .Add(
+                "component",
+                Codecs.Word,
+                s => s.Name,
+                (s, name) => s with { Name = name },
+                "its name: letters, digits and `._-`, at most 63",
+                Required,
+                "name",
+                always: 1,
+                scope: KeyScope.Component
+            )
             .AddKey(
                 "count",
                 new EitherSchema(new NumberSchema(0, ComponentSpec.MaxCount), new KeywordSchema([EachNode])),
@@ -70,8 +106,16 @@ internal static class SpecFields
                 (s, _) => s.OnEachNode ? YamlNodes.From(EachNode) : YamlNodes.From(s.Count),
                 "number of instances, 0 to 1000, or `each_node` for [one on each node](#one-on-each-node). They are called `NAME/0`, `NAME/1`, ...",
                 "1",
-                KeyScope.Component)
-            .AddStored("count", Codecs.Number(0, ComponentSpec.MaxCount), s => s.Count, (s, count) => s with { Count = count }, always: 1, isHotReloadable: true)
+                KeyScope.Component
+            )
+            .AddStored(
+                "count",
+                Codecs.Number(0, ComponentSpec.MaxCount),
+                s => s.Count,
+                (s, count) => s with { Count = count },
+                always: 1,
+                isHotReloadable: true
+            )
             .Add(
                 "driver",
                 Codecs.Choice<Driver>("process systemd", "container"),
@@ -79,70 +123,173 @@ internal static class SpecFields
                 (s, driver) => s with { Driver = driver },
                 "how instances are started and supervised: `process`, `systemd` or `container`, [see below](#drivers)",
                 "`process`, or `container` with an `image`",
-                always: 1)
+                always: 1
+            )
             .AddKey(
                 "artifact",
                 ContentCodecs.ArtifactSchema,
                 (s, _) => s,
                 (s, _) => s is { Image: null, Artifact: { } artifact } ? ContentCodecs.Write(artifact) : null,
-                "a path relative to the component file: `.tar.gz`, `.tgz`, `.zip`, or a plain file. Or `{ file, format }` with format `tar.gz`, `zip` or `file`. It is copied to each node and unpacked before the first step. `sha256` names [content that the cluster has](daily.md#from-day-to-day)")
-            .AddStored("artifact", new OptionalCodec<ArtifactRef>(ContentCodecs.Artifact), s => s.Artifact, (s, artifact) => s with { Artifact = artifact }, always: 1)
+                "a path relative to the component file: `.tar.gz`, `.tgz`, `.zip`, or a plain file. Or `{ file, format }` with format `tar.gz`, `zip` or `file`. It is copied to each node and unpacked before the first step. `sha256` names [content that the cluster has](daily.md#from-day-to-day)"
+            )
+            .AddStored(
+                "artifact",
+                new OptionalCodec<ArtifactRef>(ContentCodecs.Artifact),
+                s => s.Artifact,
+                (s, artifact) => s with { Artifact = artifact },
+                always: 1
+            )
             .AddKey(
                 "image",
                 ContentCodecs.ImageSchema,
                 (s, _) => s,
-                (s, _) => s.Image is { } image ? YamlNodes.Map(("name", YamlNodes.From(image.Name)), ("sha256", YamlNodes.From(s.Artifact?.Sha256 ?? ""))) : null,
-                "runs as a [container](#containers): `redis:7`, or an archive from `docker save` next to the file, such as `./core.tar`")
-            .AddStored("image", new OptionalCodec<ImageSpec>(ContentCodecs.Image), s => s.Image, (s, image) => s with { Image = image }, since: 2)
-            .AddKey("data", ContentCodecs.DataSchema, ContentCodecs.WithData, ContentCodecs.Data, "with `image`: paths in the container that are stored in the instance's home; for a [part](#parts): its folders there, by name", "`/data`")
-            .Add("command", Codecs.Arguments, s => s.Command, (s, command) => s with { Command = command }, "program and arguments, as a list or as one string in which only quotes are special. `./x` is in the artifact, `/x` on the machine; a bare name is searched in the standard directories", "the image's own; required without one", always: 1)
+                (s, _) =>
+                    s.Image is { } image
+                        ? YamlNodes.Map(
+                            ("name", YamlNodes.From(image.Name)),
+                            ("sha256", YamlNodes.From(s.Artifact?.Sha256 ?? ""))
+                        )
+                        : null,
+                "runs as a [container](#containers): `redis:7`, or an archive from `docker save` next to the file, such as `./core.tar`"
+            )
+            .AddStored(
+                "image",
+                new OptionalCodec<ImageSpec>(ContentCodecs.Image),
+                s => s.Image,
+                (s, image) => s with { Image = image },
+                since: 2
+            )
+            .AddKey(
+                "data",
+                ContentCodecs.DataSchema,
+                ContentCodecs.WithData,
+                ContentCodecs.Data,
+                "with `image`: paths in the container that are stored in the instance's home; for a [part](#parts): its folders there, by name",
+                "`/data`"
+            )
+            .Add(
+                "command",
+                Codecs.Arguments,
+                s => s.Command,
+                (s, command) => s with { Command = command },
+                "program and arguments, as a list or as one string in which only quotes are special. `./x` is in the artifact, `/x` on the machine; a bare name is searched in the standard directories",
+                "the image's own; required without one",
+                always: 1
+            )
             .AddKey(
                 ContainerSettings.Entrypoint,
                 Codecs.Arguments.Schema,
-                (s, file) => file.Find(ContainerSettings.Entrypoint) is { } arguments ? With(s, [KeyValuePair.Create(ContainerSettings.Entrypoint, YamlNodes.Command(arguments))]) : s,
-                (s, _) => s.Container.TryGetValue(ContainerSettings.Entrypoint, out var arguments) ? YamlNodes.From(arguments) : null,
+                (s, file) =>
+                    file.Find(ContainerSettings.Entrypoint) is { } arguments
+                        ? With(s, [KeyValuePair.Create(ContainerSettings.Entrypoint, YamlNodes.Command(arguments))])
+                        : s,
+                (s, _) =>
+                    s.Container.TryGetValue(ContainerSettings.Entrypoint, out var arguments) ? YamlNodes.From(arguments) : null,
                 "with `image`: replaces the image's entry point, which gets `command` as its arguments, [see below](#containers)",
-                "the image's own")
+                "the image's own"
+            )
             .AddKey(
                 "container",
-                new ObjectSchema([.. ContainerSettings.All.Select(setting => new SchemaKey(setting.Name, ContainerSettingsCodec.SchemaOf(setting), setting.Description))]),
+                new ObjectSchema([
+                    .. ContainerSettings.All.Select(setting => new SchemaKey(
+                        setting.Name,
+                        ContainerSettingsCodec.SchemaOf(setting),
+                        setting.Description
+                    )),
+                ]),
                 (s, file) => file.Find("container") is YamlMap settings ? With(s, ContainerSettingsCodec.Read(settings)) : s,
                 (s, _) => ContainerSettingsCodec.Write(s.Container).OrNull(),
-                "with `image`: additional options for the container engine, [see below](#containers)")
+                "with `image`: additional options for the container engine, [see below](#containers)"
+            )
             .Add(
                 "prepare",
                 new ListCodec<PrepareStep>(PolicyCodecs.Prepare, "a list of commands"),
                 s => s.Prepare,
                 (s, prepare) => s with { Prepare = prepare },
                 "commands that run once for each version on each node, in the unpacked artifact, and not again after a rollback. Each is a list, or `{ command, timeout }` (5m)",
-                always: 1)
+                always: 1
+            )
             .Add(
                 "environment",
-                new WidenedCodec<IReadOnlyDictionary<string, string>>(new MapCodec<string>(Codecs.Word, new MapSchema(new StringSchema("a text"), "names with texts")), all => all.EnumerateObject().Count() <= LegacyMaxVariables),
+                new WidenedCodec<IReadOnlyDictionary<string, string>>(
+                    new MapCodec<string>(Codecs.Word, new MapSchema(new StringSchema("a text"), "names with texts")),
+                    all => all.EnumerateObject().Count() <= LegacyMaxVariables
+                ),
                 s => s.Environment,
                 (s, environment) => s with { Environment = environment },
                 "environment variables, in addition to those that [the cluster sets](#variables-of-an-instance)",
-                always: 1)
-            .Add("files", new ListCodec<FileSpec>(ContentCodecs.File, "a list of files"), s => s.Files, (s, files) => s with { Files = files }, "files that are rendered from templates, and rendered again when their inputs change, [see below](#files)", since: 2)
-            .Add("ports", PlacementCodecs.Ports, s => s.Ports, (s, ports) => s with { Ports = ports }, "names, each with a number or `auto` to let the cluster assign one", always: 1, scope: KeyScope.Component)
+                always: 1
+            )
+            .Add(
+                "files",
+                new ListCodec<FileSpec>(ContentCodecs.File, "a list of files"),
+                s => s.Files,
+                (s, files) => s with { Files = files },
+                "files that are rendered from templates, and rendered again when their inputs change, [see below](#files)",
+                since: 2
+            )
+            .Add(
+                "ports",
+                PlacementCodecs.Ports,
+                s => s.Ports,
+                (s, ports) => s with { Ports = ports },
+                "names, each with a number or `auto` to let the cluster assign one",
+                always: 1,
+                scope: KeyScope.Component
+            )
             .AddKey(
                 "checks",
                 HealthChecks.Schema,
                 (s, file) => file.Find("checks") is { } checks ? s with { Checks = HealthChecks.Read(checks) } : s,
                 (s, _) => HealthChecks.Write([.. s.Checks.Where(check => check != RunOnce.Check)], []),
                 "health checks, [see below](#checks)",
-                "healthy while its process is running")
+                "healthy while its process is running"
+            )
             .AddKey(
                 "run",
                 new KeywordSchema(["always", Once, EachBoot]),
                 WithRun,
                 (s, _) => WriteRun(s),
                 "`always` restarts an instance whenever it exits. With `once` an instance that exits with code 0 is `done`. With `each_boot` it runs again after each boot of its machine, [see below](#components-that-run-once)",
-                "`always`")
-            .AddStored("checks", HealthChecks, s => s.Checks, (s, checks) => s with { Checks = checks }, always: 1, isHotReloadable: true)
-            .Add("resources", PolicyCodecs.Resources, s => s.Resources, (s, resources) => s with { Resources = resources }, "what one instance needs: `cpu` in cores (`0.5`) or millicores (`500m`), and `memory` (`256MiB`)", "not counted", always: 1)
-            .Add("limits", PolicyCodecs.Limits, s => s.Limits, (s, limits) => s with { Limits = limits }, "the most that one instance may use: `cpu`, `memory` and `tasks`. Needs `driver: systemd` or an `image`", "the driver's own", since: 1)
-            .Add("constraints", new ListCodec<TagConstraint>(PlacementCodecs.Constraint, "a list of constraints on tags"), s => s.Constraints, (s, constraints) => s with { Constraints = constraints }, "which nodes are eligible, [see below](#constraints)", "all", always: 1, isHotReloadable: true, scope: KeyScope.Component)
+                "`always`"
+            )
+            .AddStored(
+                "checks",
+                HealthChecks,
+                s => s.Checks,
+                (s, checks) => s with { Checks = checks },
+                always: 1,
+                isHotReloadable: true
+            )
+            .Add(
+                "resources",
+                PolicyCodecs.Resources,
+                s => s.Resources,
+                (s, resources) => s with { Resources = resources },
+                "what one instance needs: `cpu` in cores (`0.5`) or millicores (`500m`), and `memory` (`256MiB`)",
+                "not counted",
+                always: 1
+            )
+            .Add(
+                "limits",
+                PolicyCodecs.Limits,
+                s => s.Limits,
+                (s, limits) => s with { Limits = limits },
+                "the most that one instance may use: `cpu`, `memory` and `tasks`. Needs `driver: systemd` or an `image`",
+                "the driver's own",
+                since: 1
+            )
+            .Add(
+                "constraints",
+                new ListCodec<TagConstraint>(PlacementCodecs.Constraint, "a list of constraints on tags"),
+                s => s.Constraints,
+                (s, constraints) => s with { Constraints = constraints },
+                "which nodes are eligible, [see below](#constraints)",
+                "all",
+                always: 1,
+                isHotReloadable: true,
+                scope: KeyScope.Component
+            )
             .Add(
                 "spread",
                 new StringListCodec(new ListSchema(Codecs.Word.Schema, "a list of failure domains")),
@@ -151,7 +298,8 @@ internal static class SpecFields
                 "failure domains over which instances are spread, the widest first: `datacenter`, `group` or the key of a tag. Nodes always come last",
                 always: 1,
                 isHotReloadable: true,
-                scope: KeyScope.Component)
+                scope: KeyScope.Component
+            )
             .Add(
                 "home",
                 Codecs.Choice<HomePolicy>("wait anywhere", "move", fourth: "standby"),
@@ -159,7 +307,8 @@ internal static class SpecFields
                 (s, home) => s with { Home = home },
                 "when its node is dead: `wait` for the node, which has its data, fail over to its [`standby`](data.md#standbys), or start `anywhere` with an empty folder. `move` also waits, but leaves a drained node together with its data",
                 always: 1,
-                scope: KeyScope.Component)
+                scope: KeyScope.Component
+            )
             .Add(
                 "exclusive",
                 Codecs.Flag,
@@ -167,7 +316,8 @@ internal static class SpecFields
                 (s, exclusive) => s with { Exclusive = exclusive },
                 "never run an instance twice, even briefly. With `home: anywhere` or `standby` it needs a lease, and is stopped on its old node before it starts elsewhere. Use `false` for a service that keeps no data, such as a web server: it then keeps running without a leader",
                 always: 1,
-                scope: KeyScope.Component)
+                scope: KeyScope.Component
+            )
             .Add(
                 "restart",
                 PolicyCodecs.Restart,
@@ -176,12 +326,45 @@ internal static class SpecFields
                 "delays after a crash: `first_delay` (500ms), doubled each time up to `last_delay` (30s). `loop_crashes` (5) within `loop_window` (1m) are a crash loop, and so are two runs in a row that never passed their checks. An instance that fails its checks is restarted too, unless `unhealthy: false`. `retries` is how often a run-once instance is retried after a failure",
                 "as stated; `retries`: unlimited, 0 with a `schedule`",
                 always: 1,
-                isHotReloadable: true)
-            .Add("stop", PolicyCodecs.Stop, s => s.Stop, (s, stop) => s with { Stop = stop }, "`signal` (SIGTERM, or the one that the image names) is sent to all processes of the instance, in a container to the main one. Processes that still run after `grace` (10s) are killed, and none earlier, even if a start script such as `npm start` exits first", AsStated, always: 1, isHotReloadable: true)
-            .AddKey("user", Codecs.Word.Schema, WithUser, (s, _) => s.UserAndGroup is { } user ? YamlNodes.From(user) : null, "the user to run as, by name or number; for a container also `USER:GROUP`. The data changes owner when this key is added or changed, and returns to its previous owners when it is removed; a file with a hard link outside the data folder is not changed", "the daemon's, or the image's")
+                isHotReloadable: true
+            )
+            .Add(
+                "stop",
+                PolicyCodecs.Stop,
+                s => s.Stop,
+                (s, stop) => s with { Stop = stop },
+                "`signal` (SIGTERM, or the one that the image names) is sent to all processes of the instance, in a container to the main one. Processes that still run after `grace` (10s) are killed, and none earlier, even if a start script such as `npm start` exits first",
+                AsStated,
+                always: 1,
+                isHotReloadable: true
+            )
+            .AddKey(
+                "user",
+                Codecs.Word.Schema,
+                WithUser,
+                (s, _) => s.UserAndGroup is { } user ? YamlNodes.From(user) : null,
+                "the user to run as, by name or number; for a container also `USER:GROUP`. The data changes owner when this key is added or changed, and returns to its previous owners when it is removed; a file with a hard link outside the data folder is not changed",
+                "the daemon's, or the image's"
+            )
             .AddStored("user", Codecs.TextOrNone(), s => s.User, (s, user) => s with { User = user }, always: 1)
-            .Add("capabilities", Codecs.WordList("a list of capabilities"), s => s.Capabilities, (s, names) => s with { Capabilities = [.. names.Select(Capabilities.Normalize)] }, "Linux capabilities for a `user` other than root: `[NET_BIND_SERVICE]` for ports below 1024. A container uses `cap_add` instead", since: 3)
-            .Add("priority", Codecs.Number(0, 100), s => s.Priority, (s, priority) => s with { Priority = priority }, "0 to 100; higher ones are placed first", always: 1, isHotReloadable: true, scope: KeyScope.Component)
+            .Add(
+                "capabilities",
+                Codecs.WordList("a list of capabilities"),
+                s => s.Capabilities,
+                (s, names) => s with { Capabilities = [.. names.Select(Capabilities.Normalize)] },
+                "Linux capabilities for a `user` other than root: `[NET_BIND_SERVICE]` for ports below 1024. A container uses `cap_add` instead",
+                since: 3
+            )
+            .Add(
+                "priority",
+                Codecs.Number(0, 100),
+                s => s.Priority,
+                (s, priority) => s with { Priority = priority },
+                "0 to 100; higher ones are placed first",
+                always: 1,
+                isHotReloadable: true,
+                scope: KeyScope.Component
+            )
             .Add(
                 "routes",
                 PlacementCodecs.Routes,
@@ -190,40 +373,108 @@ internal static class SpecFields
                 "[host names](#routes), each with the name of a port, or `{ port, role: follower }` to read from [replicas](data.md#replicas)",
                 always: 1,
                 isHotReloadable: true,
-                scope: KeyScope.Component)
-            .Add("logs", PolicyCodecs.Logs, s => s.Logs, (s, logs) => s with { Logs = logs }, "output that is kept on the node: `files` (4) of `file_size` (16MiB)", AsStated, always: 1)
-            .Add("update", new OptionalCodec<UpdatePolicy>(PolicyCodecs.Update), s => s.Update, (s, update) => s with { Update = update }, "how a new version replaces the previous one, [see daily.md](daily.md#updates)", "one instance at a time; a version that fails is rolled back automatically", since: 2, isHotReloadable: true, scope: KeyScope.Component)
+                scope: KeyScope.Component
+            )
+            .Add(
+                "logs",
+                PolicyCodecs.Logs,
+                s => s.Logs,
+                (s, logs) => s with { Logs = logs },
+                "output that is kept on the node: `files` (4) of `file_size` (16MiB)",
+                AsStated,
+                always: 1
+            )
+            .Add(
+                "update",
+                new OptionalCodec<UpdatePolicy>(PolicyCodecs.Update),
+                s => s.Update,
+                (s, update) => s with { Update = update },
+                "how a new version replaces the previous one, [see daily.md](daily.md#updates)",
+                "one instance at a time; a version that fails is rolled back automatically",
+                since: 2,
+                isHotReloadable: true,
+                scope: KeyScope.Component
+            )
             .Add(
                 "hooks",
-                new MapCodec<HookSpec>(PolicyCodecs.Hook, new ObjectSchema([.. HookNames.All.Select(hook => new SchemaKey(hook.Name, PolicyCodecs.Hook.Schema, hook.Meaning))]))
+                new MapCodec<HookSpec>(
+                    PolicyCodecs.Hook,
+                    new ObjectSchema([
+                        .. HookNames.All.Select(hook => new SchemaKey(hook.Name, PolicyCodecs.Hook.Schema, hook.Meaning)),
+                    ])
+                )
                 {
-                    Known = new ValuesByRelease("", "freeze thaw export import verify delete follow promote demote position backup check_restore", "users", "release"),
+                    Known = new ValuesByRelease(
+                        "",
+                        "freeze thaw export import verify delete follow promote demote position backup check_restore",
+                        "users",
+                        "release"
+                    ),
                 },
                 s => s.Hooks,
                 (s, hooks) => s with { Hooks = hooks },
                 "commands by which the component takes part in moves, replicas and backups of its data, [see data.md](data.md#hooks)",
                 since: 2,
-                isHotReloadable: true)
-            .Add("replicas", Codecs.Number(1, ComponentSpec.MaxReplicas), s => s.Replicas, (s, replicas) => s with { Replicas = replicas }, "copies of each instance on different nodes, 1 to 5: a primary and followers that can take over, [see data.md](data.md#replicas)", since: 2, scope: KeyScope.Component)
-            .Add("traffic", Codecs.Text("a file name, such as access.json"), s => s.Traffic, (s, traffic) => s with { Traffic = traffic }, "of a proxy: the file in its data folder with a JSON line for each request, for [`pryvd traffic`](https.md#traffic-of-proxies)", since: 2, isHotReloadable: true, scope: KeyScope.Component)
-            .Add("backup", Codecs.Flag, s => s.Backup, (s, backup) => s with { Backup = backup }, "whether cluster-wide backups include its data. `pryvd backup create NAME` backs it up in any case", since: 2, isHotReloadable: true, scope: KeyScope.Component)
+                isHotReloadable: true
+            )
+            .Add(
+                "replicas",
+                Codecs.Number(1, ComponentSpec.MaxReplicas),
+                s => s.Replicas,
+                (s, replicas) => s with { Replicas = replicas },
+                "copies of each instance on different nodes, 1 to 5: a primary and followers that can take over, [see data.md](data.md#replicas)",
+                since: 2,
+                scope: KeyScope.Component
+            )
+            .Add(
+                "traffic",
+                Codecs.Text("a file name, such as access.json"),
+                s => s.Traffic,
+                (s, traffic) => s with { Traffic = traffic },
+                "of a proxy: the file in its data folder with a JSON line for each request, for [`pryvd traffic`](https.md#traffic-of-proxies)",
+                since: 2,
+                isHotReloadable: true,
+                scope: KeyScope.Component
+            )
+            .Add(
+                "backup",
+                Codecs.Flag,
+                s => s.Backup,
+                (s, backup) => s with { Backup = backup },
+                "whether cluster-wide backups include its data. `pryvd backup create NAME` backs it up in any case",
+                since: 2,
+                isHotReloadable: true,
+                scope: KeyScope.Component
+            )
             .AddKey(
                 Parts,
                 Codecs.Word.Schema,
                 (s, _) => s,
-                (s, _) => YamlNodes.Map(s.Parts.Select(part => (part.Name, (YamlNode?)SpecYamlWriter.PartToYaml(s, part)))).OrNull(),
+                (s, _) =>
+                    YamlNodes.Map(s.Parts.Select(part => (part.Name, (YamlNode?)SpecYamlWriter.PartToYaml(s, part)))).OrNull(),
                 "the programs that make up an instance, if there are several, [see below](#parts). They run on one node and are moved, backed up and updated together",
-                scope: KeyScope.Component)
-            .AddStored(Parts, new ListCodec<ComponentSpec>(table, ""), s => s.Parts, (s, parts) => s with { Parts = parts }, since: 3)
+                scope: KeyScope.Component
+            )
+            .AddStored(
+                Parts,
+                new ListCodec<ComponentSpec>(table, ""),
+                s => s.Parts,
+                (s, parts) => s with { Parts = parts },
+                since: 3
+            )
             .Add(
                 "after",
-                new MapCodec<PartStage>(Codecs.Choice<PartStage>(third: "running healthy done"), new MapSchema(Codecs.Choice<PartStage>().Schema, "names of parts with running, healthy or done")),
+                new MapCodec<PartStage>(
+                    Codecs.Choice<PartStage>(third: "running healthy done"),
+                    new MapSchema(Codecs.Choice<PartStage>().Schema, "names of parts with running, healthy or done")
+                ),
                 s => s.After,
                 (s, after) => s with { After = after },
                 "the stage that other parts must reach before this one starts: `running`, `healthy`, or `done` with `run: once`. Parts stop in reverse order",
                 "all start at once",
                 since: 3,
-                scope: KeyScope.Part)
+                scope: KeyScope.Part
+            )
             .AddKey(
                 "count",
                 new NumberSchema(1, SpecLimits.PartCount),
@@ -231,20 +482,64 @@ internal static class SpecFields
                 (s, _) => s.Count == 1 ? null : YamlNodes.From(s.Count),
                 "number of processes of this part in each instance, such as workers that share a queue. The additional ones are called `worker-2`, `worker-3`, ... Only the first has the ports and hooks of the part",
                 "1",
-                KeyScope.Part)
-            .Add("network", Codecs.Word, s => s.Network, (s, network) => s with { Network = network }, "for a container: `node` for the network of the node, `none`, or another part whose network it shares", "the network of the instance", since: 3, scope: KeyScope.Part)
-            .AddStored("folders", new MapCodec<string>(new WidenedCodec<string>(Codecs.Word, name => !name.GetString()!.Contains('/', StringComparison.Ordinal)), Codecs.Word.Schema), s => s.Folders, (s, folders) => s with { Folders = folders }, since: 3)
+                KeyScope.Part
+            )
+            .Add(
+                "network",
+                Codecs.Word,
+                s => s.Network,
+                (s, network) => s with { Network = network },
+                "for a container: `node` for the network of the node, `none`, or another part whose network it shares",
+                "the network of the instance",
+                since: 3,
+                scope: KeyScope.Part
+            )
+            .AddStored(
+                "folders",
+                new MapCodec<string>(
+                    new WidenedCodec<string>(Codecs.Word, name => !name.GetString()!.Contains('/', StringComparison.Ordinal)),
+                    Codecs.Word.Schema
+                ),
+                s => s.Folders,
+                (s, folders) => s with { Folders = folders },
+                since: 3
+            )
             .AddStored(
                 "container",
-                new WidenedCodec<IReadOnlyDictionary<string, IReadOnlyList<string>>>(new MapCodec<IReadOnlyList<string>>(Codecs.Arguments, Codecs.Word.Schema)
-                {
-                    Known = new ValuesByRelease("", "", "entrypoint working_dir hostname extra_hosts dns machine tmpfs shm_size ulimits sysctls devices gpus cap_add cap_drop group_add security_opt privileged read_only init ipc pid labels", ContainerSettingsOfFourth),
-                }, ContainerSettings.AreLegacyCompatible),
+                new WidenedCodec<IReadOnlyDictionary<string, IReadOnlyList<string>>>(
+                    new MapCodec<IReadOnlyList<string>>(Codecs.Arguments, Codecs.Word.Schema)
+                    {
+                        Known = new ValuesByRelease(
+                            "",
+                            "",
+                            "entrypoint working_dir hostname extra_hosts dns machine tmpfs shm_size ulimits sysctls devices gpus cap_add cap_drop group_add security_opt privileged read_only init ipc pid labels",
+                            ContainerSettingsOfFourth
+                        ),
+                    },
+                    ContainerSettings.AreLegacyCompatible
+                ),
                 s => s.Container,
                 (s, container) => s with { Container = container },
-                since: 3)
-            .Add("names", Codecs.WordList("a list of words"), s => s.Names, (s, names) => s with { Names = names }, "for a container: additional host names under which other parts reach it", "only its own name", since: 3, scope: KeyScope.Part)
-            .AddStored(EachNode, Codecs.Flag, s => s.OnEachNode, (s, isOnEach) => s with { OnEachNode = isOnEach }, since: 3, isHotReloadable: true)
+                since: 3
+            )
+            .Add(
+                "names",
+                Codecs.WordList("a list of words"),
+                s => s.Names,
+                (s, names) => s with { Names = names },
+                "for a container: additional host names under which other parts reach it",
+                "only its own name",
+                since: 3,
+                scope: KeyScope.Part
+            )
+            .AddStored(
+                EachNode,
+                Codecs.Flag,
+                s => s.OnEachNode,
+                (s, isOnEach) => s with { OnEachNode = isOnEach },
+                since: 3,
+                isHotReloadable: true
+            )
             .Add(
                 "schedule",
                 new OptionalCodec<ScheduleSpec>(PolicyCodecs.Schedule),
@@ -254,7 +549,8 @@ internal static class SpecFields
                 "it runs all the time",
                 since: 3,
                 isHotReloadable: true,
-                scope: KeyScope.Component)
+                scope: KeyScope.Component
+            )
             .Add(
                 "standby",
                 Codecs.TimeOrNone,
@@ -264,16 +560,28 @@ internal static class SpecFields
                 "the setting `pryvd.standby`; `1m` with `home: standby`",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
-                since: 4)
+                since: 4
+            )
             .Add(
                 "unit",
-                new MapCodec<IReadOnlyList<string>>(Codecs.Strings, new MapSchema(Codecs.Strings.Schema, "names of settings with texts, such as ProtectSystem: strict")),
+                new MapCodec<IReadOnlyList<string>>(
+                    Codecs.Strings,
+                    new MapSchema(Codecs.Strings.Schema, "names of settings with texts, such as ProtectSystem: strict")
+                ),
                 s => s.Unit,
                 (s, unit) => s with { Unit = unit },
                 "with `driver: systemd`: additional settings for its unit, under systemd's own names, [see below](#settings-of-units)",
                 scope: KeyScope.Component,
-                since: 4)
-            .AddStored(EachBoot, Codecs.Flag, s => s.EachBoot, (s, isEach) => s with { EachBoot = isEach }, isHotReloadable: true, since: 4)
+                since: 4
+            )
+            .AddStored(
+                EachBoot,
+                Codecs.Flag,
+                s => s.EachBoot,
+                (s, isEach) => s with { EachBoot = isEach },
+                isHotReloadable: true,
+                since: 4
+            )
             .Add(
                 "address",
                 Codecs.Word,
@@ -282,7 +590,8 @@ internal static class SpecFields
                 "for a container: its address in the network of the instance, with the prefix length, such as `172.20.0.5/24`. All addresses must be in the same network",
                 "assigned automatically, and stable",
                 scope: KeyScope.Part,
-                since: 4)
+                since: 4
+            )
             .Add(
                 "stays_in",
                 Codecs.Text("datacenter, group or the key of a tag"),
@@ -292,16 +601,18 @@ internal static class SpecFields
                 "it may go to any node",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
-                since: 4);
+                since: 4
+            );
     }
 
     /// <summary>A scheduled component is run-once by default.</summary>
-    private static ComponentSpec WithRun(ComponentSpec spec, YamlMap file) => file.Text("run", file.Find("schedule") is null ? "" : Once) switch
-    {
-        Once => spec with { Checks = [.. spec.Checks, RunOnce.Check] },
-        EachBoot => spec with { Checks = [.. spec.Checks, RunOnce.Check], EachBoot = true },
-        _ => spec,
-    };
+    private static ComponentSpec WithRun(ComponentSpec spec, YamlMap file) =>
+        file.Text("run", file.Find("schedule") is null ? "" : Once) switch
+        {
+            Once => spec with { Checks = [.. spec.Checks, RunOnce.Check] },
+            EachBoot => spec with { Checks = [.. spec.Checks, RunOnce.Check], EachBoot = true },
+            _ => spec,
+        };
 
     private static YamlNode? WriteRun(ComponentSpec spec)
     {
@@ -313,22 +624,36 @@ internal static class SpecFields
         return spec.Schedule is null && spec.Checks.Contains(RunOnce.Check) ? YamlNodes.From(Once) : null;
     }
 
-    private static ComponentSpec WithCount(ComponentSpec spec, YamlMap file) => file.Find("count") switch
-    {
-        YamlText { Value: EachNode } => spec with { Count = 0, OnEachNode = true },
-        YamlText count when NumberSchema.TryRead(count.Value, out var number) => spec with { Count = (int)number },
-        _ => spec,
-    };
+    private static ComponentSpec WithCount(ComponentSpec spec, YamlMap file) =>
+        file.Find("count") switch
+        {
+            YamlText { Value: EachNode } => spec with { Count = 0, OnEachNode = true },
+            YamlText count when NumberSchema.TryRead(count.Value, out var number) => spec with { Count = (int)number },
+            _ => spec,
+        };
 
     /// <summary>Only a container can have a group other than its user's.</summary>
     private static ComponentSpec WithUser(ComponentSpec spec, YamlMap file)
     {
         var user = file.Find("user") is YamlText text ? text.Value : null;
         return spec.Image is { } image && user?.Split(':', 2) is [var name, var group]
-            ? spec with { User = name, Image = image with { Group = group } }
-            : spec with { User = user };
+            ? spec with
+            {
+                User = name,
+                Image = image with { Group = group },
+            }
+            : spec with
+            {
+                User = user,
+            };
     }
 
     private static ComponentSpec With(ComponentSpec spec, IEnumerable<KeyValuePair<string, IReadOnlyList<string>>> settings) =>
-        spec with { Container = new SortedDictionary<string, IReadOnlyList<string>>(spec.Container.Concat(settings).ToDictionary(), StringComparer.Ordinal) };
+        spec with
+        {
+            Container = new SortedDictionary<string, IReadOnlyList<string>>(
+                spec.Container.Concat(settings).ToDictionary(),
+                StringComparer.Ordinal
+            ),
+        };
 }

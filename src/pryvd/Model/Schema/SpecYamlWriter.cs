@@ -12,22 +12,39 @@ internal static class SpecYamlWriter
 
     /// <summary>Converts a part. Its ports and hooks are stored with the component.</summary>
     public static YamlMap PartToYaml(ComponentSpec parent, ComponentSpec part) =>
-        ToYaml(KeyScope.Part, part with { Hooks = parent.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary() }, [.. parent.Ports.Where(port => port.Part == part.Name)], []);
+        ToYaml(
+            KeyScope.Part,
+            part with
+            {
+                Hooks = parent.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary(),
+            },
+            [.. parent.Ports.Where(port => port.Part == part.Name)],
+            []
+        );
 
     /// <summary>Converts a component or a part.</summary>
     /// <param name="data">The default data paths of a container.</param>
     private static YamlMap ToYaml(KeyScope kind, ComponentSpec spec, IReadOnlyList<PortSpec> ports, IReadOnlyList<string> data)
     {
         var port = ports is [var only] ? only.Name : "";
-        var defaults = SpecFields.Defaults(spec.Image is not null, spec.Schedule is not null) with { Image = new ImageSpec("", "", data) };
+        var defaults = SpecFields.Defaults(spec.Image is not null, spec.Schedule is not null) with
+        {
+            Image = new ImageSpec("", "", data),
+        };
         var written = spec with
         {
             Checks = [.. spec.Checks.Select(check => CheckCodecs.WithoutPort(check, port))],
-            Update = spec.Update is { Verify: { } verify } update ? update with { Verify = CheckCodecs.WithoutPort(verify, port) } : spec.Update,
+            Update = spec.Update is { Verify: { } verify } update
+                ? update with
+                {
+                    Verify = CheckCodecs.WithoutPort(verify, port),
+                }
+                : spec.Update,
         };
         return YamlNodes.Map(
             from field in SpecFields.Keys(kind)
             where spec.Parts.Count == 0 || !SpecFields.ProcessKeys.Contains(field.Key!.Name)
-            select (field.Key!.Name, field.Write(written, defaults)));
+            select (field.Key!.Name, field.Write(written, defaults))
+        );
     }
 }

@@ -24,7 +24,8 @@ internal sealed record SplitCommand(IReadOnlyList<string> Arguments, string Rema
             if (quote == '\0' && Operators.Contains(c, StringComparison.Ordinal))
             {
                 // A file descriptor number belongs to the operator, as in 2>&1.
-                argument = c == '>' && argument is { Length: > 0 } && argument.ToString().All(char.IsAsciiDigit) ? null : argument;
+                argument =
+                    c == '>' && argument is { Length: > 0 } && argument.ToString().All(char.IsAsciiDigit) ? null : argument;
                 Add(arguments, ref argument);
                 return new SplitCommand(arguments, text[at..]);
             }
@@ -59,10 +60,11 @@ internal sealed record SplitCommand(IReadOnlyList<string> Arguments, string Rema
         }
     }
 
-    private static char Escaped(char c) => c switch
-    {
-        'n' => '\n',
-        't' => '\t',
-        _ => c,
-    };
+    private static char Escaped(char c) =>
+        c switch
+        {
+            'n' => '\n',
+            't' => '\t',
+            _ => c,
+        };
 }

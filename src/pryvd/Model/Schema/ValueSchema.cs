@@ -19,11 +19,11 @@ internal abstract record ValueSchema
     public abstract JsonObject ToJsonSchema();
 
     /// <summary>Returns all errors of a value, including a wrong type.</summary>
-    public IEnumerable<SchemaError> Validate(string name, YamlNode node) => Matches(node)
-        ? Check(node)
-        : [new SchemaError(node.At, $"{name} is {Describe(node)} here; it must be {Expected}")];
+    public IEnumerable<SchemaError> Validate(string name, YamlNode node) =>
+        Matches(node) ? Check(node) : [new SchemaError(node.At, $"{name} is {Describe(node)} here; it must be {Expected}")];
 
-    private static string Describe(YamlNode node) => node is YamlText { IsNull: false } text ? $"'{Model.Clip.To(text.Value, 64)}'" : node.Kind;
+    private static string Describe(YamlNode node) =>
+        node is YamlText { IsNull: false } text ? $"'{Model.Clip.To(text.Value, 64)}'" : node.Kind;
 }
 
 internal sealed record SchemaError(SourcePosition At, string Message);

@@ -24,7 +24,8 @@ internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, boo
 
     public override bool IsSame(T one, T other) => codec.IsSame(one, other);
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) => Math.Max(codec.RequiredVersion(stored, newest), isLegacyCompatible(stored) ? 1u : 4u);
+    public override uint RequiredVersion(JsonElement stored, uint newest) =>
+        Math.Max(codec.RequiredVersion(stored, newest), isLegacyCompatible(stored) ? 1u : 4u);
 }
 
 internal static class WidenedCodecExtensions
@@ -32,5 +33,6 @@ internal static class WidenedCodecExtensions
     /// <summary>Makes numbers above the old limit require the newest command set.</summary>
     /// <param name="codec">The codec for the number.</param>
     /// <param name="legacyMax">The highest value that nodes of 0.3 accept.</param>
-    public static FieldCodec<int> WithLegacyMax(this FieldCodec<int> codec, int legacyMax) => new WidenedCodec<int>(codec, stored => stored.GetInt64() <= legacyMax);
+    public static FieldCodec<int> WithLegacyMax(this FieldCodec<int> codec, int legacyMax) =>
+        new WidenedCodec<int>(codec, stored => stored.GetInt64() <= legacyMax);
 }

@@ -7,17 +7,20 @@ internal static class YamlNodes
 {
     public static readonly YamlMap EmptyMap = new(default, []);
 
-    public static string Text(this YamlMap map, string key, string fallback = "") => map.Find(key) is YamlText text ? text.Value : fallback;
+    public static string Text(this YamlMap map, string key, string fallback = "") =>
+        map.Find(key) is YamlText text ? text.Value : fallback;
 
     /// <summary>Reads an executable and its arguments, given as one string or as a list.</summary>
-    public static IReadOnlyList<string> Command(YamlNode node) => node is YamlText text ? SplitCommand.Split(text.Value)?.Arguments ?? [] : Strings(node);
+    public static IReadOnlyList<string> Command(YamlNode node) =>
+        node is YamlText text ? SplitCommand.Split(text.Value)?.Arguments ?? [] : Strings(node);
 
-    public static IReadOnlyList<string> Strings(YamlNode? node) => node switch
-    {
-        YamlList list => [.. list.Items.OfType<YamlText>().Select(text => text.Value)],
-        YamlText text => [text.Value],
-        _ => [],
-    };
+    public static IReadOnlyList<string> Strings(YamlNode? node) =>
+        node switch
+        {
+            YamlList list => [.. list.Items.OfType<YamlText>().Select(text => text.Value)],
+            YamlText text => [text.Value],
+            _ => [],
+        };
 
     public static YamlText From(string text) => new(default, text, IsPlain: false);
 
@@ -29,7 +32,14 @@ internal static class YamlNodes
 
     /// <summary>Creates a map, omitting entries whose value is null.</summary>
     public static YamlMap Map(params IEnumerable<(string Key, YamlNode? Value)> entries) =>
-        new(default, [.. entries.Where(entry => entry.Value is not null).Select(entry => KeyValuePair.Create(From(entry.Key), entry.Value!))]);
+        new(
+            default,
+            [
+                .. entries
+                    .Where(entry => entry.Value is not null)
+                    .Select(entry => KeyValuePair.Create(From(entry.Key), entry.Value!)),
+            ]
+        );
 
     public static YamlMap? OrNull(this YamlMap map) => map.Entries.Count > 0 ? map : null;
 }

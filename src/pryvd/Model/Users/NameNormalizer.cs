@@ -11,14 +11,21 @@ internal static class NameNormalizer
 {
     private const int FullWidthOffset = '\uff01' - '!';
 
-    private static readonly Dictionary<char, (char Letter, char Mark)> Decompositions = Triples(UnicodeTables.Composed + UnicodeTables.Split).ToDictionary(item => item.Whole, item => (item.Letter, item.Mark));
+    private static readonly Dictionary<char, (char Letter, char Mark)> Decompositions = Triples(
+            UnicodeTables.Composed + UnicodeTables.Split
+        )
+        .ToDictionary(item => item.Whole, item => (item.Letter, item.Mark));
 
-    private static readonly Dictionary<(char, char), char> Compositions = Triples(UnicodeTables.Composed).ToDictionary(item => (item.Letter, item.Mark), item => item.Whole);
+    private static readonly Dictionary<(char, char), char> Compositions = Triples(UnicodeTables.Composed)
+        .ToDictionary(item => (item.Letter, item.Mark), item => item.Whole);
 
     /// <summary>Character ranges with their combining class.</summary>
     private static readonly (char First, char Last, char Class)[] Classes = [.. Triples(UnicodeTables.Classes)];
 
-    private static readonly (char First, char Last)[] Refused = [.. UnicodeTables.Refused.Chunk(2).Select(run => (run[0], run[1]))];
+    private static readonly (char First, char Last)[] Refused =
+    [
+        .. UnicodeTables.Refused.Chunk(2).Select(run => (run[0], run[1])),
+    ];
 
     /// <summary>Returns the text in normal form. Characters that are not allowed in names are left in place.</summary>
     public static string Normalize(string text)
@@ -31,12 +38,15 @@ internal static class NameNormalizer
         var decomposed = new List<char>(text.Length);
         foreach (var character in text.ToLowerInvariant())
         {
-            Decompose(character switch
-            {
-                >= '\uff01' and <= '\uff5e' => char.ToLowerInvariant((char)(character - FullWidthOffset)),
-                'İ' => 'i',
-                _ => character,
-            }, decomposed);
+            Decompose(
+                character switch
+                {
+                    >= '\uff01' and <= '\uff5e' => char.ToLowerInvariant((char)(character - FullWidthOffset)),
+                    'İ' => 'i',
+                    _ => character,
+                },
+                decomposed
+            );
         }
 
         SortMarks(decomposed);
@@ -53,13 +63,19 @@ internal static class NameNormalizer
 
         // Outside the basic plane only CJK ideographs are allowed, except the compatibility forms at the end of plane 2.
         return rune.IsBmp
-            ? Rune.GetUnicodeCategory(rune) is UnicodeCategory.LowercaseLetter or UnicodeCategory.OtherLetter or UnicodeCategory.ModifierLetter
-                or UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark or UnicodeCategory.DecimalDigitNumber
+            ? Rune.GetUnicodeCategory(rune)
+                is UnicodeCategory.LowercaseLetter
+                    or UnicodeCategory.OtherLetter
+                    or UnicodeCategory.ModifierLetter
+                    or UnicodeCategory.NonSpacingMark
+                    or UnicodeCategory.SpacingCombiningMark
+                    or UnicodeCategory.DecimalDigitNumber
                 && !Refused.Any(run => rune.Value >= run.First && rune.Value <= run.Last)
             : rune.Value is >= 0x20000 and < 0x2f800 or >= 0x30000 and < 0x33480;
     }
 
-    public static bool IsMark(Rune rune) => Rune.GetUnicodeCategory(rune) is UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark;
+    public static bool IsMark(Rune rune) =>
+        Rune.GetUnicodeCategory(rune) is UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark;
 
     private static void Decompose(char character, List<char> into)
     {
@@ -106,7 +122,9 @@ internal static class NameNormalizer
         return text.ToString();
     }
 
-    private static int ClassOf(char character) => character < Classes[0].First ? 0 : Classes.FirstOrDefault(run => character >= run.First && character <= run.Last).Class;
+    private static int ClassOf(char character) =>
+        character < Classes[0].First ? 0 : Classes.FirstOrDefault(run => character >= run.First && character <= run.Last).Class;
 
-    private static IEnumerable<(char Whole, char Letter, char Mark)> Triples(string text) => text.Chunk(3).Select(three => (three[0], three[1], three[2]));
+    private static IEnumerable<(char Whole, char Letter, char Mark)> Triples(string text) =>
+        text.Chunk(3).Select(three => (three[0], three[1], three[2]));
 }

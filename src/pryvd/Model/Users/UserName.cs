@@ -20,7 +20,9 @@ public sealed record UserName(string Text, string Key)
     private const string ConfusablePairs =
         "аa еe оo рp сc уy хx іi јj ѕs һh ԁd ԛq ԝw ӏl кk ёë їï αa γy ιi κk νv οo ρp υu χx ςσ օo սu հh ցg զq ıi ɑa ɡg یي کك ھه ۰٠ ۱١ ۲٢ ۳٣ ۷٧ ۸٨ ۹٩";
 
-    private static readonly Dictionary<char, char> Confusables = ConfusablePairs.Split(' ').ToDictionary(pair => pair[0], pair => pair[1]);
+    private static readonly Dictionary<char, char> Confusables = ConfusablePairs
+        .Split(' ')
+        .ToDictionary(pair => pair[0], pair => pair[1]);
 
     /// <summary>Returns null if the text is not a valid name, with the reason in <paramref name="error"/>.</summary>
     public static UserName? Parse(string text, out string error)
@@ -38,14 +40,18 @@ public sealed record UserName(string Text, string Key)
     /// may become stricter.
     /// </summary>
     public static bool IsStorable(string text) =>
-        text.Length > 0 && Encoding.UTF8.GetByteCount(text) <= MaxBytes && !text.Any(character => character <= ' ' || character is '/' or '"' or '\\' or '\x7f');
+        text.Length > 0
+        && Encoding.UTF8.GetByteCount(text) <= MaxBytes
+        && !text.Any(character => character <= ' ' || character is '/' or '"' or '\\' or '\x7f');
 
     private static string Validate(string text, string normalized)
     {
         var shown = Clip.To(text, 64);
         if (normalized.Length == 0 || Encoding.UTF8.GetByteCount(normalized) > MaxBytes)
         {
-            return normalized.Length == 0 ? "the user name is empty" : $"the name '{shown}...' is longer than {MaxBytes} bytes, the maximum length of an e-mail address";
+            return normalized.Length == 0
+                ? "the user name is empty"
+                : $"the name '{shown}...' is longer than {MaxBytes} bytes, the maximum length of an e-mail address";
         }
 
         foreach (var rune in normalized.EnumerateRunes())
@@ -57,8 +63,13 @@ public sealed record UserName(string Text, string Key)
         }
 
         var first = normalized.EnumerateRunes().First();
-        return NameNormalizer.IsAllowed(first) && !NameNormalizer.IsMark(first) ? "" : $"'{shown}' is not a valid user name: it must begin with a letter or a digit";
+        return NameNormalizer.IsAllowed(first) && !NameNormalizer.IsMark(first)
+            ? ""
+            : $"'{shown}' is not a valid user name: it must begin with a letter or a digit";
     }
 
-    private static string Skeleton(string normalized) => Ascii.IsValid(normalized) ? normalized : string.Concat(normalized.Select(character => Confusables.GetValueOrDefault(character, character)));
+    private static string Skeleton(string normalized) =>
+        Ascii.IsValid(normalized)
+            ? normalized
+            : string.Concat(normalized.Select(character => Confusables.GetValueOrDefault(character, character)));
 }

@@ -19,7 +19,8 @@ public sealed record UserReplicaTable
     public int Count { get; private init; }
 
     /// <summary>All replicas, sorted by id.</summary>
-    public IEnumerable<UserReplica> All => ByUser.Values.SelectMany(replicas => replicas).OrderBy(replica => replica.Id, StringComparer.Ordinal);
+    public IEnumerable<UserReplica> All =>
+        ByUser.Values.SelectMany(replicas => replicas).OrderBy(replica => replica.Id, StringComparer.Ordinal);
 
     public ImmutableList<UserReplica> ForUser(string component, string key) => ByUser.GetValueOrDefault((component, key), []);
 
@@ -30,10 +31,18 @@ public sealed record UserReplicaTable
     public UserReplicaTable Remove(UserReplica replica) =>
         Find(replica.Component, replica.Key, replica.To) is { } old ? With(replica, replicas => replicas.Remove(old), -1) : this;
 
-    private UserReplicaTable With(UserReplica replica, Func<ImmutableList<UserReplica>, ImmutableList<UserReplica>> change, int countDelta)
+    private UserReplicaTable With(
+        UserReplica replica,
+        Func<ImmutableList<UserReplica>, ImmutableList<UserReplica>> change,
+        int countDelta
+    )
     {
         var (user, replicas) = ((replica.Component, replica.Key), change(ForUser(replica.Component, replica.Key)));
-        return new UserReplicaTable { ByUser = replicas.IsEmpty ? ByUser.Remove(user) : ByUser.SetItem(user, replicas), Count = Count + countDelta };
+        return new UserReplicaTable
+        {
+            ByUser = replicas.IsEmpty ? ByUser.Remove(user) : ByUser.SetItem(user, replicas),
+            Count = Count + countDelta,
+        };
     }
 }
 

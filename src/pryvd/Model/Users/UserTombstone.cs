@@ -12,10 +12,18 @@ namespace Pryvd.Model.Users;
 /// <param name="TimeMs">Cluster time of the removal.</param>
 /// <param name="IsDeletionPending">Whether the data still existed at that time: the instance was not running, so its component could not
 /// delete it, or it had a read replica.</param>
-public sealed record UserTombstone(InstanceId Instance, string Key, string Name, string RemovedAt, long TimeMs, bool IsDeletionPending)
+public sealed record UserTombstone(
+    InstanceId Instance,
+    string Key,
+    string Name,
+    string RemovedAt,
+    long TimeMs,
+    bool IsDeletionPending
+)
 {
     /// <summary>Creates the placeholder for all users of an instance whose tombstones have been pruned.</summary>
-    public static UserTombstone Unnamed(InstanceId instance, string removedAt, long beforeMs) => new(instance, "", "people whom the cluster does not remember any more", removedAt, beforeMs, IsDeletionPending: true);
+    public static UserTombstone Unnamed(InstanceId instance, string removedAt, long beforeMs) =>
+        new(instance, "", "people whom the cluster does not remember any more", removedAt, beforeMs, IsDeletionPending: true);
 
     public bool IsUnnamed => Key.Length == 0;
 }

@@ -19,23 +19,42 @@ internal sealed record DeliveryResult(bool IsDelivered, string Text)
     /// server as an unavailable resource.
     /// </summary>
     public static string DescribeFailure(Exception failure, string host) =>
-        failure.GetBaseException() is SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData } ? $"the host name {host} cannot be resolved" : failure.Message;
+        failure.GetBaseException()
+            is SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData }
+            ? $"the host name {host} cannot be resolved"
+            : failure.Message;
 
     /// <summary>
     /// Masks the receiver's secrets and shortens the text for display, because some servers echo the request in their response.
     /// </summary>
     public DeliveryResult Redact(ReceiverSetting setting)
     {
-        var text = string.Join(' ', Text.Split((char[])['\r', '\n', '\t'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
+        var text = string.Join(
+            ' ',
+            Text.Split((char[])['\r', '\n', '\t'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+        );
         var url = Uri.TryCreate(setting.To, UriKind.Absolute, out var uri) && setting.Type != ReceiverType.Command ? uri : null;
 
         // Header values are also masked without their first word, which is often 'Bearer'.
-        string[] secrets = [setting.Password, url?.PathAndQuery ?? "", url?.AbsolutePath ?? "", url?.UserInfo ?? "", .. setting.Headers.Values, .. setting.Headers.Values.Select(value => value[(value.IndexOf(' ', StringComparison.Ordinal) + 1)..])];
-        foreach (var secret in secrets.Where(secret => secret.Length >= MinSecretLength).OrderByDescending(secret => secret.Length))
+        string[] secrets =
+        [
+            setting.Password,
+            url?.PathAndQuery ?? "",
+            url?.AbsolutePath ?? "",
+            url?.UserInfo ?? "",
+            .. setting.Headers.Values,
+            .. setting.Headers.Values.Select(value => value[(value.IndexOf(' ', StringComparison.Ordinal) + 1)..]),
+        ];
+        foreach (
+            var secret in secrets.Where(secret => secret.Length >= MinSecretLength).OrderByDescending(secret => secret.Length)
+        )
         {
             text = text.Replace(secret, "***", StringComparison.Ordinal);
         }
 
-        return this with { Text = Clip.To(text, MaxTextLength) };
+        return this with
+        {
+            Text = Clip.To(text, MaxTextLength),
+        };
     }
 }

@@ -22,7 +22,12 @@ internal static class MailSender
     /// <param name="notification">The message.</param>
     /// <param name="node">The node name, used in the sender address if the setting gives none.</param>
     /// <param name="cancel">Cancels the delivery.</param>
-    public static async Task<DeliveryResult> SendAsync(ReceiverSetting setting, Notification notification, string node, CancellationToken cancel)
+    public static async Task<DeliveryResult> SendAsync(
+        ReceiverSetting setting,
+        Notification notification,
+        string node,
+        CancellationToken cancel
+    )
     {
         var server = HostAndPort.Parse(setting.Server.Length > 0 ? setting.Server : "localhost", DefaultPort);
         if (server is null)
@@ -50,12 +55,27 @@ internal static class MailSender
             await client.DisconnectAsync(true, cancel);
             if (client.Rejections.Count > 0)
             {
-                return new DeliveryResult(true, $"{server} rejected {string.Join("; ", client.Rejections)}. The other recipients got the mail");
+                return new DeliveryResult(
+                    true,
+                    $"{server} rejected {string.Join("; ", client.Rejections)}. The other recipients got the mail"
+                );
             }
 
             return new DeliveryResult(true, $"{server} accepted the mail: {response}");
         }
-        catch (Exception failure) when (failure is ProtocolException or CommandException or AuthenticationException or System.Security.Authentication.AuthenticationException or IOException or SocketException or SslHandshakeException or NotSupportedException or ParseException or ServiceNotConnectedException)
+        catch (Exception failure)
+            when (failure
+                    is ProtocolException
+                        or CommandException
+                        or AuthenticationException
+                        or System.Security.Authentication.AuthenticationException
+                        or IOException
+                        or SocketException
+                        or SslHandshakeException
+                        or NotSupportedException
+                        or ParseException
+                        or ServiceNotConnectedException
+            )
         {
             return new DeliveryResult(false, $"{server}: {DeliveryResult.DescribeFailure(failure, server.Host)}");
         }
@@ -64,19 +84,25 @@ internal static class MailSender
     /// <summary>
     /// A password never crosses the network unencrypted. A local mail server needs no TLS, and has no certificate for localhost.
     /// </summary>
-    private static SecureSocketOptions SecurityOf(ReceiverSetting setting, HostAndPort server) => (setting.User.Length > 0, IsLoopback(server.Host)) switch
-    {
-        _ when server.Port == ImplicitTlsPort => SecureSocketOptions.SslOnConnect,
-        (true, false) => SecureSocketOptions.StartTls,
-        (false, true) => SecureSocketOptions.None,
-        _ => SecureSocketOptions.StartTlsWhenAvailable,
-    };
+    private static SecureSocketOptions SecurityOf(ReceiverSetting setting, HostAndPort server) =>
+        (setting.User.Length > 0, IsLoopback(server.Host)) switch
+        {
+            _ when server.Port == ImplicitTlsPort => SecureSocketOptions.SslOnConnect,
+            (true, false) => SecureSocketOptions.StartTls,
+            (false, true) => SecureSocketOptions.None,
+            _ => SecureSocketOptions.StartTlsWhenAvailable,
+        };
 
-    private static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
+    private static bool IsLoopback(string host) =>
+        host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
     private static MimeMessage CreateMessage(ReceiverSetting setting, Notification notification, string node)
     {
-        var message = new MimeMessage { Subject = notification.Title, Body = new TextPart("plain") { Text = notification.Text } };
+        var message = new MimeMessage
+        {
+            Subject = notification.Title,
+            Body = new TextPart("plain") { Text = notification.Text },
+        };
         message.To.AddRange(InternetAddressList.Parse(setting.To));
         var from = setting.From;
         if (from.Length == 0)
@@ -115,6 +141,10 @@ internal static class MailSender
         }
 
         protected override void OnNoRecipientsAccepted(MimeMessage message) =>
-            throw new SmtpCommandException(SmtpErrorCode.MessageNotAccepted, SmtpStatusCode.TransactionFailed, string.Join("; ", Rejections));
+            throw new SmtpCommandException(
+                SmtpErrorCode.MessageNotAccepted,
+                SmtpStatusCode.TransactionFailed,
+                string.Join("; ", Rejections)
+            );
     }
 }

@@ -13,7 +13,19 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
     /// <summary>Below the Linux limit for a single argument.</summary>
     private const int MaxArgumentLength = 100_000;
 
-    private readonly Lazy<HttpClient> _http = new(() => new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false, PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5) }) { Timeout = Timeout.InfiniteTimeSpan });
+    private readonly Lazy<HttpClient> _http = new(() =>
+        new HttpClient(
+            new SocketsHttpHandler
+            {
+                AllowAutoRedirect = false,
+                UseCookies = false,
+                PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5),
+            }
+        )
+        {
+            Timeout = Timeout.InfiniteTimeSpan,
+        }
+    );
 
     public void Dispose()
     {
@@ -23,24 +35,45 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
         }
     }
 
-    public Task<DeliveryResult> SendAsync(ReceiverSetting to, Notification notification, string node, TimeSpan timeout, CancellationToken cancel) => WithTimeoutAsync(to, timeout, cancel, limit => to.Type switch
-    {
-        ReceiverType.Mail => MailSender.SendAsync(to, notification, node, limit),
-        ReceiverType.Command => RunAsync(to, notification, timeout, limit),
-        _ => SendHttpAsync(WebhookRequests.Create(to, notification), limit),
-    });
+    public Task<DeliveryResult> SendAsync(
+        ReceiverSetting to,
+        Notification notification,
+        string node,
+        TimeSpan timeout,
+        CancellationToken cancel
+    ) => WithTimeoutAsync(to, timeout, cancel, limit => to.Type switch
+            {
+                ReceiverType.Mail => MailSender.SendAsync(to, notification, node, limit),
+                ReceiverType.Command => RunAsync(to, notification, timeout, limit),
+                _ => SendHttpAsync(WebhookRequests.Create(to, notification), limit),
+            });
 
     /// <summary>Tells a dead man's switch that the cluster is healthy.</summary>
     public Task<DeliveryResult> PingAsync(ReceiverSetting to, TimeSpan timeout, CancellationToken cancel) =>
         WithTimeoutAsync(to, timeout, cancel, limit => SendHttpAsync(WebhookRequests.CreatePing(to), limit, IsIgnoredPing));
 
-    public Task<DeliveryResult> AlertAsync(ReceiverSetting to, string cluster, IReadOnlyList<Notice> notices, Func<Notice, TimeSpan> age, DateTimeOffset now, TimeSpan timeout, CancellationToken cancel) =>
-        WithTimeoutAsync(to, timeout, cancel, limit => SendHttpAsync(WebhookRequests.CreateAlerts(to, cluster, notices, age, now), limit));
+    public Task<DeliveryResult> AlertAsync(
+        ReceiverSetting to,
+        string cluster,
+        IReadOnlyList<Notice> notices,
+        Func<Notice, TimeSpan> age,
+        DateTimeOffset now,
+        TimeSpan timeout,
+        CancellationToken cancel
+    ) =>
+        WithTimeoutAsync(to, timeout, cancel, limit =>
+            SendHttpAsync(WebhookRequests.CreateAlerts(to, cluster, notices, age, now), limit)
+        );
 
     /// <summary>Healthchecks.io answers a ping that it ignores with status 200 and one of these bodies.</summary>
     private static bool IsIgnoredPing(string body) => body is "OK (not found)" or "OK (rate limited)";
 
-    private static async Task<DeliveryResult> WithTimeoutAsync(ReceiverSetting to, TimeSpan timeout, CancellationToken cancel, Func<CancellationToken, Task<DeliveryResult>> send)
+    private static async Task<DeliveryResult> WithTimeoutAsync(
+        ReceiverSetting to,
+        TimeSpan timeout,
+        CancellationToken cancel,
+        Func<CancellationToken, Task<DeliveryResult>> send
+    )
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(timeout);
@@ -55,11 +88,21 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
         catch (Exception failure) when (!cancel.IsCancellationRequested)
         {
             // Any failure of a server or library leads to a retry.
-            return new DeliveryResult(false, DeliveryResult.DescribeFailure(failure, Uri.TryCreate(to.To, UriKind.Absolute, out var address) ? address.Host : to.To)).Redact(to);
+            return new DeliveryResult(
+                false,
+                DeliveryResult.DescribeFailure(
+                    failure,
+                    Uri.TryCreate(to.To, UriKind.Absolute, out var address) ? address.Host : to.To
+                )
+            ).Redact(to);
         }
     }
 
-    private async Task<DeliveryResult> SendHttpAsync(HttpRequestMessage request, CancellationToken cancel, Func<string, bool>? isErrorBody = null)
+    private async Task<DeliveryResult> SendHttpAsync(
+        HttpRequestMessage request,
+        CancellationToken cancel,
+        Func<string, bool>? isErrorBody = null
+    )
     {
         using (request)
         {
@@ -68,18 +111,34 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
             var buffer = new byte[MaxResponseBytes];
             var length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancel);
             var responseText = System.Text.Encoding.UTF8.GetString(buffer, 0, length).Trim();
-            return new DeliveryResult(response.IsSuccessStatusCode && isErrorBody?.Invoke(responseText) != true, $"{request.RequestUri!.Host} answered {(int)response.StatusCode} {response.ReasonPhrase}{(response.Headers.Location is null ? "" : ", a redirect: configure the address that it redirects to")}{(responseText.Length > 0 ? $": {responseText}" : "")}");
+            return new DeliveryResult(
+                response.IsSuccessStatusCode && isErrorBody?.Invoke(responseText) != true,
+                $"{request.RequestUri!.Host} answered {(int)response.StatusCode} {response.ReasonPhrase}{(response.Headers.Location is null ? "" : ", a redirect: configure the address that it redirects to")}{(responseText.Length > 0 ? $": {responseText}" : "")}"
+            );
         }
     }
 
     /// <summary>
     /// Runs the receiver's command. If no argument has a placeholder, the message text is appended as the last argument.
     /// </summary>
-    private async Task<DeliveryResult> RunAsync(ReceiverSetting to, Notification notification, TimeSpan timeout, CancellationToken cancel)
+    private async Task<DeliveryResult> RunAsync(
+        ReceiverSetting to,
+        Notification notification,
+        TimeSpan timeout,
+        CancellationToken cancel
+    )
     {
         var filled = to.Arguments.Select(argument => WebhookRequests.Fill(argument, notification)).ToList();
         string[] command = [to.To, .. filled, .. filled.SequenceEqual(to.Arguments) ? [notification.Text] : (string[])[]];
-        var (output, error) = await run([.. command.Select(argument => Model.Clip.To(argument, MaxArgumentLength))], timeout, MaxResponseBytes, cancel);
-        return new DeliveryResult(error is null, $"{to.To} {error ?? "exited with code 0"}{(output.Trim().Length > 0 ? $": {output.Trim()}" : "")}");
+        var (output, error) = await run(
+            [.. command.Select(argument => Model.Clip.To(argument, MaxArgumentLength))],
+            timeout,
+            MaxResponseBytes,
+            cancel
+        );
+        return new DeliveryResult(
+            error is null,
+            $"{to.To} {error ?? "exited with code 0"}{(output.Trim().Length > 0 ? $": {output.Trim()}" : "")}"
+        );
     }
 }

@@ -51,7 +51,11 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             var moved = session.LeaderMoved;
             await TryAsync(() => RoundAsync(sender));
             var delay = TimeSpan.FromTicks(Math.Max(PollInterval.Ticks, IdleFactor * _lastScanDuration.Ticks));
-            await Task.WhenAny([session.Ended, session.IsElected ? Task.Delay(delay) : moved, .. _sessions.Values.Select(receiver => receiver.Sending).OfType<Task>()]);
+            await Task.WhenAny([
+                session.Ended,
+                session.IsElected ? Task.Delay(delay) : moved,
+                .. _sessions.Values.Select(receiver => receiver.Sending).OfType<Task>(),
+            ]);
         }
     }
 
@@ -64,7 +68,14 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         {
             await action();
         }
-        catch (Exception failure) when (failure is RpcException or NotLeaderException or Identity.IdentityException or Store.StoreException or TimeoutException)
+        catch (Exception failure)
+            when (failure
+                    is RpcException
+                        or NotLeaderException
+                        or Identity.IdentityException
+                        or Store.StoreException
+                        or TimeoutException
+            )
         {
             host.Logger.LogDebug("Notifications are delayed: {Reason}", failure.Message);
         }
@@ -111,16 +122,37 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         _lastScanDuration = Stopwatch.GetElapsedTime(startedAt);
         foreach (var item in items)
         {
-            await TryAsync(() => NotifyAsync(sender, item, state, silences, notices.Any(notice => notice.IsOutage && !Silence.Covers(silences, notice.Key))));
+            await TryAsync(() =>
+                NotifyAsync(
+                    sender,
+                    item,
+                    state,
+                    silences,
+                    notices.Any(notice => notice.IsOutage && !Silence.Covers(silences, notice.Key))
+                )
+            );
         }
     }
 
-    private async Task NotifyAsync(NotificationSender sender, ExtraVar item, ClusterState state, IReadOnlyDictionary<string, long> silences, bool hasOutage)
+    private async Task NotifyAsync(
+        NotificationSender sender,
+        ExtraVar item,
+        ClusterState state,
+        IReadOnlyDictionary<string, long> silences,
+        bool hasOutage
+    )
     {
         var receiver = await GetSessionAsync(state, item);
         if (receiver is { Sending: null, Setting: { } setting } && await session.ReadIndexAsync() is not null)
         {
-            StartDelivery(sender, receiver, setting, notice => setting.Matches(state, notice), key => Silence.Covers(silences, key), hasOutage);
+            StartDelivery(
+                sender,
+                receiver,
+                setting,
+                notice => setting.Matches(state, notice),
+                key => Silence.Covers(silences, key),
+                hasOutage
+            );
         }
 
         if (receiver.Scheduler.ToRecord(Elapsed) is { } notifications)
@@ -144,8 +176,12 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         }
 
         var (setting, error) = await _receivers.TryOpenAsync(item, CancellationToken.None);
-        var scheduler = cached?.Scheduler ?? new NotificationScheduler(state.Notifications.GetValueOrDefault(name) ?? NotificationState.Initial(name));
-        if ((cached is not null && cached.Version != item.Version) || (setting is not null && scheduler.Current.IsSettingUnreadable))
+        var scheduler = cached?.Scheduler
+            ?? new NotificationScheduler(state.Notifications.GetValueOrDefault(name) ?? NotificationState.Initial(name));
+        if (
+            (cached is not null && cached.Version != item.Version)
+            || (setting is not null && scheduler.Current.IsSettingUnreadable)
+        )
         {
             // An error of the previous setting does not apply to the new one.
             scheduler.OnReachable();
@@ -170,7 +206,11 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         var (result, notification) = sending.Result;
         if (!result.IsDelivered)
         {
-            host.Logger.LogWarning("A notification to {Receiver} was not delivered and will be retried: {Reason}", receiver.Name, result.Text);
+            host.Logger.LogWarning(
+                "A notification to {Receiver} was not delivered and will be retried: {Reason}",
+                receiver.Name,
+                result.Text
+            );
             receiver.Scheduler.OnFailed(result.Text, Elapsed);
         }
         else if (notification is null)
@@ -184,13 +224,25 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         }
     }
 
-    private void StartDelivery(NotificationSender sender, ReceiverSession receiver, ReceiverSetting setting, Func<Notice, bool> wants, Func<string, bool> isSilenced, bool hasOutage)
+    private void StartDelivery(
+        NotificationSender sender,
+        ReceiverSession receiver,
+        ReceiverSetting setting,
+        Func<Notice, bool> wants,
+        Func<string, bool> isSilenced,
+        bool hasOutage
+    )
     {
         var (cluster, now) = (session.Identity.Cluster.ClusterName, Elapsed);
         if (setting.Type is not (ReceiverType.Alive or ReceiverType.Alertmanager))
         {
-            receiver.Sending = receiver.Scheduler.Next(cluster, _alerts, wants, isSilenced, now, session.Time.NowMs) is { } notification
-                ? SendAsync(() => sender.SendAsync(setting, notification, session.NodeName, SendTimeout, CancellationToken.None), notification) : null;
+            receiver.Sending = receiver.Scheduler.Next(cluster, _alerts, wants, isSilenced, now, session.Time.NowMs)
+                is { } notification
+                ? SendAsync(
+                    () => sender.SendAsync(setting, notification, session.NodeName, SendTimeout, CancellationToken.None),
+                    notification
+                )
+                : null;
         }
         else if (receiver.Scheduler.MayTry(now) && (receiver.RepeatedAt is null || now - receiver.RepeatedAt >= RepeatInterval))
         {
@@ -198,14 +250,32 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             // apply to it: it has its own, and would treat omitted alerts as resolved.
             var alerts = _alerts.Firing.Where(wants).ToList();
             var ages = alerts.ToDictionary(alert => alert.Key, alert => _alerts.AgeOf(alert.Key), StringComparer.Ordinal);
-            receiver.Sending = setting.Type == ReceiverType.Alertmanager
-                ? alerts.Count == 0 && receiver.Scheduler.Current.Error.Length == 0 ? null : SendAsync(() => sender.AlertAsync(setting, cluster, alerts, alert => ages[alert.Key], session.Time.Now, SendTimeout, CancellationToken.None))
-                : hasOutage ? null : SendAsync(() => sender.PingAsync(setting, SendTimeout, CancellationToken.None));
+            receiver.Sending =
+                setting.Type == ReceiverType.Alertmanager
+                    ? alerts.Count == 0 && receiver.Scheduler.Current.Error.Length == 0
+                        ? null
+                        : SendAsync(() =>
+                            sender.AlertAsync(
+                                setting,
+                                cluster,
+                                alerts,
+                                alert => ages[alert.Key],
+                                session.Time.Now,
+                                SendTimeout,
+                                CancellationToken.None
+                            )
+                        )
+                    : hasOutage
+                        ? null
+                        : SendAsync(() => sender.PingAsync(setting, SendTimeout, CancellationToken.None));
             receiver.RepeatedAt = receiver.Sending is null ? receiver.RepeatedAt : now;
         }
     }
 
-    private static async Task<(DeliveryResult, Notification?)> SendAsync(Func<Task<DeliveryResult>> send, Notification? notification = null) => (await Task.Run(send), notification);
+    private static async Task<(DeliveryResult, Notification?)> SendAsync(
+        Func<Task<DeliveryResult>> send,
+        Notification? notification = null
+    ) => (await Task.Run(send), notification);
 
     private async Task RemoveDeletedReceiversAsync(ClusterState state, List<ExtraVar> items)
     {
@@ -223,14 +293,23 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
     private static string NameOf(ExtraVar item) => item.Name.Key[ReceiverSetting.Prefix.Length..];
 
-    private static RecordTold ToProto(NotificationState notifications) => new()
-    {
-        Receiver = notifications.Receiver,
-        Problem = Clip.To(notifications.Error, NotificationState.MaxErrorLength),
-        SentMs = notifications.SentMs,
-        PauseMs = notifications.DelayMs,
-        Open = { notifications.Open.Select(item => new ToldMatter { Key = item.Key, SinceMs = item.Value.SinceMs, Told = item.Value.IsNotified }) },
-    };
+    private static RecordTold ToProto(NotificationState notifications) =>
+        new()
+        {
+            Receiver = notifications.Receiver,
+            Problem = Clip.To(notifications.Error, NotificationState.MaxErrorLength),
+            SentMs = notifications.SentMs,
+            PauseMs = notifications.DelayMs,
+            Open =
+            {
+                notifications.Open.Select(item => new ToldMatter
+                {
+                    Key = item.Key,
+                    SinceMs = item.Value.SinceMs,
+                    Told = item.Value.IsNotified,
+                }),
+            },
+        };
 
     private Task ProposeAsync(RecordTold command)
     {

@@ -18,9 +18,15 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
 
     public void Register()
     {
-        leader.Register<ListReceiversRequest, ListReceiversReply>("/pryv.v1.Receivers/ListReceivers", async (_, _, cancel) => await ListAsync(cancel));
-        leader.Register<TestReceiverRequest, TestReceiverReply>("/pryv.v1.Receivers/TestReceiver", async (request, _, cancel) => await TestAsync(request.Name, cancel));
-        leader.Register<SetSilenceRequest, SetSilenceReply>("/pryv.v1.Receivers/SetSilence", async (request, caller, _) => await SilenceAsync(request, caller));
+        leader.Register<ListReceiversRequest, ListReceiversReply>("/pryv.v1.Receivers/ListReceivers", async (_, _, cancel) =>
+            await ListAsync(cancel)
+        );
+        leader.Register<TestReceiverRequest, TestReceiverReply>("/pryv.v1.Receivers/TestReceiver", async (request, _, cancel) =>
+            await TestAsync(request.Name, cancel)
+        );
+        leader.Register<SetSilenceRequest, SetSilenceReply>("/pryv.v1.Receivers/SetSilence", async (request, caller, _) =>
+            await SilenceAsync(request, caller)
+        );
     }
 
     private async Task<ListReceiversReply> ListAsync(CancellationToken cancel)
@@ -32,7 +38,13 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
             var (setting, error) = await _receivers.TryOpenAsync(item, cancel);
             var name = item.Name.Key[ReceiverSetting.Prefix.Length..];
             var notifications = state.Notifications.GetValueOrDefault(name) ?? NotificationState.Initial(name);
-            var receiver = new Receiver { Name = name, Open = notifications.Open.Count, SentMs = notifications.SentMs, Problem = error.Length > 0 ? error : notifications.Error };
+            var receiver = new Receiver
+            {
+                Name = name,
+                Open = notifications.Open.Count,
+                SentMs = notifications.SentMs,
+                Problem = error.Length > 0 ? error : notifications.Error,
+            };
             reply.Receivers.Add(setting is null ? receiver : With(receiver, setting));
         }
 
@@ -53,17 +65,37 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         var session = host.RequireSession();
         var state = session.Store.Read().State;
         var item = ReceiverSetting.In(state.Vars).FirstOrDefault(item => item.Name.Key == ReceiverSetting.Prefix + name)
-            ?? throw Errors.NotFound($"There is no receiver '{Model.Clip.To(name, Model.Names.MaxName)}'; 'pryvd notify list' shows those that exist.");
+            ?? throw Errors.NotFound(
+                $"There is no receiver '{Model.Clip.To(name, Model.Names.MaxName)}'; 'pryvd notify list' shows those that exist."
+            );
         using var sender = new NotificationSender(run);
         var (setting, cluster) = (await _receivers.OpenAsync(item, cancel), session.Identity.Cluster.ClusterName);
         var answer = setting.Type switch
         {
             ReceiverType.Alive => await sender.PingAsync(setting, TestTimeout, cancel),
             ReceiverType.Alertmanager => await sender.AlertAsync(
-                setting, cluster, [new Notice(AlertCode.Test, $"receiver/{name}", "This is a test.")], _ => TimeSpan.Zero, DateTimeOffset.UtcNow, TestTimeout, cancel),
-            _ => await sender.SendAsync(setting, Notification.Test(cluster, session.NodeName), session.NodeName, TestTimeout, cancel),
+                setting,
+                cluster,
+                [new Notice(AlertCode.Test, $"receiver/{name}", "This is a test.")],
+                _ => TimeSpan.Zero,
+                DateTimeOffset.UtcNow,
+                TestTimeout,
+                cancel
+            ),
+            _ => await sender.SendAsync(
+                setting,
+                Notification.Test(cluster, session.NodeName),
+                session.NodeName,
+                TestTimeout,
+                cancel
+            ),
         };
-        return new TestReceiverReply { Delivered = answer.IsDelivered, Answer = answer.Text, Node = session.NodeName };
+        return new TestReceiverReply
+        {
+            Delivered = answer.IsDelivered,
+            Answer = answer.Text,
+            Node = session.NodeName,
+        };
     }
 
     /// <summary>Uses the cluster time, because the client's clock may be wrong.</summary>
@@ -79,7 +111,9 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         var silences = Silence.Read(state.Vars, nowMs);
         if (request.Names.FirstOrDefault(name => !Silence.IsKnownName(state, name) && !silences.ContainsKey(name)) is { } unknown)
         {
-            throw Errors.NotFound($"There is no component, node or kind of notices '{Model.Clip.To(unknown, Model.Names.MaxName)}'; kinds are {string.Join(", ", NoticeKinds.AllNames)}.");
+            throw Errors.NotFound(
+                $"There is no component, node or kind of notices '{Model.Clip.To(unknown, Model.Names.MaxName)}'; kinds are {string.Join(", ", NoticeKinds.AllNames)}."
+            );
         }
 
         var untilMs = request.ForMs == 0 ? 0 : nowMs + request.ForMs;
@@ -99,12 +133,25 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         }
 
         var envelope = RequestIds.Envelope("", caller, "messages");
-        envelope.SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = Silence.Key, Json = ByteString.CopyFromUtf8(Silence.ToJson(silences)) } } };
+        envelope.SetVars = new SetVars
+        {
+            Writes =
+            {
+                new VarWrite
+                {
+                    Scope = "cluster",
+                    Key = Silence.Key,
+                    Json = ByteString.CopyFromUtf8(Silence.ToJson(silences)),
+                },
+            },
+        };
         await LeaderCalls.ProposeAsync(session, envelope);
         return new SetSilenceReply { UntilMs = Math.Max(untilMs, silences.GetValueOrDefault(Silence.Everything)) };
     }
 
     /// <summary>Returns the destination without the secret parts of a URL, which would let others post to it.</summary>
     private static string DisplayAddress(ReceiverSetting setting) =>
-        setting.Type is ReceiverType.Mail or ReceiverType.Command ? setting.To : new Uri(setting.To).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+        setting.Type is ReceiverType.Mail or ReceiverType.Command
+            ? setting.To
+            : new Uri(setting.To).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 }

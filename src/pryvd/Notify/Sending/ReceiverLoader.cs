@@ -23,7 +23,8 @@ internal sealed class ReceiverLoader(NodeHost host, LeaderCalls leader)
         {
             return (await OpenAsync(item, cancel), "");
         }
-        catch (Exception failure) when (failure is RpcException or IdentityException or JsonException && !cancel.IsCancellationRequested)
+        catch (Exception failure)
+            when (failure is RpcException or IdentityException or JsonException && !cancel.IsCancellationRequested)
         {
             return (null, NotificationState.UnreadableError((failure as RpcException)?.Status.Detail ?? failure.Message));
         }
@@ -34,7 +35,14 @@ internal sealed class ReceiverLoader(NodeHost host, LeaderCalls leader)
     public async Task<ReceiverSetting> OpenAsync(ExtraVar item, CancellationToken cancel)
     {
         var json = item.IsSecret
-            ? (await _decryptor.OpenAsync([item], new Actor(host.RequireSession().NodeName, -1, 0), DateTime.UtcNow + DecryptTimeout, cancel))[0]
+            ? (
+                await _decryptor.OpenAsync(
+                    [item],
+                    new Actor(host.RequireSession().NodeName, -1, 0),
+                    DateTime.UtcNow + DecryptTimeout,
+                    cancel
+                )
+            )[0]
             : item.Json;
         if (ReceiverJson.Validate(json) is { } error)
         {

@@ -3,8 +3,8 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
 using Pryvd.Model.Receivers;
 
 namespace Pryvd.Notify.Sending;
@@ -25,58 +25,102 @@ internal static class WebhookRequests
     /// <summary>Alertmanager treats an alert as resolved unless it is sent again within this time.</summary>
     private static readonly TimeSpan AlertTtl = TimeSpan.FromMinutes(5);
 
-    public static HttpRequestMessage Create(ReceiverSetting setting, Notification notification) => setting.Type switch
-    {
-        ReceiverType.Slack => Post(setting, new JsonObject { ["text"] = EscapeForSlack($"*{notification.Title}*\n{Clip.To(notification.Text, MaxDefaultLength)}") }),
-        ReceiverType.Discord => Post(setting, new JsonObject
+    public static HttpRequestMessage Create(ReceiverSetting setting, Notification notification) =>
+        setting.Type switch
         {
-            ["content"] = Clip.To($"**{notification.Title}**\n{notification.Text}", MaxDiscordLength),
-            ["allowed_mentions"] = new JsonObject { ["parse"] = new JsonArray() },
-        }),
-        ReceiverType.Teams => Post(setting, Card(notification)),
-        ReceiverType.Ntfy => Ntfy(setting, notification),
-        _ when setting.Body.Length == 0 => Post(setting, Plain(notification)),
-        _ => Post(setting, Filled(JsonNode.Parse(setting.Body), notification)),
-    };
+            ReceiverType.Slack => Post(
+                setting,
+                new JsonObject
+                {
+                    ["text"] = EscapeForSlack($"*{notification.Title}*\n{Clip.To(notification.Text, MaxDefaultLength)}"),
+                }
+            ),
+            ReceiverType.Discord => Post(
+                setting,
+                new JsonObject
+                {
+                    ["content"] = Clip.To($"**{notification.Title}**\n{notification.Text}", MaxDiscordLength),
+                    ["allowed_mentions"] = new JsonObject { ["parse"] = new JsonArray() },
+                }
+            ),
+            ReceiverType.Teams => Post(setting, Card(notification)),
+            ReceiverType.Ntfy => Ntfy(setting, notification),
+            _ when setting.Body.Length == 0 => Post(setting, Plain(notification)),
+            _ => Post(setting, Filled(JsonNode.Parse(setting.Body), notification)),
+        };
 
     /// <summary>Creates the request for a dead man's switch, which needs no body.</summary>
-    public static HttpRequestMessage CreatePing(ReceiverSetting setting) => WithHeaders(setting, new HttpRequestMessage(HttpMethod.Get, setting.To));
+    public static HttpRequestMessage CreatePing(ReceiverSetting setting) =>
+        WithHeaders(setting, new HttpRequestMessage(HttpMethod.Get, setting.To));
 
     /// <summary>
     /// Creates a request with all current alerts. Alertmanager forgets them when it restarts, so they are sent repeatedly.
     /// </summary>
-    public static HttpRequestMessage CreateAlerts(ReceiverSetting setting, string cluster, IReadOnlyList<Notice> notices, Func<Notice, TimeSpan> age, DateTimeOffset now) => WithHeaders(setting, new HttpRequestMessage(
-        HttpMethod.Post, setting.To.EndsWith(AlertsPath, StringComparison.Ordinal) ? setting.To : setting.To.TrimEnd('/') + AlertsPath)
-    {
-        Content = Json(new JsonArray([.. notices.Select(notice => (JsonNode)new JsonObject
-        {
-            ["labels"] = new JsonObject
+    public static HttpRequestMessage CreateAlerts(
+        ReceiverSetting setting,
+        string cluster,
+        IReadOnlyList<Notice> notices,
+        Func<Notice, TimeSpan> age,
+        DateTimeOffset now
+    ) =>
+        WithHeaders(
+            setting,
+            new HttpRequestMessage(
+                HttpMethod.Post,
+                setting.To.EndsWith(AlertsPath, StringComparison.Ordinal) ? setting.To : setting.To.TrimEnd('/') + AlertsPath
+            )
             {
-                ["alertname"] = "Pryvd" + CultureInfo.InvariantCulture.TextInfo.ToTitleCase(notice.Kind.Word()),
-                ["cluster"] = cluster,
-                ["subject"] = notice.Subject,
-                ["severity"] = notice.IsOutage ? "critical" : "warning",
-            },
-            ["annotations"] = new JsonObject { ["summary"] = notice.Text, ["code"] = notice.Code.Name },
+                Content = Json(
+                    new JsonArray([
+                        .. notices.Select(notice =>
+                            (JsonNode)
+                                new JsonObject
+                                {
+                                    ["labels"] = new JsonObject
+                                    {
+                                        ["alertname"] =
+                                            "Pryvd" + CultureInfo.InvariantCulture.TextInfo.ToTitleCase(notice.Kind.Word()),
+                                        ["cluster"] = cluster,
+                                        ["subject"] = notice.Subject,
+                                        ["severity"] = notice.IsOutage ? "critical" : "warning",
+                                    },
+                                    ["annotations"] = new JsonObject { ["summary"] = notice.Text, ["code"] = notice.Code.Name },
 
-            // Without a start time, Alertmanager uses the end time.
-            ["startsAt"] = (now - age(notice)).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
-            ["endsAt"] = (now + AlertTtl).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
-        })])),
-    });
+                                    // Without a start time, Alertmanager uses the end time.
+                                    ["startsAt"] = (now - age(notice)).ToString(
+                                        "yyyy-MM-dd'T'HH:mm:ss'Z'",
+                                        CultureInfo.InvariantCulture
+                                    ),
+                                    ["endsAt"] = (now + AlertTtl).ToString(
+                                        "yyyy-MM-dd'T'HH:mm:ss'Z'",
+                                        CultureInfo.InvariantCulture
+                                    ),
+                                }
+                        ),
+                    ])
+                ),
+            }
+        );
 
     /// <summary>Expands the placeholders in a command argument or request body.</summary>
     public static string Fill(string text, Notification notification) => Placeholders.Expand(text, name => name switch
-    {
-        "title" => notification.Title,
-        "text" => Clip.To(notification.Text, MaxTemplateLength),
-        "cluster" => notification.Cluster,
-        _ => $"${{{name}}}",
-    });
+            {
+                "title" => notification.Title,
+                "text" => Clip.To(notification.Text, MaxTemplateLength),
+                "cluster" => notification.Cluster,
+                _ => $"${{{name}}}",
+            });
 
-    private static JsonObject Plain(Notification notification) => new() { ["cluster"] = notification.Cluster, ["title"] = notification.Title, ["text"] = notification.Text };
+    private static JsonObject Plain(Notification notification) =>
+        new()
+        {
+            ["cluster"] = notification.Cluster,
+            ["title"] = notification.Title,
+            ["text"] = notification.Text,
+        };
 
-    private static HttpRequestMessage Post(ReceiverSetting setting, JsonNode? body) => WithHeaders(setting, new HttpRequestMessage(HttpMethod.Post, setting.To) { Content = Json(body) });
+    private static HttpRequestMessage Post(ReceiverSetting setting, JsonNode? body) =>
+        WithHeaders(setting, new HttpRequestMessage(HttpMethod.Post, setting.To) { Content = Json(body) });
 
     /// <summary>Adds the receiver's configured headers, which override the default ones.</summary>
     private static HttpRequestMessage WithHeaders(ReceiverSetting setting, HttpRequestMessage request)
@@ -98,13 +142,25 @@ internal static class WebhookRequests
     private static bool TrySet(HttpHeaders headers, string name, string value) =>
         headers.TryAddWithoutValidation(name, value) && headers.Remove(name) && headers.TryAddWithoutValidation(name, value);
 
-    private static ByteArrayContent Json(JsonNode? body) => new(Encoding.UTF8.GetBytes(body?.ToJsonString() ?? "null")) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
+    private static ByteArrayContent Json(JsonNode? body) =>
+        new(Encoding.UTF8.GetBytes(body?.ToJsonString() ?? "null"))
+        {
+            Headers = { ContentType = new MediaTypeHeaderValue("application/json") },
+        };
 
     /// <summary>The text is the body. Everything else goes into headers, which allow only one line of ASCII.</summary>
     private static HttpRequestMessage Ntfy(ReceiverSetting setting, Notification notification)
     {
-        var request = new HttpRequestMessage(HttpMethod.Post, setting.To) { Content = new StringContent(Clip.To(notification.Text, MaxNtfyLength)) };
-        request.Headers.Add("Title", notification.Title.All(character => char.IsAscii(character) && !char.IsControl(character)) ? notification.Title : $"=?UTF-8?B?{Convert.ToBase64String(Encoding.UTF8.GetBytes(notification.Title))}?=");
+        var request = new HttpRequestMessage(HttpMethod.Post, setting.To)
+        {
+            Content = new StringContent(Clip.To(notification.Text, MaxNtfyLength)),
+        };
+        request.Headers.Add(
+            "Title",
+            notification.Title.All(character => char.IsAscii(character) && !char.IsControl(character))
+                ? notification.Title
+                : $"=?UTF-8?B?{Convert.ToBase64String(Encoding.UTF8.GetBytes(notification.Title))}?="
+        );
         request.Headers.Add("Priority", notification.IsUrgent ? "high" : "default");
         var alertTag = notification.IsUrgent ? "rotating_light" : "warning";
         request.Headers.Add("Tags", notification.IsAllClear ? "white_check_mark" : alertTag);
@@ -112,33 +168,54 @@ internal static class WebhookRequests
     }
 
     /// <summary>Builds the adaptive card that a Teams workflow accepts.</summary>
-    private static JsonObject Card(Notification notification) => new()
-    {
-        ["type"] = "message",
-        ["attachments"] = new JsonArray(new JsonObject
+    private static JsonObject Card(Notification notification) =>
+        new()
         {
-            ["contentType"] = "application/vnd.microsoft.card.adaptive",
-            ["content"] = new JsonObject
-            {
-                ["type"] = "AdaptiveCard",
-                ["version"] = "1.2",
-                ["body"] = new JsonArray(
-                    new JsonObject { ["type"] = "TextBlock", ["weight"] = "bolder", ["wrap"] = true, ["text"] = notification.Title },
-                    new JsonObject { ["type"] = "TextBlock", ["wrap"] = true, ["text"] = Clip.To(notification.Text, MaxDefaultLength).Replace("\n", "\n\n", StringComparison.Ordinal) }),
-            },
-        }),
-    };
+            ["type"] = "message",
+            ["attachments"] = new JsonArray(
+                new JsonObject
+                {
+                    ["contentType"] = "application/vnd.microsoft.card.adaptive",
+                    ["content"] = new JsonObject
+                    {
+                        ["type"] = "AdaptiveCard",
+                        ["version"] = "1.2",
+                        ["body"] = new JsonArray(
+                            new JsonObject
+                            {
+                                ["type"] = "TextBlock",
+                                ["weight"] = "bolder",
+                                ["wrap"] = true,
+                                ["text"] = notification.Title,
+                            },
+                            new JsonObject
+                            {
+                                ["type"] = "TextBlock",
+                                ["wrap"] = true,
+                                ["text"] = Clip.To(notification.Text, MaxDefaultLength)
+                                    .Replace("\n", "\n\n", StringComparison.Ordinal),
+                            }
+                        ),
+                    },
+                }
+            ),
+        };
 
     /// <summary>Slack treats these three characters as markup, which could for example mention a whole channel.</summary>
     private static string EscapeForSlack(string text) =>
-        text.Replace("&", "&amp;", StringComparison.Ordinal).Replace("<", "&lt;", StringComparison.Ordinal).Replace(">", "&gt;", StringComparison.Ordinal);
+        text.Replace("&", "&amp;", StringComparison.Ordinal)
+            .Replace("<", "&lt;", StringComparison.Ordinal)
+            .Replace(">", "&gt;", StringComparison.Ordinal);
 
     /// <summary>Expands placeholders inside the parsed JSON strings, so that values need no quoting.</summary>
-    private static JsonNode? Filled(JsonNode? node, Notification notification) => node switch
-    {
-        JsonObject fields => new JsonObject(fields.Select(field => KeyValuePair.Create(field.Key, Filled(field.Value, notification)))),
-        JsonArray items => new JsonArray([.. items.Select(item => Filled(item, notification))]),
-        JsonValue value when value.TryGetValue<string>(out var text) => Fill(text, notification),
-        _ => node?.DeepClone(),
-    };
+    private static JsonNode? Filled(JsonNode? node, Notification notification) =>
+        node switch
+        {
+            JsonObject fields => new JsonObject(
+                fields.Select(field => KeyValuePair.Create(field.Key, Filled(field.Value, notification)))
+            ),
+            JsonArray items => new JsonArray([.. items.Select(item => Filled(item, notification))]),
+            JsonValue value when value.TryGetValue<string>(out var text) => Fill(text, notification),
+            _ => node?.DeepClone(),
+        };
 }

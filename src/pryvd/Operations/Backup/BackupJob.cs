@@ -30,7 +30,8 @@ public static class BackupJob
     private const char SavedResult = 's';
     private const char TornResult = 't';
     private const char FailedResult = 'f';
-    private const string ReasonNotKept = "the job kept no reason, because too many backups had problems; 'pryvd backup create' retries it";
+    private const string ReasonNotKept =
+        "the job kept no reason, because too many backups had problems; 'pryvd backup create' retries it";
     private const int MaxFailuresLength = 2_000;
 
     /// <summary>If a node is unresponsive for longer, its data is skipped until the next backup.</summary>
@@ -65,35 +66,54 @@ public static class BackupJob
     /// Returns the subjects of a full backup: the cluster state, and every instance that has data and is not excluded by its
     /// file, named by its first copy.
     /// </summary>
-    public static IEnumerable<string> Everything(ClusterState state) => state.Running.Assignments.All
-        .Where(assignment => assignment is { Spec: { KeepsData: true, Backup: true }, HomeMade: true } && !IsFinishedAndRemoved(state, assignment)).Select(assignment => assignment.Instance.First.ToString()).Distinct(StringComparer.Ordinal).Prepend(Cluster);
+    public static IEnumerable<string> Everything(ClusterState state) =>
+        state
+            .Running.Assignments.All.Where(assignment =>
+                assignment is { Spec: { KeepsData: true, Backup: true }, HomeMade: true }
+                && !IsFinishedAndRemoved(state, assignment)
+            )
+            .Select(assignment => assignment.Instance.First.ToString())
+            .Distinct(StringComparer.Ordinal)
+            .Prepend(Cluster);
 
     /// <summary>The instances in <see cref="Everything"/>.</summary>
     public static IEnumerable<InstanceId> Scheduled(ClusterState state) =>
-        Everything(state).Select(name => InstanceId.TryParse(name, out var instance) ? instance : (InstanceId?)null).OfType<InstanceId>();
+        Everything(state)
+            .Select(name => InstanceId.TryParse(name, out var instance) ? instance : (InstanceId?)null)
+            .OfType<InstanceId>();
 
     /// <summary>The instances that exist, with or without a node, and that the schedule does not save.</summary>
-    public static IEnumerable<InstanceId> Unscheduled(ClusterState state) => state.Running.Components.Values
-        .SelectMany(component => component.Spec.Instances())
-        .Concat(state.Running.Assignments.All.Select(assignment => assignment.Instance))
-        .Select(instance => instance.First)
-        .Except(Scheduled(state));
+    public static IEnumerable<InstanceId> Unscheduled(ClusterState state) =>
+        state
+            .Running.Components.Values.SelectMany(component => component.Spec.Instances())
+            .Concat(state.Running.Assignments.All.Select(assignment => assignment.Instance))
+            .Select(instance => instance.First)
+            .Except(Scheduled(state));
 
     /// <summary>A finished run-once instance on a removed node has left nothing that needs a backup.</summary>
-    private static bool IsFinishedAndRemoved(ClusterState state, Assignment assignment) => state.Nodes.Find(assignment.Node) is null or { IsRemoved: true } && RunOnce.IsDone(assignment, state.Running.StatusOf(assignment));
+    private static bool IsFinishedAndRemoved(ClusterState state, Assignment assignment) =>
+        state.Nodes.Find(assignment.Node) is null or { IsRemoved: true }
+        && RunOnce.IsDone(assignment, state.Running.StatusOf(assignment));
 
     /// <summary>
     /// Returns the subjects for a scheduled backup, least recently backed up first. Returns none while another backup is running.
     /// </summary>
     /// <param name="max">Maximum number of subjects.</param>
-    public static IReadOnlyList<string> Next(ClusterState state, int max) => state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name) ? []
-        : [.. Everything(state).OrderBy(name => state.Backups.GetValueOrDefault(name)).Take(max)];
+    public static IReadOnlyList<string> Next(ClusterState state, int max) =>
+        state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name)
+            ? []
+            : [.. Everything(state).OrderBy(name => state.Backups.GetValueOrDefault(name)).Take(max)];
 
     /// <summary>Returns the assignment from which an instance is backed up. Among replicas, the primary is preferred.</summary>
     public static Assignment? SourceAssignment(ClusterState state, InstanceId instance) =>
-        state.Running.Assignments.ForComponent(instance.Component).Where(assignment => assignment.Instance.First == instance.First).OrderBy(assignment => assignment.Role == InstanceRole.Follower).FirstOrDefault();
+        state
+            .Running.Assignments.ForComponent(instance.Component)
+            .Where(assignment => assignment.Instance.First == instance.First)
+            .OrderBy(assignment => assignment.Role == InstanceRole.Follower)
+            .FirstOrDefault();
 
-    private static string SubjectOf(string name) => InstanceId.TryParse(name, out var instance) ? JobRules.SubjectOf(instance) : name;
+    private static string SubjectOf(string name) =>
+        InstanceId.TryParse(name, out var instance) ? JobRules.SubjectOf(instance) : name;
 
     private static Job? JobOn(ClusterState state, string name, long except = 0) =>
         state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != except && job.Subjects.Contains(SubjectOf(name)));
@@ -115,11 +135,15 @@ public static class BackupJob
         if (names.Skip(at).FirstOrDefault(item => JobOn(input.State, item, job.Id) is null) is not { } name)
         {
             var other = JobOn(input.State, names[at], job.Id)!;
-            return input.Waited > BusyTimeout ? Skip(job, at, names[at], $"job {other.Id} ({other.Kind}) is working on it")
+            return input.Waited > BusyTimeout
+                ? Skip(job, at, names[at], $"job {other.Id} ({other.Kind}) is working on it")
                 : StepResult.Wait($"waiting for job {other.Id} ({other.Kind}), which is working on {DisplayName(names[at])}");
         }
 
-        var reordered = name == names[at] ? job : job.With(NamesKey, string.Join(' ', [.. names.Take(at), name, .. names.Skip(at).Where(item => item != name)]));
+        var reordered =
+            name == names[at]
+                ? job
+                : job.With(NamesKey, string.Join(' ', [.. names.Take(at), name, .. names.Skip(at).Where(item => item != name)]));
         if (NodeOf(input, name) is not { } node || IsDeadOrRemoved(input, node))
         {
             return Skip(reordered, at, name, "it is not on any running node");
@@ -135,10 +159,18 @@ public static class BackupJob
             return StepResult.Wait($"waiting for {name} to stop");
         }
 
-        var task = new JobWork { Node = node, Action = UserOf(name) is null ? JobWork.Save : JobWork.UserSave, Command = name };
+        var task = new JobWork
+        {
+            Node = node,
+            Action = UserOf(name) is null ? JobWork.Save : JobWork.UserSave,
+            Command = name,
+        };
         if (input.IsResponsive(node))
         {
-            return StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, node)}") with { Job = reordered with { Subjects = [SubjectOf(name)], Work = task } };
+            return StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, node)}") with
+            {
+                Job = reordered with { Subjects = [SubjectOf(name)], Work = task },
+            };
         }
 
         if (input.Waited > UnresponsiveTimeout)
@@ -154,9 +186,15 @@ public static class BackupJob
     private static string? ResidencyViolation(ClusterState state, string name, NodeId home)
     {
         var component = UserOf(name)?.Component ?? (InstanceId.TryParse(name, out var instance) ? instance.Component : "");
-        return DataResidency.KeyOf(state, component) is { Length: > 0 } key && BackupSettings.NodeOf(BackupSettings.From(state.Vars).To) is { } repositoryNode && state.Nodes.FindActive(repositoryNode) is { } node
-            && state.Nodes.Find(home) is { } homeNode && DataResidency.TagOf(homeNode, key) is var homeTag && homeTag != DataResidency.TagOf(node, key)
-            ? $"its data must stay in its {key} ('stays_in' of {component}), but the backup repository is on {repositoryNode}, which is outside it" : null;
+        return
+            DataResidency.KeyOf(state, component) is { Length: > 0 } key
+            && BackupSettings.NodeOf(BackupSettings.From(state.Vars).To) is { } repositoryNode
+            && state.Nodes.FindActive(repositoryNode) is { } node
+            && state.Nodes.Find(home) is { } homeNode
+            && DataResidency.TagOf(homeNode, key) is var homeTag
+            && homeTag != DataResidency.TagOf(node, key)
+            ? $"its data must stay in its {key} ('stays_in' of {component}), but the backup repository is on {repositoryNode}, which is outside it"
+            : null;
     }
 
     /// <summary>
@@ -164,7 +202,10 @@ public static class BackupJob
     /// and it may write until it has exited.
     /// </summary>
     private static bool IsStopping(StepInput input, string name) =>
-        InstanceId.TryParse(name, out var instance) && SourceAssignment(input.State, instance) is { } assignment && (!assignment.Wanted || input.State.Running.Components[instance.Component].Stopped) && !input.HasStopped(assignment)
+        InstanceId.TryParse(name, out var instance)
+        && SourceAssignment(input.State, instance) is { } assignment
+        && (!assignment.Wanted || input.State.Running.Components[instance.Component].Stopped)
+        && !input.HasStopped(assignment)
         && input.Waited < TimeSpan.FromMilliseconds(assignment.Spec.MaxStopMs) + StopMargin;
 
     /// <summary>
@@ -172,31 +213,63 @@ public static class BackupJob
     /// not continue the job.
     /// </summary>
     private static StepResult CheckProgress(Job job, StepInput input, int at, string name, JobWork work) =>
-        !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal) ? new StepResult(StepOutcome.Fail, "the cluster has entered a new epoch since the job started") : input.ResultOf(work) switch
-        {
-            { State: WorkState.Done } result => Next(RecordInconsistency(job, name, result.Detail), at, IsTorn(result) ? TornResult : SavedResult, $"saved {DisplayName(name)}: {result.Detail}") with { Saved = UserOf(name) is null ? [name] : [] },
-            { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
-            _ when IsDeadOrRemoved(input, work.Node) && input.Waited > DeadNodeTimeout => Skip(job, at, name, $"{NameOf(input, work.Node)} is dead"),
-            _ => StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, work.Node)}"),
-        };
+        !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal)
+            ? new StepResult(StepOutcome.Fail, "the cluster has entered a new epoch since the job started")
+            : input.ResultOf(work) switch
+            {
+                { State: WorkState.Done } result => Next(
+                    RecordInconsistency(job, name, result.Detail),
+                    at,
+                    IsTorn(result) ? TornResult : SavedResult,
+                    $"saved {DisplayName(name)}: {result.Detail}"
+                ) with
+                {
+                    Saved = UserOf(name) is null ? [name] : [],
+                },
+                { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
+                _ when IsDeadOrRemoved(input, work.Node) && input.Waited > DeadNodeTimeout => Skip(
+                    job,
+                    at,
+                    name,
+                    $"{NameOf(input, work.Node)} is dead"
+                ),
+                _ => StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, work.Node)}"),
+            };
 
     /// <summary>Old backups do no harm, so a failure to delete them does not fail the job.</summary>
     private static StepResult Prune(Job job, StepInput input)
     {
         var result = job.Work is { } work ? input.ResultOf(work) : null;
-        if (BackupSettings.From(input.State.Vars).Keep.Length == 0 || result is { State: not WorkState.Running } || (job.Work is { } current && IsDeadOrRemoved(input, current.Node)))
+        if (
+            BackupSettings.From(input.State.Vars).Keep.Length == 0
+            || result is { State: not WorkState.Running }
+            || (job.Work is { } current && IsDeadOrRemoved(input, current.Node))
+        )
         {
-            return End(job, result switch
-            {
-                null => job.Work is null ? "" : "; old backups may not have been deleted, because the node that did that is dead",
-                { State: WorkState.Done, Detail: "" } => "",
-                { State: WorkState.Done } => $"; {result.Detail}",
-                _ => $"; old backups were not deleted: {result.Detail}",
-            });
+            return End(
+                job,
+                result switch
+                {
+                    null => job.Work is null
+                        ? ""
+                        : "; old backups may not have been deleted, because the node that did that is dead",
+                    { State: WorkState.Done, Detail: "" } => "",
+                    { State: WorkState.Done } => $"; {result.Detail}",
+                    _ => $"; old backups were not deleted: {result.Detail}",
+                }
+            );
         }
 
         var doing = StepResult.Wait("deleting old backups");
-        return job.Work is null ? doing with { Job = job with { Work = new JobWork { Node = input.Leader, Action = JobWork.Prune } } } : doing;
+        return job.Work is null
+            ? doing with
+            {
+                Job = job with
+                {
+                    Work = new JobWork { Node = input.Leader, Action = JobWork.Prune },
+                },
+            }
+            : doing;
     }
 
     private static StepResult End(Job job, string more)
@@ -206,7 +279,10 @@ public static class BackupJob
         var failed = ResultsOf(job).Count(result => result == FailedResult);
         return failed == 0
             ? new StepResult(StepOutcome.End, $"saved {JobMessages.Names([.. names.Select(DisplayName)])}{more}")
-            : new StepResult(StepOutcome.Fail, $"saved {names.Length - failed} of {names.Length}; not saved: {string.Join("; ", failures)}{more}");
+            : new StepResult(
+                StepOutcome.Fail,
+                $"saved {names.Length - failed} of {names.Length}; not saved: {string.Join("; ", failures)}{more}"
+            );
     }
 
     /// <summary>Returns a message for each subject whose latest backup is not a consistent point-in-time copy.</summary>
@@ -235,7 +311,11 @@ public static class BackupJob
         {
             foreach (var (name, result) in Finished(job))
             {
-                if (seen.Add(name) && result == FailedResult && (!InstanceId.TryParse(name, out var instance) || SourceAssignment(state, instance) is not null))
+                if (
+                    seen.Add(name)
+                    && result == FailedResult
+                    && (!InstanceId.TryParse(name, out var instance) || SourceAssignment(state, instance) is not null)
+                )
                 {
                     yield return (name, FailureOf(job, name) ?? ReasonNotKept);
                 }
@@ -244,8 +324,13 @@ public static class BackupJob
     }
 
     /// <summary>Records a warning in the job if the result says that the backup may be inconsistent.</summary>
-    private static Job RecordInconsistency(Job job, string name, string detail) => detail.IndexOf(BackupSettings.Torn, StringComparison.Ordinal) is >= 0 and var at
-        ? job.With(InconsistentKey, Clip.To($"{job[InconsistentKey]}\n{name} is {detail[at..].ReplaceLineEndings(" ")}".Trim('\n'), MaxFailuresLength)) : job;
+    private static Job RecordInconsistency(Job job, string name, string detail) =>
+        detail.IndexOf(BackupSettings.Torn, StringComparison.Ordinal) is >= 0 and var at
+            ? job.With(
+                InconsistentKey,
+                Clip.To($"{job[InconsistentKey]}\n{name} is {detail[at..].ReplaceLineEndings(" ")}".Trim('\n'), MaxFailuresLength)
+            )
+            : job;
 
     private static bool IsTorn(WorkResult result) => result.Detail.Contains(BackupSettings.Torn, StringComparison.Ordinal);
 
@@ -258,43 +343,60 @@ public static class BackupJob
             return recorded;
         }
 
-        var derived = job[NamesKey].Split(' ').Take(DoneCount(job)).Skip(recorded.Length).Select(name => name switch
-        {
-            _ when FailureOf(job, name) is not null => FailedResult,
-            _ when TornLineOf(job, name) is not null => TornResult,
-            _ => SavedResult,
-        });
+        var derived = job[NamesKey]
+            .Split(' ')
+            .Take(DoneCount(job))
+            .Skip(recorded.Length)
+            .Select(name =>
+                name switch
+                {
+                    _ when FailureOf(job, name) is not null => FailedResult,
+                    _ when TornLineOf(job, name) is not null => TornResult,
+                    _ => SavedResult,
+                }
+            );
         return recorded + string.Concat(derived);
     }
 
     private static IEnumerable<(string Name, char Result)> Finished(Job job) => job[NamesKey].Split(' ').Zip(ResultsOf(job));
 
     private static string? FailureOf(Job job, string name) =>
-        Array.Find(Lines(job, FailedKey), line => line.StartsWith($"{DisplayName(name)}: ", StringComparison.Ordinal))?[(DisplayName(name).Length + 2)..];
+        Array
+            .Find(Lines(job, FailedKey), line => line.StartsWith($"{DisplayName(name)}: ", StringComparison.Ordinal))
+            ?[(DisplayName(name).Length + 2)..];
 
     private static string? TornLineOf(Job job, string name) =>
         Array.Find(Lines(job, InconsistentKey), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
 
     private static string[] Lines(Job job, string key) => job[key].Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    private static int DoneCount(Job job) => int.TryParse(job[DoneCountKey], NumberStyles.None, CultureInfo.InvariantCulture, out var done) ? done : 0;
+    private static int DoneCount(Job job) =>
+        int.TryParse(job[DoneCountKey], NumberStyles.None, CultureInfo.InvariantCulture, out var done) ? done : 0;
 
     public static string DisplayName(string name) => name == Cluster ? "the cluster's state" : UserOf(name)?.Key ?? name;
 
     /// <summary>Returns the component and key of a user subject, or null for any other subject.</summary>
     public static (string Component, string Key)? UserOf(string name) =>
-        name.Split('/') is [_, var component, var key] && name.StartsWith(UserEvent.Subject, StringComparison.Ordinal) ? (component, key) : null;
+        name.Split('/') is [_, var component, var key] && name.StartsWith(UserEvent.Subject, StringComparison.Ordinal)
+            ? (component, key)
+            : null;
 
-    private static StepResult Next(Job job, int at, char result, string message) => StepResult.Wait(message) with
-    {
-        Job = (job with { Work = null, Subjects = [] }).With(Results, ResultsOf(job) + result).With(DoneCountKey, (at + 1).ToString(CultureInfo.InvariantCulture)),
-    };
+    private static StepResult Next(Job job, int at, char result, string message) =>
+        StepResult.Wait(message) with
+        {
+            Job = (job with { Work = null, Subjects = [] })
+                .With(Results, ResultsOf(job) + result)
+                .With(DoneCountKey, (at + 1).ToString(CultureInfo.InvariantCulture)),
+        };
 
     private static StepResult Skip(Job job, int at, string name, string reason)
     {
         var failure = $"{DisplayName(name)}: {reason.ReplaceLineEndings(" ")}";
         var next = Next(job, at, FailedResult, $"not saved: {failure}");
-        return next with { Job = next.Job!.With(FailedKey, Clip.To($"{job[FailedKey]}\n{failure}".Trim('\n'), MaxFailuresLength)) };
+        return next with
+        {
+            Job = next.Job!.With(FailedKey, Clip.To($"{job[FailedKey]}\n{failure}".Trim('\n'), MaxFailuresLength)),
+        };
     }
 
     private static NodeId? NodeOf(StepInput input, string name)
@@ -306,13 +408,16 @@ public static class BackupJob
 
         if (UserOf(name) is { } user)
         {
-            return input.HomeOf(user.Component, user.Key) is { } home ? input.State.Running.Assignments.ServingOf(home)?.Node : null;
+            return input.HomeOf(user.Component, user.Key) is { } home
+                ? input.State.Running.Assignments.ServingOf(home)?.Node
+                : null;
         }
 
         return InstanceId.TryParse(name, out var instance) ? SourceAssignment(input.State, instance)?.Node : null;
     }
 
-    private static bool IsDeadOrRemoved(StepInput input, NodeId node) => input.IsRemoved(node) || input.State.Nodes.Find(node)?.State == NodeState.Dead;
+    private static bool IsDeadOrRemoved(StepInput input, NodeId node) =>
+        input.IsRemoved(node) || input.State.Nodes.Find(node)?.State == NodeState.Dead;
 
     private static string NameOf(StepInput input, NodeId node) => input.State.Nodes.Find(node)?.Name ?? node.Value;
 }

@@ -17,7 +17,9 @@ internal static class BackupRequest
     {
         if (BackupSettings.From(state.Vars).To.Length == 0)
         {
-            throw Errors.Conflict("The cluster has no backup repository yet. Set one with 'pryvd backup setup', for example a folder that all nodes mount.");
+            throw Errors.Conflict(
+                "The cluster has no backup repository yet. Set one with 'pryvd backup setup', for example a folder that all nodes mount."
+            );
         }
     }
 
@@ -26,10 +28,16 @@ internal static class BackupRequest
     /// <exception cref="Grpc.Core.RpcException">A subject does not exist or keeps no data.</exception>
     public static IReadOnlyList<string> Resolve(ClusterState state, Func<string, string, User?> find, CreateBackupRequest request)
     {
-        var instances = request.Subjects.Count + request.Users.Count == 0 ? BackupJob.Everything(state) : request.Subjects.SelectMany(name => ResolveName(state, name));
+        var instances =
+            request.Subjects.Count + request.Users.Count == 0
+                ? BackupJob.Everything(state)
+                : request.Subjects.SelectMany(name => ResolveName(state, name));
         List<string> all = [.. instances.Concat(Users(state, find, request)).Distinct(StringComparer.Ordinal)];
-        return all.Count <= Limits.JobSubjects ? all
-            : throw Errors.Invalid($"{all.Count} instances are too many for one job (the limit is {Limits.JobSubjects}); name specific components.");
+        return all.Count <= Limits.JobSubjects
+            ? all
+            : throw Errors.Invalid(
+                $"{all.Count} instances are too many for one job (the limit is {Limits.JobSubjects}); name specific components."
+            );
     }
 
     private static IEnumerable<string> Users(ClusterState state, Func<string, string, User?> find, CreateBackupRequest request)
@@ -37,9 +45,15 @@ internal static class BackupRequest
         foreach (var text in request.Users)
         {
             var (name, component) = (UserRequests.Name(text), UserRequests.Component(state, request.Component));
-            var user = find(component, name.Key) ?? throw Errors.NotFound($"There is no user {name.Text} in {component}; 'pryvd user list' shows the existing ones.");
-            yield return state.Running.Assignments.ServingOf(user.Instance) is { } assignment && !assignment.Spec.Hooks.ContainsKey(HookNames.Export)
-                ? throw Errors.Conflict($"Individual users of {component} cannot be backed up: the component has no {HookNames.Export} hook. 'pryvd backup create {user.Instance}' backs up the whole instance.")
+            var user = find(component, name.Key)
+                ?? throw Errors.NotFound(
+                    $"There is no user {name.Text} in {component}; 'pryvd user list' shows the existing ones."
+                );
+            yield return state.Running.Assignments.ServingOf(user.Instance) is { } assignment
+            && !assignment.Spec.Hooks.ContainsKey(HookNames.Export)
+                ? throw Errors.Conflict(
+                    $"Individual users of {component} cannot be backed up: the component has no {HookNames.Export} hook. 'pryvd backup create {user.Instance}' backs up the whole instance."
+                )
                 : UserEvent.SubjectOf(component, user.Key);
         }
     }
@@ -63,7 +77,9 @@ internal static class BackupRequest
 
         if (found.Count == 0)
         {
-            throw Errors.NotFound($"There is no instance {Clip.To(name, Names.MaxName)} on any node; 'pryvd component list' shows the existing ones.");
+            throw Errors.NotFound(
+                $"There is no instance {Clip.To(name, Names.MaxName)} on any node; 'pryvd component list' shows the existing ones."
+            );
         }
 
         if (!found.All(assignment => assignment.Spec.KeepsData))

@@ -14,18 +14,25 @@ public static class RetentionSpan
     /// <summary>Returns how long copies of deleted data may still exist, or null for no limit.</summary>
     public static TimeSpan? Longest(BackupSettings settings)
     {
-        var days = DaysOfDisks + BackupSettings.ParseRetention(settings.Keep).Select(rule => (long)rule.Count * DaysOf(rule.Age)).DefaultIfEmpty(0).Max();
+        var days =
+            DaysOfDisks
+            + BackupSettings
+                .ParseRetention(settings.Keep)
+                .Select(rule => (long)rule.Count * DaysOf(rule.Age))
+                .DefaultIfEmpty(0)
+                .Max();
         return days > MostDays || (settings.To.Length > 0 && settings.Keep.Length == 0) ? null : TimeSpan.FromDays(days);
     }
 
     /// <summary>
     /// Returns the maximum length of a retention period in days. For the "last" rule, backups are assumed to be manual or daily.
     /// </summary>
-    private static int DaysOf(string age) => age switch
-    {
-        "weekly" => 7,
-        "monthly" => 31,
-        "yearly" => 366,
-        _ => 1,
-    };
+    private static int DaysOf(string age) =>
+        age switch
+        {
+            "weekly" => 7,
+            "monthly" => 31,
+            "yearly" => 366,
+            _ => 1,
+        };
 }

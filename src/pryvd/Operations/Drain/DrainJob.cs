@@ -19,19 +19,29 @@ public static class DrainJob
 
     public static readonly JobKind Kind = new(Name, [new("drain", Drain, Restore), new("leave", Leave)]);
 
-    public static Job Create(Node node, bool acceptsLoss = false) => new Job
-    {
-        Kind = Name,
-        Subjects = [$"node/{node.Name}"],
-        Values = ImmutableSortedDictionary<string, string>.Empty.Add(Node, node.Name),
-        Step = Kind.Steps[0].Name,
-    }.With(AcceptsLoss, acceptsLoss ? "yes" : "");
+    public static Job Create(Node node, bool acceptsLoss = false) =>
+        new Job
+        {
+            Kind = Name,
+            Subjects = [$"node/{node.Name}"],
+            Values = ImmutableSortedDictionary<string, string>.Empty.Add(Node, node.Name),
+            Step = Kind.Steps[0].Name,
+        }.With(AcceptsLoss, acceptsLoss ? "yes" : "");
 
     /// <summary>
     /// Returns the instances on the node that can run elsewhere, and the primaries that a replica can take over from.
     /// </summary>
     internal static IReadOnlyList<string> InstancesToMove(ClusterState state, Node node) =>
-        [.. state.Running.Assignments.On(node.Id).Where(assignment => (assignment.Spec.MayRunElsewhere && !IsAtRest(state, assignment)) || DrainMoves.MovesWithData(assignment) || AutomaticSwitchovers.IsPending(state, assignment)).Select(assignment => assignment.Instance.ToString())];
+        [
+            .. state
+                .Running.Assignments.On(node.Id)
+                .Where(assignment =>
+                    (assignment.Spec.MayRunElsewhere && !IsAtRest(state, assignment))
+                    || DrainMoves.MovesWithData(assignment)
+                    || AutomaticSwitchovers.IsPending(state, assignment)
+                )
+                .Select(assignment => assignment.Instance.ToString()),
+        ];
 
     /// <summary>
     /// An instance that is stopped or has finished its single run stays on the node. It is moved if it has to run again.
@@ -39,14 +49,24 @@ public static class DrainJob
     private static bool IsAtRest(ClusterState state, Assignment assignment)
     {
         var status = state.Running.StatusOf(assignment);
-        return state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Deleting: false } component && (component.Stopped
-            ? !assignment.Wanted && status is null or { State: InstanceState.Stopped }
-            : component.Spec.Schedule is null && assignment.RunVersion == component.RunVersion && RunOnce.IsDone(assignment, status));
+        return state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Deleting: false } component
+            && (
+                component.Stopped
+                    ? !assignment.Wanted && status is null or { State: InstanceState.Stopped }
+                    : component.Spec.Schedule is null
+                        && assignment.RunVersion == component.RunVersion
+                        && RunOnce.IsDone(assignment, status)
+            );
     }
 
-    private static StepResult Drain(Job job, StepInput input) => input.State.Nodes.FindActive(job[Node]) is { } node
-        ? StepResult.Done() with { Job = job.With(Before, PreviousNodeState.Capture(node)), Nodes = [new JobNodeAction(node.Name, NodeActions.Drain)] }
-        : NodeRemoved(job);
+    private static StepResult Drain(Job job, StepInput input) =>
+        input.State.Nodes.FindActive(job[Node]) is { } node
+            ? StepResult.Done() with
+            {
+                Job = job.With(Before, PreviousNodeState.Capture(node)),
+                Nodes = [new JobNodeAction(node.Name, NodeActions.Drain)],
+            }
+            : NodeRemoved(job);
 
     private static StepResult Leave(Job job, StepInput input)
     {
@@ -60,7 +80,10 @@ public static class DrainJob
         {
             return PreviousNodeState.Desired(node) == NodeState.Draining
                 ? StepResult.Wait(WaitForStandby(job, input, assignment))
-                : new StepResult(StepOutcome.Fail, $"the drain of {node.Name} was ended while the standby of {assignment.Instance} was still there");
+                : new StepResult(
+                    StepOutcome.Fail,
+                    $"the drain of {node.Name} was ended while the standby of {assignment.Instance} was still there"
+                );
         }
 
         if (leaving.Count == 0)
@@ -69,8 +92,13 @@ public static class DrainJob
         }
 
         return PreviousNodeState.Desired(node) == NodeState.Draining
-            ? StepResult.Wait($"waiting until {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left; 'pryvd component explain {leaving[0]}' shows the reason for the wait")
-            : new StepResult(StepOutcome.Fail, $"{node.Name} is {PreviousNodeState.Desired(node).Word()} now: the drain was cancelled while {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still there");
+            ? StepResult.Wait(
+                $"waiting until {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left; 'pryvd component explain {leaving[0]}' shows the reason for the wait"
+            )
+            : new StepResult(
+                StepOutcome.Fail,
+                $"{node.Name} is {PreviousNodeState.Desired(node).Word()} now: the drain was cancelled while {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still there"
+            );
     }
 
     /// <summary>An instance that still depends on its standby on the node. One that no other node could take is not waited for.</summary>
@@ -84,7 +112,10 @@ public static class DrainJob
         var all = input.State.Running.Assignments.All;
         return all.FirstOrDefault(assignment => assignment.History.FormerStandby == node.Id)
             ?? all.Where(assignment => assignment.Standby == node.Id)
-                .FirstOrDefault(assignment => CopyPolicy.IsHomeUnavailable(input.State, assignment) || input.DestinationOf(assignment, null).Node is not null);
+                .FirstOrDefault(assignment =>
+                    CopyPolicy.IsHomeUnavailable(input.State, assignment)
+                    || input.DestinationOf(assignment, null).Node is not null
+                );
     }
 
     private static string WaitForStandby(Job job, StepInput input, Assignment assignment)
@@ -99,9 +130,13 @@ public static class DrainJob
             + $"'pryvd component show {assignment.Instance.Component}' shows its progress";
     }
 
-    private static StepResult Restore(Job job, StepInput input) => input.State.Nodes.FindActive(job[Node]) is { } node && PreviousNodeState.Desired(node) == NodeState.Draining
-        ? StepResult.Done($"{node.Name} is back in its previous state") with { Nodes = PreviousNodeState.Restore(node, job[Before]) }
-        : StepResult.Done("nothing to roll back");
+    private static StepResult Restore(Job job, StepInput input) =>
+        input.State.Nodes.FindActive(job[Node]) is { } node && PreviousNodeState.Desired(node) == NodeState.Draining
+            ? StepResult.Done($"{node.Name} is back in its previous state") with
+            {
+                Nodes = PreviousNodeState.Restore(node, job[Before]),
+            }
+            : StepResult.Done("nothing to roll back");
 
     private static StepResult NodeRemoved(Job job) => new(StepOutcome.Fail, $"node {job[Node]} no longer belongs to the cluster");
 }

@@ -17,7 +17,8 @@ public static class DrainMoves
     private const long RetryDelayMs = 60_000;
 
     /// <summary>Whether the instance takes its data along when it leaves a draining node.</summary>
-    public static bool MovesWithData(Assignment assignment) => assignment is { Spec.Home: HomePolicy.Move or HomePolicy.Standby, HomeMade: true, Role: not InstanceRole.Primary };
+    public static bool MovesWithData(Assignment assignment) =>
+        assignment is { Spec.Home: HomePolicy.Move or HomePolicy.Standby, HomeMade: true, Role: not InstanceRole.Primary };
 
     public static bool IsMoving(ClusterState state, Assignment assignment) => FindLastMove(state, assignment) is { IsOpen: true };
 
@@ -25,10 +26,19 @@ public static class DrainMoves
     /// <param name="timeMs">The cluster time.</param>
     public static IEnumerable<Assignment> Due(ClusterState state, long timeMs)
     {
-        var all = state.Nodes.Active.Where(node => node.State == NodeState.Draining).SelectMany(node => state.Running.Assignments.On(node.Id)).Where(MovesWithData).ToList();
-        var moving = all.Where(assignment => IsMoving(state, assignment)).Select(assignment => assignment.Instance.Component).ToList();
-        return all.Where(assignment => !moving.Contains(assignment.Instance.Component) && IsRetryDue(state, FindLastMove(state, assignment), timeMs))
-            .DistinctBy(assignment => assignment.Instance.Component).Take(MaxConcurrentMoves - moving.Count);
+        var all = state
+            .Nodes.Active.Where(node => node.State == NodeState.Draining)
+            .SelectMany(node => state.Running.Assignments.On(node.Id))
+            .Where(MovesWithData)
+            .ToList();
+        var moving = all.Where(assignment => IsMoving(state, assignment))
+            .Select(assignment => assignment.Instance.Component)
+            .ToList();
+        return all.Where(assignment =>
+                !moving.Contains(assignment.Instance.Component) && IsRetryDue(state, FindLastMove(state, assignment), timeMs)
+            )
+            .DistinctBy(assignment => assignment.Instance.Component)
+            .Take(MaxConcurrentMoves - moving.Count);
     }
 
     /// <summary>Creates the move job that the leader starts automatically.</summary>
@@ -38,7 +48,8 @@ public static class DrainMoves
     /// The retry delay applies only after automatic moves. An earlier move that an operator requested is unrelated to this drain.
     /// </summary>
     private static bool IsRetryDue(ClusterState state, Job? last, long timeMs) =>
-        last is null or { State: JobState.Done } || (!last.IsOpen && (last[AutomaticKey].Length == 0 || timeMs - state.PastMs(last.ChangedMs) >= RetryDelayMs));
+        last is null or { State: JobState.Done }
+        || (!last.IsOpen && (last[AutomaticKey].Length == 0 || timeMs - state.PastMs(last.ChangedMs) >= RetryDelayMs));
 
     /// <summary>Returns the latest move job of the instance, which may still be running.</summary>
     private static Job? FindLastMove(ClusterState state, Assignment assignment)

@@ -10,12 +10,13 @@ internal static class PreviousNodeState
     public static NodeState Desired(Node node) => (node.IsUnresponsive ? node.PreviousState : node.State) ?? NodeState.Ready;
 
     /// <summary>Returns the node's desired state in the form that <see cref="Restore"/> reads.</summary>
-    public static string Capture(Node node) => Desired(node) switch
-    {
-        NodeState.Draining => NodeActions.Drain,
-        NodeState.Maintenance => NodeActions.Maintenance,
-        _ => node.Cordoned ? NodeActions.Cordon : NodeActions.Restore,
-    };
+    public static string Capture(Node node) =>
+        Desired(node) switch
+        {
+            NodeState.Draining => NodeActions.Drain,
+            NodeState.Maintenance => NodeActions.Maintenance,
+            _ => node.Cordoned ? NodeActions.Cordon : NodeActions.Restore,
+        };
 
     /// <summary>Returns the changes that put the node back into the state it had before the job.</summary>
     public static IReadOnlyList<JobNodeAction> Restore(Node node, string before)
@@ -25,6 +26,8 @@ internal static class PreviousNodeState
             return [];
         }
 
-        return before == NodeActions.Restore ? [new(node.Name, before)] : [new(node.Name, NodeActions.Restore), new(node.Name, before)];
+        return before == NodeActions.Restore
+            ? [new(node.Name, before)]
+            : [new(node.Name, NodeActions.Restore), new(node.Name, before)];
     }
 }

@@ -40,8 +40,11 @@ public static class JobPreemption
     /// <summary>Cancels a job without undoing its steps. Returns null unless one of its instances is on a dead node.</summary>
     public static Job? Abandon(ClusterState state, Job job)
     {
-        var stranded = job.Subjects.Select(JobRules.InstanceOf).OfType<InstanceId>()
-            .Select(state.Running.Assignments.Find).OfType<Assignment>()
+        var stranded = job
+            .Subjects.Select(JobRules.InstanceOf)
+            .OfType<InstanceId>()
+            .Select(state.Running.Assignments.Find)
+            .OfType<Assignment>()
             .FirstOrDefault(assignment => IsNodeDown(state, assignment.Node));
         if (stranded is null)
         {

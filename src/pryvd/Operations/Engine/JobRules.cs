@@ -15,7 +15,22 @@ public static class JobRules
     /// <summary>Job value that is set when an operator resumes a halted job, so that the failed work is retried.</summary>
     public const string Retry = "again";
 
-    public static readonly IReadOnlyList<JobKind> Kinds = [DrainJob.Kind, RollJob.Kind, MoveJob.Kind, RehomeJob.Kind, FailoverJob.Kind, SwitchoverJob.Kind, UserMoveJob.Kind, UserEraseJob.Kind, BackupJob.Kind, RestoreJob.Kind, RestoreJob.Verification, UserRestoreJob.Kind, UserRestoreJob.Verification];
+    public static readonly IReadOnlyList<JobKind> Kinds =
+    [
+        DrainJob.Kind,
+        RollJob.Kind,
+        MoveJob.Kind,
+        RehomeJob.Kind,
+        FailoverJob.Kind,
+        SwitchoverJob.Kind,
+        UserMoveJob.Kind,
+        UserEraseJob.Kind,
+        BackupJob.Kind,
+        RestoreJob.Kind,
+        RestoreJob.Verification,
+        UserRestoreJob.Kind,
+        UserRestoreJob.Verification,
+    ];
 
     /// <summary>Job value that holds the error while a job rolls back after a failed step.</summary>
     private const string Failure = "failure";
@@ -39,9 +54,17 @@ public static class JobRules
             return null;
         }
 
-        if (Kinds.FirstOrDefault(kind => kind.Name == job.Kind) is not { } kind || IndexOf(kind, job.Step) is not (>= 0 and var stepIndex))
+        if (
+            Kinds.FirstOrDefault(kind => kind.Name == job.Kind) is not { } kind
+            || IndexOf(kind, job.Step) is not (>= 0 and var stepIndex)
+        )
         {
-            return ChangeIfDifferent(job, StepResult.Wait($"this leader's version of pryvd does not know step {job.Step} of a {job.Kind} job; waiting for a leader with a newer version"));
+            return ChangeIfDifferent(
+                job,
+                StepResult.Wait(
+                    $"this leader's version of pryvd does not know step {job.Step} of a {job.Kind} job; waiting for a leader with a newer version"
+                )
+            );
         }
 
         return job.State == JobState.Running ? Forward(kind, stepIndex, job, input) : Backward(kind, stepIndex, job, input);
@@ -53,17 +76,30 @@ public static class JobRules
     public static Job? Cancel(Job job, bool stopNow) =>
         Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.Any(step => step.Name == job.Step && step.IsFinal) == true
             ? null
-            : job with { State = JobState.Cancelling, Message = "", Work = job.Work is { } work ? work with { Stop = work.Stop || stopNow } : null };
+            : job with
+            {
+                State = JobState.Cancelling,
+                Message = "",
+                Work = job.Work is { } work ? work with { Stop = work.Stop || stopNow } : null,
+            };
 
     /// <summary>Resumes a job that is waiting for an operator. Failed work is retried.</summary>
-    public static Job Approve(Job job) => job.With(job.State == JobState.Halted ? Retry : Approved, "yes") with { State = JobState.Running, Message = "" };
+    public static Job Approve(Job job) =>
+        job.With(job.State == JobState.Halted ? Retry : Approved, "yes") with
+        {
+            State = JobState.Running,
+            Message = "",
+        };
 
     /// <summary>Returns the job subject that reserves an instance for one job.</summary>
     public static string SubjectOf(InstanceId instance) => $"{InstanceSubject}{instance}";
 
     /// <summary>Returns the instance that a subject names, or null for other kinds of subject.</summary>
     public static InstanceId? InstanceOf(string subject) =>
-        subject.StartsWith(InstanceSubject, StringComparison.Ordinal) && InstanceId.TryParse(subject[InstanceSubject.Length..], out var instance) ? instance : null;
+        subject.StartsWith(InstanceSubject, StringComparison.Ordinal)
+        && InstanceId.TryParse(subject[InstanceSubject.Length..], out var instance)
+            ? instance
+            : null;
 
     /// <summary>The open job that has the instance as a subject. There is at most one.</summary>
     public static Job? OpenJobOn(ClusterState state, InstanceId instance)
@@ -92,15 +128,29 @@ public static class JobRules
     /// <summary>
     /// Returns the instances that are locked by a job, with that job. Nothing else may start, stop or move them.
     /// </summary>
-    public static IReadOnlyDictionary<InstanceId, Job> LockedInstances(ClusterState state) => state.Jobs.Values
-        .Where(job => job is { IsOpen: true, State: not JobState.Cancelling })
-        .SelectMany(job => Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.FirstOrDefault(step => step.Name == job.Step)?.LockedSubjects(job) ?? [], (job, subject) => (Instance: InstanceOf(subject), Job: job))
-        .Where(locked => locked.Instance is not null)
-        .ToDictionary(locked => locked.Instance!.Value, locked => locked.Job);
+    public static IReadOnlyDictionary<InstanceId, Job> LockedInstances(ClusterState state) =>
+        state
+            .Jobs.Values.Where(job => job is { IsOpen: true, State: not JobState.Cancelling })
+            .SelectMany(
+                job =>
+                    Kinds
+                        .FirstOrDefault(kind => kind.Name == job.Kind)
+                        ?.Steps.FirstOrDefault(step => step.Name == job.Step)
+                        ?.LockedSubjects(job)
+                    ?? [],
+                (job, subject) => (Instance: InstanceOf(subject), Job: job)
+            )
+            .Where(locked => locked.Instance is not null)
+            .ToDictionary(locked => locked.Instance!.Value, locked => locked.Job);
 
     /// <summary>Whether one of the job's instances was on a node that has been removed from the cluster.</summary>
     private static bool IsLost(Job job, StepInput input) =>
-        job.Subjects.Select(InstanceOf).OfType<InstanceId>().Select(input.State.Running.Assignments.Find).OfType<Assignment>().Any(assignment => input.IsRemoved(assignment.Node));
+        job
+            .Subjects.Select(InstanceOf)
+            .OfType<InstanceId>()
+            .Select(input.State.Running.Assignments.Find)
+            .OfType<Assignment>()
+            .Any(assignment => input.IsRemoved(assignment.Node));
 
     private static JobChange? Forward(JobKind kind, int stepIndex, Job job, StepInput input)
     {
@@ -108,12 +158,35 @@ public static class JobRules
         var next = result.Job ?? job;
         return result.Outcome switch
         {
-            StepOutcome.Done when NextStepName(kind, stepIndex, result) is { } step => StartNextStep(next.With(Retry, "") with { Step = step, Message = result.Message }, result, input),
-            StepOutcome.Done or StepOutcome.End => Change(next with { State = JobState.Done, Message = result.Message, Work = null }, result),
+            StepOutcome.Done when NextStepName(kind, stepIndex, result) is { } step => StartNextStep(
+                next.With(Retry, "") with
+                {
+                    Step = step,
+                    Message = result.Message,
+                },
+                result,
+                input
+            ),
+            StepOutcome.Done or StepOutcome.End => Change(
+                next with
+                {
+                    State = JobState.Done,
+                    Message = result.Message,
+                    Work = null,
+                },
+                result
+            ),
             StepOutcome.AwaitApproval => new JobChange(next with { State = JobState.Waiting, Message = result.Message }, []),
             StepOutcome.HandOver => new JobChange(job, []) { NeedsOtherLeader = true },
             StepOutcome.Halt => new JobChange(next with { State = JobState.Halted, Message = result.Message }, []),
-            StepOutcome.RollBack => new JobChange(next.With(Failure, Clip.To(result.Message, Job.MaxMessage)) with { State = JobState.Cancelling, Message = result.Message }, []),
+            StepOutcome.RollBack => new JobChange(
+                next.With(Failure, Clip.To(result.Message, Job.MaxMessage)) with
+                {
+                    State = JobState.Cancelling,
+                    Message = result.Message,
+                },
+                []
+            ),
             StepOutcome.Fail => new JobChange(next with { State = JobState.Failed, Message = result.Message, Work = null }, []),
             _ => ChangeIfDifferent(next, result),
         };
@@ -123,7 +196,10 @@ public static class JobRules
     /// The next step starts within the same change, unless it first has to see this step's changes to nodes, instances or users.
     /// </summary>
     private static JobChange StartNextStep(Job job, StepResult result, StepInput input) =>
-        result.Nodes.Count + result.Instances.Count + result.Users.Count == 0 && Next(job, input with { Waited = TimeSpan.Zero }) is { NeedsOtherLeader: false } more ? more : Change(job, result);
+        result.Nodes.Count + result.Instances.Count + result.Users.Count == 0
+        && Next(job, input with { Waited = TimeSpan.Zero }) is { NeedsOtherLeader: false } more
+            ? more
+            : Change(job, result);
 
     private static JobChange? Backward(JobKind kind, int stepIndex, Job job, StepInput input)
     {
@@ -144,15 +220,24 @@ public static class JobRules
             : Change(next with { State = JobState.Cancelled, Message = result.Message, Work = null }, result);
     }
 
-    private static string? NextStepName(JobKind kind, int stepIndex, StepResult result) => result.NextStep ?? (stepIndex + 1 < kind.Steps.Count ? kind.Steps[stepIndex + 1].Name : null);
+    private static string? NextStepName(JobKind kind, int stepIndex, StepResult result) =>
+        result.NextStep ?? (stepIndex + 1 < kind.Steps.Count ? kind.Steps[stepIndex + 1].Name : null);
 
-    private static JobChange Change(Job job, StepResult result) => new(job, [.. result.Nodes]) { Instances = [.. result.Instances], Users = [.. result.Users], Saved = result.Saved };
+    private static JobChange Change(Job job, StepResult result) =>
+        new(job, [.. result.Nodes])
+        {
+            Instances = [.. result.Instances],
+            Users = [.. result.Users],
+            Saved = result.Saved,
+        };
 
     /// <summary>
     /// A waiting job is written only if its record or its message has changed, or if the step changes something else.
     /// </summary>
     private static JobChange? ChangeIfDifferent(Job job, StepResult result) =>
-        result.Job is not null || result.Nodes.Count + result.Instances.Count + result.Users.Count > 0 || Clip.To(result.Message, Job.MaxMessage) != job.Message
+        result.Job is not null
+        || result.Nodes.Count + result.Instances.Count + result.Users.Count > 0
+        || Clip.To(result.Message, Job.MaxMessage) != job.Message
             ? Change(job with { Message = result.Message }, result)
             : null;
 
@@ -172,7 +257,14 @@ public sealed record JobKind(string Name, IReadOnlyList<JobStep> Steps);
 /// <param name="IsFinal">From this step on, the job cannot be cancelled.</param>
 /// <param name="LocksSubjects">During this step, nothing else may start, stop or move the job's instances.</param>
 /// <param name="LocksOtherSubjects">Locks all of the job's instances except the first.</param>
-public sealed record JobStep(string Name, Func<Job, StepInput, StepResult> Do, Func<Job, StepInput, StepResult>? Undo = null, bool IsFinal = false, bool LocksSubjects = false, bool LocksOtherSubjects = false)
+public sealed record JobStep(
+    string Name,
+    Func<Job, StepInput, StepResult> Do,
+    Func<Job, StepInput, StepResult>? Undo = null,
+    bool IsFinal = false,
+    bool LocksSubjects = false,
+    bool LocksOtherSubjects = false
+)
 {
     public IEnumerable<string> LockedSubjects(Job job)
     {

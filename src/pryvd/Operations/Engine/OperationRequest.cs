@@ -8,4 +8,9 @@ namespace Pryvd.Operations;
 /// <param name="Cause">The cause that the history shows if the caller gives no reason.</param>
 /// <param name="Subject">Returns the subject for the audit log, and rejects malformed requests.</param>
 /// <param name="CreateJob">Creates the job on the leader, and rejects requests that the current state does not allow.</param>
-internal sealed record OperationRequest<T>(string Method, string Cause, Func<T, string> Subject, Func<ClusterState, T, Job> CreateJob);
+internal sealed record OperationRequest<T>(
+    string Method,
+    string Cause,
+    Func<T, string> Subject,
+    Func<ClusterState, T, Job> CreateJob
+);

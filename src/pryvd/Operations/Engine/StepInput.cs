@@ -46,14 +46,19 @@ public sealed record StepInput
     public Func<string, string, InstanceId?> HomeOf { get; init; } = (_, _) => null;
 
     /// <summary>Returns the destination for moving an instance: the requested node, or otherwise the best one.</summary>
-    public Func<Assignment, NodeId?, Destination> DestinationOf { get; init; } = (_, _) => Destination.None("the state of the nodes is not known yet");
+    public Func<Assignment, NodeId?, Destination> DestinationOf { get; init; } =
+        (_, _) => Destination.None("the state of the nodes is not known yet");
 
     /// <summary>
     /// Returns the result that a node reported for its work, or null if there is none yet. Work on a removed node counts as lost.
     /// </summary>
     public Func<JobWork, WorkResult?> ResultOf
     {
-        get => work => IsRemoved(work.Node) ? new WorkResult(work.Id, WorkState.Lost, "its node was removed from the cluster") : field(work);
+        get =>
+            work =>
+                IsRemoved(work.Node)
+                    ? new WorkResult(work.Id, WorkState.Lost, "its node was removed from the cluster")
+                    : field(work);
         init;
     } = _ => null;
 
@@ -66,11 +71,12 @@ public sealed record StepInput
         || !component.Spec.Has(assignment.Instance);
 
     /// <summary>Creates a decision about an instance. It carries the versions of the records that the step saw.</summary>
-    public JobDecision Decide(Assignment assignment, string action, string reason) => new(assignment.Instance, action, reason)
-    {
-        ComponentVersion = State.Running.Components[assignment.Instance.Component].Version,
-        AssignmentChanged = assignment.Changed,
-    };
+    public JobDecision Decide(Assignment assignment, string action, string reason) =>
+        new(assignment.Instance, action, reason)
+        {
+            ComponentVersion = State.Running.Components[assignment.Instance.Component].Version,
+            AssignmentChanged = assignment.Changed,
+        };
 
     /// <summary>Starts a new lineage, once a job has replaced the data of an instance and before that instance starts.</summary>
     public IReadOnlyList<JobDecision> Replaced(Assignment assignment, string reason) =>

@@ -35,12 +35,18 @@ internal static class WorkStep
 
         if (hasFailed)
         {
-            return new StepResult(StepOutcome.Halt, $"{description} on {name} {(result!.State == WorkState.Failed ? "failed" : "may have failed")}: {result.Detail}");
+            return new StepResult(
+                StepOutcome.Halt,
+                $"{description} on {name} {(result!.State == WorkState.Failed ? "failed" : "may have failed")}: {result.Detail}"
+            );
         }
 
         if (input.Waited > timeout)
         {
-            return new StepResult(StepOutcome.Halt, $"{description} on {name} did not finish within {timeout.TotalMinutes:0} minutes{(input.IsResponsive(work.Node) ? "" : $", and {name} does not answer")}");
+            return new StepResult(
+                StepOutcome.Halt,
+                $"{description} on {name} did not finish within {timeout.TotalMinutes:0} minutes{(input.IsResponsive(work.Node) ? "" : $", and {name} does not answer")}"
+            );
         }
 
         return result is { Detail.Length: > 0 } ? StepResult.Wait($"{waiting.Message}: {result.Detail}") : waiting;
@@ -50,9 +56,13 @@ internal static class WorkStep
     /// Like <see cref="End"/>, but stops a running copy instead of waiting for it. The node deletes the partial copy when the job
     /// has finished.
     /// </summary>
-    public static StepResult Stop(Job job, StepInput input) => job.Work is { Stop: false } work
-        ? StepResult.Wait("stopping the copy") with { Job = job with { Work = work with { Stop = true } } }
-        : End(job, input);
+    public static StepResult Stop(Job job, StepInput input) =>
+        job.Work is { Stop: false } work
+            ? StepResult.Wait("stopping the copy") with
+            {
+                Job = job with { Work = work with { Stop = true } },
+            }
+            : End(job, input);
 
     /// <summary>
     /// Waits for the work to finish, so that a cancelled job leaves nothing running. After a request to stop now, an unresponsive
@@ -61,7 +71,11 @@ internal static class WorkStep
     public static StepResult End(Job job, StepInput input)
     {
         var done = StepResult.Done() with { Job = job with { Work = null } };
-        if (job.Work is not { } work || input.ResultOf(work) is { State: not WorkState.Running } || (work.Stop && input.Waited > UnresponsiveTimeout && !input.IsResponsive(work.Node)))
+        if (
+            job.Work is not { } work
+            || input.ResultOf(work) is { State: not WorkState.Running }
+            || (work.Stop && input.Waited > UnresponsiveTimeout && !input.IsResponsive(work.Node))
+        )
         {
             return done;
         }
@@ -72,8 +86,10 @@ internal static class WorkStep
             return StepResult.Wait($"waiting until {name} is back from its reboot");
         }
 
-        return StepResult.Wait(work.Stop
-            ? $"stopping the command on {name}"
-            : $"waiting for the command on {name} to exit; 'pryvd job cancel {job.Id} --now' stops it");
+        return StepResult.Wait(
+            work.Stop
+                ? $"stopping the command on {name}"
+                : $"waiting for the command on {name} to exit; 'pryvd job cancel {job.Id} --now' stops it"
+        );
     }
 }

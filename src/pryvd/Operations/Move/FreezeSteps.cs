@@ -15,7 +15,11 @@ internal static class FreezeSteps
     /// <summary>Does nothing if the instance is not running, because nothing writes then.</summary>
     public static StepResult Freeze(Job job, StepInput input)
     {
-        if (FindAssignment(job, input) is not { } assignment || !assignment.Spec.Hooks.ContainsKey(HookNames.Freeze) || (job.Work is null && !IsRunning(input, assignment)))
+        if (
+            FindAssignment(job, input) is not { } assignment
+            || !assignment.Spec.Hooks.ContainsKey(HookNames.Freeze)
+            || (job.Work is null && !IsRunning(input, assignment))
+        )
         {
             return StepResult.Done();
         }
@@ -28,14 +32,23 @@ internal static class FreezeSteps
     public static StepResult Thaw(Job job, StepInput input)
     {
         var done = StepResult.Done(job.Message) with { Job = job.With(FrozenKey, "") with { Work = null } };
-        if (job[FrozenKey].Length == 0 || FindAssignment(job, input) is not { } assignment || !assignment.Spec.Hooks.ContainsKey(HookNames.Thaw))
+        if (
+            job[FrozenKey].Length == 0
+            || FindAssignment(job, input) is not { } assignment
+            || !assignment.Spec.Hooks.ContainsKey(HookNames.Thaw)
+        )
         {
             return done;
         }
 
         if (job.Work is { Command: HookNames.Freeze })
         {
-            return WorkStep.End(job, input) is { Outcome: StepOutcome.Wait } wait ? wait : StepResult.Wait(job.Message) with { Job = job with { Work = null } };
+            return WorkStep.End(job, input) is { Outcome: StepOutcome.Wait } wait
+                ? wait
+                : StepResult.Wait(job.Message) with
+                {
+                    Job = job with { Work = null },
+                };
         }
 
         if (job.Work is null && !IsRunning(input, assignment))
@@ -45,17 +58,37 @@ internal static class FreezeSteps
 
         return RunHook(job, input, assignment.Node, HookNames.Thaw) switch
         {
-            { Outcome: StepOutcome.Halt } failed => done with { Message = $"{job.Message}; {assignment.Instance} may still refuse writes: {failed.Message}. 'pryvd component restart {assignment.Instance}' fixes that" },
+            { Outcome: StepOutcome.Halt } failed => done with
+            {
+                Message =
+                    $"{job.Message}; {assignment.Instance} may still refuse writes: {failed.Message}. 'pryvd component restart {assignment.Instance}' fixes that",
+            },
             { Outcome: StepOutcome.Done } => done,
             var wait => wait with { Message = job.Message },
         };
     }
 
     private static StepResult RunHook(Job job, StepInput input, NodeId node, string hook) =>
-        WorkStep.Do(job, input, new JobWork { Node = node, Action = JobWork.Hook, Command = hook }, $"the hook {hook}", TimeSpan.MaxValue);
+        WorkStep.Do(
+            job,
+            input,
+            new JobWork
+            {
+                Node = node,
+                Action = JobWork.Hook,
+                Command = hook,
+            },
+            $"the hook {hook}",
+            TimeSpan.MaxValue
+        );
 
-    private static Assignment? FindAssignment(Job job, StepInput input) => input.State.Running.Assignments.Find(MoveJob.InstanceOf(job));
+    private static Assignment? FindAssignment(Job job, StepInput input) =>
+        input.State.Running.Assignments.Find(MoveJob.InstanceOf(job));
 
     private static bool IsRunning(StepInput input, Assignment assignment) =>
-        assignment.Wanted && input.State.Running.StatusOf(assignment)?.State is InstanceState.Healthy or InstanceState.Unhealthy or InstanceState.Starting;
+        assignment.Wanted
+        && input.State.Running.StatusOf(assignment)?.State
+            is InstanceState.Healthy
+                or InstanceState.Unhealthy
+                or InstanceState.Starting;
 }

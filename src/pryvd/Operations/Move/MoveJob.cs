@@ -40,16 +40,18 @@ public static class MoveJob
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
-    public static readonly JobKind Kind = new(Name,
-    [
-        new("check", Check),
-        .. SwitchoverJob.EmbeddedSteps,
-        new("copy", Copy, WorkStep.Stop),
-        new("freeze", FreezeSteps.Freeze, FreezeSteps.Thaw),
-        new("switch", Switch, WorkStep.Stop, LocksSubjects: true),
-        new("start", Start, IsFinal: true),
-        new("thaw", FreezeSteps.Thaw, IsFinal: true),
-    ]);
+    public static readonly JobKind Kind = new(
+        Name,
+        [
+            new("check", Check),
+            .. SwitchoverJob.EmbeddedSteps,
+            new("copy", Copy, WorkStep.Stop),
+            new("freeze", FreezeSteps.Freeze, FreezeSteps.Thaw),
+            new("switch", Switch, WorkStep.Stop, LocksSubjects: true),
+            new("start", Start, IsFinal: true),
+            new("thaw", FreezeSteps.Thaw, IsFinal: true),
+        ]
+    );
 
     /// <param name="to">Name of the target node, or null for the best one.</param>
     /// <param name="values">The requested options, keyed by the constants of this class.</param>
@@ -75,7 +77,9 @@ public static class MoveJob
 
     /// <summary>Returns the instance that the job moves between the two nodes, or null if it is not such a move.</summary>
     public static InstanceId? MovedInstance(ClusterState state, Job job, NodeId from, NodeId to) =>
-        job.Kind == Name && state.Nodes.FindActive(job[From])?.Id == from && state.Nodes.FindActive(job[To])?.Id == to ? InstanceOf(job) : null;
+        job.Kind == Name && state.Nodes.FindActive(job[From])?.Id == from && state.Nodes.FindActive(job[To])?.Id == to
+            ? InstanceOf(job)
+            : null;
 
     public static InstanceId InstanceOf(Job job) => JobRules.InstanceOf(job.Subjects[0])!.Value;
 
@@ -85,7 +89,8 @@ public static class MoveJob
     /// <summary>
     /// Returns the assignment to find a destination for, without its location constraint if the job lifts that.
     /// </summary>
-    public static Assignment ForPlacement(Job job, Assignment assignment) => job[MayLeave].Length == 0 ? assignment : assignment with { Spec = assignment.Spec with { StaysIn = "" } };
+    public static Assignment ForPlacement(Job job, Assignment assignment) =>
+        job[MayLeave].Length == 0 ? assignment : assignment with { Spec = assignment.Spec with { StaysIn = "" } };
 
     private static StepResult Check(Job job, StepInput input)
     {
@@ -95,7 +100,10 @@ public static class MoveJob
             return Fail($"{instance} does not exist; 'pryvd component list' shows all instances");
         }
 
-        var (from, requested) = (input.State.Nodes.Find(assignment.Node), job[To].Length == 0 ? null : input.State.Nodes.FindActive(job[To]));
+        var (from, requested) = (
+            input.State.Nodes.Find(assignment.Node),
+            job[To].Length == 0 ? null : input.State.Nodes.FindActive(job[To])
+        );
         string? error = null;
         if (LostHome.IsHomeNodeRemoved(input.State, assignment))
         {
@@ -126,63 +134,102 @@ public static class MoveJob
             error = "it is already on that node";
         }
 
-        var destination = error is null ? input.DestinationOf(ForPlacement(job, assignment), requested?.Id) : Destination.None(error);
-        return destination.Node is { } to ? StepResult.Done() with { Job = job.With(From, from!.Name).With(To, to.Name) } : Fail($"{instance} was not moved: {destination.Error}");
+        var destination = error is null
+            ? input.DestinationOf(ForPlacement(job, assignment), requested?.Id)
+            : Destination.None(error);
+        return destination.Node is { } to
+            ? StepResult.Done() with
+            {
+                Job = job.With(From, from!.Name).With(To, to.Name),
+            }
+            : Fail($"{instance} was not moved: {destination.Error}");
     }
 
     private static StepResult Copy(Job job, StepInput input) => WithAssignmentAndTarget(job, input, (assignment, target) =>
-    {
-        if (!assignment.Spec.KeepsData)
         {
-            return StepResult.Done();
-        }
-
-        var result = WorkStep.Do(job, input, new JobWork { Node = target.Id, Action = JobWork.Copy }, "the copy", TimeSpan.MaxValue);
-        return result.Outcome switch
-        {
-            StepOutcome.Halt => StepResult.RollBack(result.Message),
-            StepOutcome.Wait when input.Waited > UnresponsiveTimeout && !(input.IsResponsive(target.Id) && input.IsResponsive(assignment.Node)) => StepResult.RollBack($"one of the nodes {job[From]} and {job[To]} has not answered for {UnresponsiveTimeout.TotalMinutes:0} minutes"),
-            _ => result,
-        };
-    });
-
-    private static StepResult Switch(Job job, StepInput input) => WithAssignmentAndTarget(job, input, (assignment, target) =>
-    {
-        var isUnresponsive = input.Waited > StoppedUnresponsiveTimeout && !(input.IsResponsive(target.Id) && input.IsResponsive(assignment.Node));
-        if (!assignment.Spec.KeepsData)
-        {
-            if (!assignment.Wanted && input.HasStopped(assignment))
+            if (!assignment.Spec.KeepsData)
             {
-                return Reassign(job, input, assignment, target);
+                return StepResult.Done();
             }
 
-            return isUnresponsive
-                ? RollBackUnresponsive(job)
-                : StepResult.Wait($"stopping {assignment.Instance}") with { Instances = assignment.Wanted ? [Stop(job, input, assignment, target)] : [] };
-        }
-
-        if (job.Work is not { } work)
-        {
-            return StepResult.Wait($"stopping {assignment.Instance} and copying the remaining changes") with
+            var result = WorkStep.Do(
+                job,
+                input,
+                new JobWork { Node = target.Id, Action = JobWork.Copy },
+                "the copy",
+                TimeSpan.MaxValue
+            );
+            return result.Outcome switch
             {
-                Job = job with { Work = new JobWork { Node = target.Id, Action = JobWork.Copy, Command = FinalPass } },
-                Instances = assignment.Wanted ? [Stop(job, input, assignment, target)] : [],
+                StepOutcome.Halt => StepResult.RollBack(result.Message),
+                StepOutcome.Wait
+                    when input.Waited > UnresponsiveTimeout
+                        && !(input.IsResponsive(target.Id) && input.IsResponsive(assignment.Node)) => StepResult.RollBack(
+                    $"one of the nodes {job[From]} and {job[To]} has not answered for {UnresponsiveTimeout.TotalMinutes:0} minutes"
+                ),
+                _ => result,
             };
-        }
+        });
 
-        return input.ResultOf(work) switch
+    private static StepResult Switch(Job job, StepInput input) => WithAssignmentAndTarget(job, input, (assignment, target) =>
         {
-            { State: WorkState.Done } when assignment.Changed.Value > work.AssignedAt => StepResult.Wait("the instance changed in the meantime, so its data is compared again") with { Job = job with { Work = null } },
-            { State: WorkState.Done } when input.HasStopped(assignment) => Reassign(job, input, assignment, target),
-            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack($"the final copy on {target.Name} failed: {failed.Detail}"),
-            _ when isUnresponsive => RollBackUnresponsive(job),
-            _ => StepResult.Wait(job.Message),
-        };
-    });
+            var isUnresponsive =
+                input.Waited > StoppedUnresponsiveTimeout
+                && !(input.IsResponsive(target.Id) && input.IsResponsive(assignment.Node));
+            if (!assignment.Spec.KeepsData)
+            {
+                if (!assignment.Wanted && input.HasStopped(assignment))
+                {
+                    return Reassign(job, input, assignment, target);
+                }
 
-    private static StepResult RollBackUnresponsive(Job job) => StepResult.RollBack($"one of the nodes {job[From]} and {job[To]} does not answer");
+                return isUnresponsive
+                    ? RollBackUnresponsive(job)
+                    : StepResult.Wait($"stopping {assignment.Instance}") with
+                    {
+                        Instances = assignment.Wanted ? [Stop(job, input, assignment, target)] : [],
+                    };
+            }
 
-    private static JobDecision Stop(Job job, StepInput input, Assignment assignment, Node target) => input.Decide(assignment, JobDecision.Stop, $"job {job.Id} moves it to node {target.Name}");
+            if (job.Work is not { } work)
+            {
+                return StepResult.Wait($"stopping {assignment.Instance} and copying the remaining changes") with
+                {
+                    Job = job with
+                    {
+                        Work = new JobWork
+                        {
+                            Node = target.Id,
+                            Action = JobWork.Copy,
+                            Command = FinalPass,
+                        },
+                    },
+                    Instances = assignment.Wanted ? [Stop(job, input, assignment, target)] : [],
+                };
+            }
+
+            return input.ResultOf(work) switch
+            {
+                { State: WorkState.Done } when assignment.Changed.Value > work.AssignedAt => StepResult.Wait(
+                    "the instance changed in the meantime, so its data is compared again"
+                ) with
+                {
+                    Job = job with { Work = null },
+                },
+                { State: WorkState.Done } when input.HasStopped(assignment) => Reassign(job, input, assignment, target),
+                { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
+                    $"the final copy on {target.Name} failed: {failed.Detail}"
+                ),
+                _ when isUnresponsive => RollBackUnresponsive(job),
+                _ => StepResult.Wait(job.Message),
+            };
+        });
+
+    private static StepResult RollBackUnresponsive(Job job) =>
+        StepResult.RollBack($"one of the nodes {job[From]} and {job[To]} does not answer");
+
+    private static JobDecision Stop(Job job, StepInput input, Assignment assignment, Node target) =>
+        input.Decide(assignment, JobDecision.Stop, $"job {job.Id} moves it to node {target.Name}");
 
     private static StepResult Reassign(Job job, StepInput input, Assignment assignment, Node target)
     {
@@ -192,24 +239,46 @@ public static class MoveJob
             : StepResult.Done($"starting {assignment.Instance} on {target.Name}") with
             {
                 Job = job with { Work = null },
-                Instances = [input.Decide(assignment, JobDecision.Move, $"moved here{(assignment.Spec.KeepsData ? " with its data" : "")} by job {job.Id}: {job.Cause}") with { Node = target.Id, Ports = destination.Ports, NodeChanged = target.Changed }],
+                Instances =
+                [
+                    input.Decide(
+                        assignment,
+                        JobDecision.Move,
+                        $"moved here{(assignment.Spec.KeepsData ? " with its data" : "")} by job {job.Id}: {job.Cause}"
+                    ) with
+                    {
+                        Node = target.Id,
+                        Ports = destination.Ports,
+                        NodeChanged = target.Changed,
+                    },
+                ],
             };
     }
 
     private static StepResult Start(Job job, StepInput input)
     {
         var instance = InstanceOf(job);
-        if (input.State.Running.Assignments.Find(instance) is not { } assignment || (assignment.Spec.KeepsData ? assignment.HomeJob != job.Id : input.State.Nodes.Find(assignment.Node)?.Name != job[To]))
+        if (
+            input.State.Running.Assignments.Find(instance) is not { } assignment
+            || (
+                assignment.Spec.KeepsData
+                    ? assignment.HomeJob != job.Id
+                    : input.State.Nodes.Find(assignment.Node)?.Name != job[To]
+            )
+        )
         {
             return new StepResult(StepOutcome.End, $"{instance} was moved to {job[To]}, but has been changed since");
         }
 
         if (input.IsRemoved(assignment.Node))
         {
-            return Fail($"{instance} had just been moved to {job[To]}, which was removed from the cluster. {LostHome.PreviousCopyAdvice(input.State, assignment)}".TrimEnd());
+            return Fail(
+                $"{instance} had just been moved to {job[To]}, which was removed from the cluster. {LostHome.PreviousCopyAdvice(input.State, assignment)}".TrimEnd()
+            );
         }
 
-        var oldDataText = !assignment.Spec.KeepsData ? ""
+        var oldDataText =
+            !assignment.Spec.KeepsData ? ""
             : job[Keep] == "0" && assignment.Wanted ? $"; what {job[From]} had is deleted there"
             : $"; what {job[From]} had is kept there for a while, in homes/{instance}.moved-{job.Id}";
         var status = input.State.Running.StatusOf(assignment);
@@ -224,7 +293,9 @@ public static class MoveJob
         }
 
         return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
-            ? Fail($"{instance} is on {job[To]}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. 'pryvd component move {instance} --to {job[From]}' moves it back")
+            ? Fail(
+                $"{instance} is on {job[To]}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. 'pryvd component move {instance} --to {job[From]}' moves it back"
+            )
             : StepResult.Wait(job.Message);
     }
 
@@ -232,7 +303,11 @@ public static class MoveJob
     private static StepResult WithAssignmentAndTarget(Job job, StepInput input, Func<Assignment, Node, StepResult> step)
     {
         var running = input.State.Running;
-        if (running.Assignments.Find(InstanceOf(job)) is not { } assignment || running.Components[assignment.Instance.Component] is var component && (component.Deleting || !component.Spec.Has(assignment.Instance)))
+        if (
+            running.Assignments.Find(InstanceOf(job)) is not { } assignment
+            || running.Components[assignment.Instance.Component] is var component
+                && (component.Deleting || !component.Spec.Has(assignment.Instance))
+        )
         {
             return StepResult.RollBack($"{InstanceOf(job)} is no longer part of its component");
         }

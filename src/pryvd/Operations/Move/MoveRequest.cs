@@ -16,7 +16,12 @@ internal static class MoveRequest
 {
     private const long MaxRetentionMs = 366L * 24 * 3_600 * 1_000;
 
-    public static readonly OperationRequest<MoveInstanceRequest> Start = new("/pryv.v1.Jobs/MoveInstance", "component move", SubjectOf, CreateJob);
+    public static readonly OperationRequest<MoveInstanceRequest> Start = new(
+        "/pryv.v1.Jobs/MoveInstance",
+        "component move",
+        SubjectOf,
+        CreateJob
+    );
 
     private static string SubjectOf(MoveInstanceRequest request)
     {
@@ -33,8 +38,15 @@ internal static class MoveRequest
     {
         _ = SubjectOf(request);
         var instance = RequestParser.ParseInstance(request.Instance);
-        var assignment = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows all instances.");
-        var to = request.To.Length == 0 ? null : state.Nodes.FindActive(request.To) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows all nodes.");
+        var assignment = state.Running.Assignments.Find(instance)
+            ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows all instances.");
+        var to =
+            request.To.Length == 0
+                ? null
+                : state.Nodes.FindActive(request.To)
+                    ?? throw Errors.NotFound(
+                        $"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows all nodes."
+                    );
         if (to?.Id == assignment.Node)
         {
             throw Errors.Conflict($"{instance} is already on node {to.Name}.");
@@ -45,7 +57,9 @@ internal static class MoveRequest
             return FailoverJob.Create(instance, request.MachineOff);
         }
 
-        return request.WithoutData ? RehomeJob.Create(instance, to?.Name).With(MoveJob.MayLeave, request.MayLeave ? "yes" : "") : CreateJob(state, assignment, to, request);
+        return request.WithoutData
+            ? RehomeJob.Create(instance, to?.Name).With(MoveJob.MayLeave, request.MayLeave ? "yes" : "")
+            : CreateJob(state, assignment, to, request);
     }
 
     /// <summary>
@@ -53,14 +67,21 @@ internal static class MoveRequest
     /// </summary>
     private static Job CreateJob(ClusterState state, Assignment assignment, Node? to, MoveInstanceRequest request)
     {
-        var others = assignment.Role == InstanceRole.Primary ? AutomaticSwitchovers.OtherReplicas(state, assignment).ToList() : [];
+        var others =
+            assignment.Role == InstanceRole.Primary ? AutomaticSwitchovers.OtherReplicas(state, assignment).ToList() : [];
         return others.Exists(copy => state.Running.Assignments.Find(copy)!.Node == to?.Id)
             ? SwitchoverJob.Create(assignment.Instance, others, to!.Name)
             : MoveJob.Create(
-                assignment.Instance, to?.Name, (MoveJob.Limit, FormatLimit(request.Limit)), (MoveJob.Keep, request.HasKeepMs ? request.KeepMs.ToString(CultureInfo.InvariantCulture) : ""), (MoveJob.Verify, request.Verify ? "yes" : ""), (MoveJob.MayLeave, request.MayLeave ? "yes" : "")) with
-                {
-                    Subjects = [.. others.Prepend(assignment.Instance).Select(JobRules.SubjectOf)],
-                };
+                assignment.Instance,
+                to?.Name,
+                (MoveJob.Limit, FormatLimit(request.Limit)),
+                (MoveJob.Keep, request.HasKeepMs ? request.KeepMs.ToString(CultureInfo.InvariantCulture) : ""),
+                (MoveJob.Verify, request.Verify ? "yes" : ""),
+                (MoveJob.MayLeave, request.MayLeave ? "yes" : "")
+            ) with
+            {
+                Subjects = [.. others.Prepend(assignment.Instance).Select(JobRules.SubjectOf)],
+            };
     }
 
     private static string FormatLimit(long number) => number == 0 ? "" : number.ToString(CultureInfo.InvariantCulture);

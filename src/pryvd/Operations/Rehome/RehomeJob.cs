@@ -18,13 +18,14 @@ public static class RehomeJob
 
     /// <param name="instance">The instance that has lost its data.</param>
     /// <param name="to">Name of the target node, or null for the best one.</param>
-    public static Job Create(InstanceId instance, string? to) => new Job
-    {
-        Kind = Name,
-        Subjects = [JobRules.SubjectOf(instance)],
-        Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
-        Step = Kind.Steps[0].Name,
-    }.With(To, to ?? "");
+    public static Job Create(InstanceId instance, string? to) =>
+        new Job
+        {
+            Kind = Name,
+            Subjects = [JobRules.SubjectOf(instance)],
+            Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
+            Step = Kind.Steps[0].Name,
+        }.With(To, to ?? "");
 
     private static StepResult Reassign(Job job, StepInput input)
     {
@@ -40,13 +41,20 @@ public static class RehomeJob
         }
 
         // Once this job has stopped the instance, its status no longer shows the data loss.
-        if (assignment.Wanted && !LostHome.IsHomeNodeRemoved(input.State, assignment) && !LostHome.IsLost(input.State, assignment))
+        if (
+            assignment.Wanted
+            && !LostHome.IsHomeNodeRemoved(input.State, assignment)
+            && !LostHome.IsLost(input.State, assignment)
+        )
         {
             return Fail($"{instance} has its data on {input.State.Nodes.Find(assignment.Node)?.Name}, and stays there");
         }
 
         var requested = job[To].Length == 0 ? null : input.State.Nodes.FindActive(job[To]);
-        var destination = job[To].Length > 0 && requested is null ? Destination.None($"there is no node {job[To]}") : input.DestinationOf(MoveJob.ForPlacement(job, assignment), requested?.Id);
+        var destination =
+            job[To].Length > 0 && requested is null
+                ? Destination.None($"there is no node {job[To]}")
+                : input.DestinationOf(MoveJob.ForPlacement(job, assignment), requested?.Id);
         if (destination.Node is not { } to)
         {
             return Fail($"{instance} cannot be assigned to another node: {destination.Error}");
@@ -54,7 +62,10 @@ public static class RehomeJob
 
         if (assignment.Wanted)
         {
-            return StepResult.Wait($"stopping {instance} on its previous node") with { Instances = [input.Decide(assignment, JobDecision.Stop, $"job {job.Id} assigns it to another node")] };
+            return StepResult.Wait($"stopping {instance} on its previous node") with
+            {
+                Instances = [input.Decide(assignment, JobDecision.Stop, $"job {job.Id} assigns it to another node")],
+            };
         }
 
         if (!input.HasStopped(assignment))
@@ -63,9 +74,17 @@ public static class RehomeJob
         }
 
         return StepResult.Done($"{instance} is on {to.Name}, still without its data") with
-            {
-                Instances = [input.Decide(assignment, JobDecision.Move, $"moved here without its data by job {job.Id}") with { Node = to.Id, Ports = destination.Ports, NodeChanged = to.Changed }],
-            };
+        {
+            Instances =
+            [
+                input.Decide(assignment, JobDecision.Move, $"moved here without its data by job {job.Id}") with
+                {
+                    Node = to.Id,
+                    Ports = destination.Ports,
+                    NodeChanged = to.Changed,
+                },
+            ],
+        };
     }
 
     private static StepResult Fail(string message) => new(StepOutcome.Fail, message);

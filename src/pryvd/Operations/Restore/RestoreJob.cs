@@ -47,18 +47,24 @@ public static class RestoreJob
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
-    public static readonly JobKind Kind = new(Name,
-    [
-        new("fetch", Fetch, WorkStep.Stop),
-        new("stop", Stop, LocksSubjects: true),
-        new("put", (job, input) => WithRollback(job, input, SwapData(job, input, Restored)), IsFinal: true, LocksSubjects: true),
-        new("start", Start, IsFinal: true, LocksOtherSubjects: true),
-        new("follow", ResetFollowers, IsFinal: true, LocksOtherSubjects: true),
-
-        // These steps run only if the restore failed.
-        new("stop-again", Stop, IsFinal: true, LocksSubjects: true),
-        new("put-back", (job, input) => SwapData(job, input, Back), IsFinal: true, LocksSubjects: true),
-    ]);
+    public static readonly JobKind Kind = new(
+        Name,
+        [
+            new("fetch", Fetch, WorkStep.Stop),
+            new("stop", Stop, LocksSubjects: true),
+            new(
+                "put",
+                (job, input) => WithRollback(job, input, SwapData(job, input, Restored)),
+                IsFinal: true,
+                LocksSubjects: true
+            ),
+            new("start", Start, IsFinal: true, LocksOtherSubjects: true),
+            new("follow", ResetFollowers, IsFinal: true, LocksOtherSubjects: true),
+            // These steps run only if the restore failed.
+            new("stop-again", Stop, IsFinal: true, LocksSubjects: true),
+            new("put-back", (job, input) => SwapData(job, input, Back), IsFinal: true, LocksSubjects: true),
+        ]
+    );
 
     /// <summary>A job that only verifies that a backup can be restored.</summary>
     public static readonly JobKind Verification = new("verify", [new("fetch", Fetch, WorkStep.Stop)]);
@@ -66,99 +72,165 @@ public static class RestoreJob
     /// <param name="copies">The instance, or all its replicas with the primary first.</param>
     /// <param name="copy">Id of the backup.</param>
     /// <param name="isTest">True to only verify the backup.</param>
-    public static Job Create(IEnumerable<InstanceId> copies, string copy, bool isTest) => new Job
-    {
-        Kind = (isTest ? Verification : Kind).Name,
-        Subjects = [.. copies.Select(JobRules.SubjectOf)],
-        Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
-        Step = Kind.Steps[0].Name,
-    }.With(Copy, copy);
+    public static Job Create(IEnumerable<InstanceId> copies, string copy, bool isTest) =>
+        new Job
+        {
+            Kind = (isTest ? Verification : Kind).Name,
+            Subjects = [.. copies.Select(JobRules.SubjectOf)],
+            Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
+            Step = Kind.Steps[0].Name,
+        }.With(Copy, copy);
 
     /// <summary>
     /// Whether the instance was recently restored, or reassigned without its data. Copies elsewhere may then be newer than its
     /// current data.
     /// </summary>
-    public static bool WasRecentlyReplaced(ClusterState state, InstanceId instance) => state.Jobs.Values.Any(job =>
-        job.State == JobState.Done && (job.Kind == Name || job.Kind == RehomeJob.Kind.Name) && job.Subjects.Contains(JobRules.SubjectOf(instance)) && state.TimeMs - state.PastMs(job.ChangedMs) < state.Settings.OrphanedDataHours * MsPerHour);
+    public static bool WasRecentlyReplaced(ClusterState state, InstanceId instance) =>
+        state.Jobs.Values.Any(job =>
+            job.State == JobState.Done
+            && (job.Kind == Name || job.Kind == RehomeJob.Kind.Name)
+            && job.Subjects.Contains(JobRules.SubjectOf(instance))
+            && state.TimeMs - state.PastMs(job.ChangedMs) < state.Settings.OrphanedDataHours * MsPerHour
+        );
 
     /// <summary>
     /// Returns the snapshot time of the pre-update copy that a job fetches. Several nodes may have such a copy, from different
     /// updates.
     /// </summary>
-    public static long SnapshotTimeOf(Job job) => job.Work?.Command.Split(' ') is [_, var snapshotTime, PreUpdate] && long.TryParse(snapshotTime, NumberStyles.None, CultureInfo.InvariantCulture, out var snapshotTimeMs) ? snapshotTimeMs : 0;
+    public static long SnapshotTimeOf(Job job) =>
+        job.Work?.Command.Split(' ') is [_, var snapshotTime, PreUpdate]
+        && long.TryParse(snapshotTime, NumberStyles.None, CultureInfo.InvariantCulture, out var snapshotTimeMs)
+            ? snapshotTimeMs
+            : 0;
 
     /// <summary>The copy from the catalogue that a job restores. Null for all other jobs.</summary>
     public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job[Copy]) : null;
 
     private static StepResult Fetch(Job job, StepInput input) => WithAssignment(job, input, assignment =>
-    {
-        var name = NodeOf(input, assignment);
-        if (job.Work is not { } work)
         {
-            var kept = DataRollbackScheduler.CopyOf(input.State, assignment, input.StandbyOf(assignment));
-            if (job[Copy] == PreUpdate && (kept?.Node ?? assignment.Standby) is { } standbyNode && !input.IsResponsive(standbyNode))
+            var name = NodeOf(input, assignment);
+            if (job.Work is not { } work)
             {
-                return input.Waited > UnresponsiveTimeout ? StepResult.RollBack($"the node with the standby of {assignment.Instance} does not answer, and may have {NameOf(job)}") : StepResult.Wait($"looking for {NameOf(job)} of {assignment.Instance}");
+                var kept = DataRollbackScheduler.CopyOf(input.State, assignment, input.StandbyOf(assignment));
+                if (
+                    job[Copy] == PreUpdate
+                    && (kept?.Node ?? assignment.Standby) is { } standbyNode
+                    && !input.IsResponsive(standbyNode)
+                )
+                {
+                    return input.Waited > UnresponsiveTimeout
+                        ? StepResult.RollBack(
+                            $"the node with the standby of {assignment.Instance} does not answer, and may have {NameOf(job)}"
+                        )
+                        : StepResult.Wait($"looking for {NameOf(job)} of {assignment.Instance}");
+                }
+
+                var copy = job[Copy] == PreUpdate ? $"{kept?.MomentMs ?? 0} {PreUpdate}" : job[Copy];
+                return StepResult.Wait($"fetching {NameOf(job)} of {assignment.Instance} to {name}") with
+                {
+                    Job = job with
+                    {
+                        Work = new JobWork
+                        {
+                            Node = assignment.Node,
+                            Action = JobWork.Fetch,
+                            Command = $"{assignment.Instance} {copy}",
+                        },
+                    },
+                };
             }
 
-            var copy = job[Copy] == PreUpdate ? $"{kept?.MomentMs ?? 0} {PreUpdate}" : job[Copy];
-            return StepResult.Wait($"fetching {NameOf(job)} of {assignment.Instance} to {name}") with
+            return input.ResultOf(work) switch
             {
-                Job = job with { Work = new JobWork { Node = assignment.Node, Action = JobWork.Fetch, Command = $"{assignment.Instance} {copy}" } },
+                { State: WorkState.Done } result => StepResult.Done(
+                    $"{NameOf(job)} of {assignment.Instance} is complete: {result.Detail}"
+                ) with
+                {
+                    Job = job.With(CopyMs, job[Copy] == PreUpdate ? $"{SnapshotTimeOf(job)}" : "") with { Work = null },
+                },
+                { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
+                    $"{NameOf(job)} of {assignment.Instance} cannot be used, and nothing was changed: {failed.Detail}"
+                ),
+                _ => StepResult.Wait(job.Message),
             };
-        }
-
-        return input.ResultOf(work) switch
-        {
-            { State: WorkState.Done } result => StepResult.Done($"{NameOf(job)} of {assignment.Instance} is complete: {result.Detail}") with
-            {
-                Job = job.With(CopyMs, job[Copy] == PreUpdate ? $"{SnapshotTimeOf(job)}" : "") with { Work = null },
-            },
-            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack($"{NameOf(job)} of {assignment.Instance} cannot be used, and nothing was changed: {failed.Detail}"),
-            _ => StepResult.Wait(job.Message),
-        };
-    });
+        });
 
     /// <summary>Stops all replicas. Otherwise a follower would take over with data that is newer than the backup.</summary>
     private static StepResult Stop(Job job, StepInput input) => WithAssignment(job, input, first =>
-    {
-        var copies = job.Subjects.Select(subject => input.State.Running.Assignments.Find(JobRules.InstanceOf(subject)!.Value)).OfType<Assignment>().ToList();
-        if (copies.Exists(copy => copy.Wanted))
         {
-            return StepResult.Wait($"stopping {first.Instance}") with
+            var copies = job
+                .Subjects.Select(subject => input.State.Running.Assignments.Find(JobRules.InstanceOf(subject)!.Value))
+                .OfType<Assignment>()
+                .ToList();
+            if (copies.Exists(copy => copy.Wanted))
             {
-                Instances = [.. copies.Where(copy => copy.Wanted).Select(copy => input.Decide(copy, JobDecision.Stop, $"job {job.Id} restores {first.Instance}"))],
-            };
-        }
+                return StepResult.Wait($"stopping {first.Instance}") with
+                {
+                    Instances =
+                    [
+                        .. copies
+                            .Where(copy => copy.Wanted)
+                            .Select(copy => input.Decide(copy, JobDecision.Stop, $"job {job.Id} restores {first.Instance}")),
+                    ],
+                };
+            }
 
-        if (copies.Find(copy => !input.HasStopped(copy)) is not { } running)
-        {
-            return StepResult.Done();
-        }
+            if (copies.Find(copy => !input.HasStopped(copy)) is not { } running)
+            {
+                return StepResult.Done();
+            }
 
-        return job[FailureKey].Length == 0 && input.Waited > UnresponsiveTimeout && !input.IsResponsive(running.Node)
-            ? StepResult.RollBack($"{NodeOf(input, running)}, which has {running.Instance}, does not answer")
-            : StepResult.Wait($"waiting until {running.Instance} has stopped");
-    });
+            return job[FailureKey].Length == 0 && input.Waited > UnresponsiveTimeout && !input.IsResponsive(running.Node)
+                ? StepResult.RollBack($"{NodeOf(input, running)}, which has {running.Instance}, does not answer")
+                : StepResult.Wait($"waiting until {running.Instance} has stopped");
+        });
 
     private static StepResult SwapData(Job job, StepInput input, string mode) => WithAssignment(job, input, assignment =>
-    {
-        if (job.Work is not { } work)
         {
-            return StepResult.Wait(mode == Restored ? $"replacing the data with {NameOf(job)}" : $"putting the previous data back: {job[FailureKey]}") with { Job = job with { Work = WorkOf(assignment, mode) } };
-        }
+            if (job.Work is not { } work)
+            {
+                return StepResult.Wait(
+                    mode == Restored
+                        ? $"replacing the data with {NameOf(job)}"
+                        : $"putting the previous data back: {job[FailureKey]}"
+                ) with
+                {
+                    Job = job with { Work = WorkOf(assignment, mode) },
+                };
+            }
 
-        var done = job with { Work = null };
-        var replaced = input.Replaced(assignment, $"job {job.Id} replaced its data");
-        return (input.ResultOf(work), mode) switch
-        {
-            ({ State: WorkState.Done } result, Restored) => StepResult.Done() with { Job = done.With(Notice, result.Detail), Instances = replaced },
-            ({ State: WorkState.Done } result, _) => new StepResult(StepOutcome.Fail, $"{assignment.Instance} has its previous data again: {job[FailureKey]}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}") with { Job = done, Instances = replaced },
-            ({ State: WorkState.Failed or WorkState.Lost } failed, Restored) => StepResult.Done() with { Job = done.With(FailureKey, failed.Detail), NextStep = "put-back" },
-            ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(StepOutcome.Halt, $"the previous data of {assignment.Instance} could not be put back: {failed.Detail}") with { Job = done },
-            _ => StepResult.Wait(job.Message),
-        };
-    });
+            var done = job with { Work = null };
+            var replaced = input.Replaced(assignment, $"job {job.Id} replaced its data");
+            return (input.ResultOf(work), mode) switch
+            {
+                ({ State: WorkState.Done } result, Restored) => StepResult.Done() with
+                {
+                    Job = done.With(Notice, result.Detail),
+                    Instances = replaced,
+                },
+                ({ State: WorkState.Done } result, _) => new StepResult(
+                    StepOutcome.Fail,
+                    $"{assignment.Instance} has its previous data again: {job[FailureKey]}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}"
+                ) with
+                {
+                    Job = done,
+                    Instances = replaced,
+                },
+                ({ State: WorkState.Failed or WorkState.Lost } failed, Restored) => StepResult.Done() with
+                {
+                    Job = done.With(FailureKey, failed.Detail),
+                    NextStep = "put-back",
+                },
+                ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(
+                    StepOutcome.Halt,
+                    $"the previous data of {assignment.Instance} could not be put back: {failed.Detail}"
+                ) with
+                {
+                    Job = done,
+                },
+                _ => StepResult.Wait(job.Message),
+            };
+        });
 
     /// <summary>Adds to a successful put what it means for a rollback of the data.</summary>
     private static StepResult WithRollback(Job job, StepInput input, StepResult put)
@@ -172,7 +244,8 @@ public static class RestoreJob
         if (long.TryParse(job[CopyMs], CultureInfo.InvariantCulture, out var copyMs))
         {
             var stoppedMs = Math.Max(copyMs, StandbySchedule.StoppedAtMs(input.State, assignment) ?? input.NowMs);
-            var interval = $"Writes from {ClusterTimeText.Format(copyMs)} to {ClusterTimeText.Format(stoppedMs)} are only in the former data";
+            var interval =
+                $"Writes from {ClusterTimeText.Format(copyMs)} to {ClusterTimeText.Format(stoppedMs)} are only in the former data";
             next = next.With(Notice, next[Notice].Length == 0 ? interval : $"{interval}. {next[Notice]}");
         }
 
@@ -187,31 +260,58 @@ public static class RestoreJob
     }
 
     private static StepResult Start(Job job, StepInput input) => WithAssignment(job, input, assignment =>
-    {
-        var (status, oldDataText) = (input.State.Running.StatusOf(assignment), $"the previous data is kept for a day in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}{(job[Notice].Length > 0 ? $". {job[Notice]}" : "")}");
-        if (input.State.Running.Components[assignment.Instance.Component].Stopped)
         {
-            return StepResult.Done() with { Job = job.With(Result, $"{assignment.Instance} has the data of {NameOf(job)} and is stopped, as before; {oldDataText}") };
-        }
+            var (status, oldDataText) = (
+                input.State.Running.StatusOf(assignment),
+                $"the previous data is kept for a day in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}{(job[Notice].Length > 0 ? $". {job[Notice]}" : "")}"
+            );
+            if (input.State.Running.Components[assignment.Instance.Component].Stopped)
+            {
+                return StepResult.Done() with
+                {
+                    Job = job.With(
+                        Result,
+                        $"{assignment.Instance} has the data of {NameOf(job)} and is stopped, as before; {oldDataText}"
+                    ),
+                };
+            }
 
-        if (!assignment.Wanted && (assignment.Rollback.ReturnTo > 0 || DataRollbacks.AwaitsCopy(input.State.Running.Components[assignment.Instance.Component], assignment)))
-        {
-            var result = $"{assignment.Instance} has the data of {NameOf(job)} and starts when its update or rollback allows it; {oldDataText}";
-            return StepResult.Done() with { Job = job.With(Result, result) };
-        }
+            if (
+                !assignment.Wanted
+                && (
+                    assignment.Rollback.ReturnTo > 0
+                    || DataRollbacks.AwaitsCopy(input.State.Running.Components[assignment.Instance.Component], assignment)
+                )
+            )
+            {
+                var result =
+                    $"{assignment.Instance} has the data of {NameOf(job)} and starts when its update or rollback allows it; {oldDataText}";
+                return StepResult.Done() with { Job = job.With(Result, result) };
+            }
 
-        if (!input.IsResponsive(assignment.Node))
-        {
-            // The instance may be serving there and accepting writes, so do not roll back. The start timeout restarts when the
-            // node answers again.
-            return StepResult.Wait($"{NodeOf(input, assignment)}, where {assignment.Instance} is starting with the restored data, does not answer");
-        }
+            if (!input.IsResponsive(assignment.Node))
+            {
+                // The instance may be serving there and accepting writes, so do not roll back. The start timeout restarts when the
+                // node answers again.
+                return StepResult.Wait(
+                    $"{NodeOf(input, assignment)}, where {assignment.Instance} is starting with the restored data, does not answer"
+                );
+            }
 
-        var hasFailed = assignment.Wanted && input.HasReported(assignment) && status?.State is InstanceState.CrashLoop or InstanceState.DataLost;
-        return input.HasReported(assignment) && (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status)) ? Check(job, input, assignment, $"{assignment.Instance} runs with the data of {NameOf(job)}; {oldDataText}")
-            : hasFailed || (input.Waited > StartTimeout && status?.Reason != StatusReason.DeletingRemovedUsers) ? StartRollback(job, $"it did not run well with the data of {NameOf(job)} ({status?.Detail ?? "its node says nothing"})")
-            : StepResult.Wait($"waits until {assignment.Instance} is healthy with it");
-    });
+            var hasFailed =
+                assignment.Wanted
+                && input.HasReported(assignment)
+                && status?.State is InstanceState.CrashLoop or InstanceState.DataLost;
+            return input.HasReported(assignment)
+                && (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
+                    ? Check(job, input, assignment, $"{assignment.Instance} runs with the data of {NameOf(job)}; {oldDataText}")
+                : hasFailed || (input.Waited > StartTimeout && status?.Reason != StatusReason.DeletingRemovedUsers)
+                    ? StartRollback(
+                        job,
+                        $"it did not run well with the data of {NameOf(job)} ({status?.Detail ?? "its node says nothing"})"
+                    )
+                : StepResult.Wait($"waits until {assignment.Instance} is healthy with it");
+        });
 
     /// <summary>
     /// The hooks of a container run inside it, so it can check the restored data only now. The backup was taken between
@@ -224,22 +324,47 @@ public static class RestoreJob
             return StepResult.Done() with { Job = job.With(Result, message) };
         }
 
-        var task = new JobWork { Node = assignment.Node, Action = JobWork.Hook, Command = hook };
-        var result = hook == HookNames.Thaw ? UserSteps.RunRequired(job, input, task, $"the hook {hook}") : WorkStep.Do(job, input, task, $"the hook {hook}", StartTimeout);
+        var task = new JobWork
+        {
+            Node = assignment.Node,
+            Action = JobWork.Hook,
+            Command = hook,
+        };
+        var result =
+            hook == HookNames.Thaw
+                ? UserSteps.RunRequired(job, input, task, $"the hook {hook}")
+                : WorkStep.Do(job, input, task, $"the hook {hook}", StartTimeout);
         return result.Outcome switch
         {
             StepOutcome.Halt => StartRollback(job, result.Message),
-            StepOutcome.Done => StepResult.Wait(job.Message) with { Job = result.Job!.With(HooksRunKey, $"{job[HooksRunKey]} {hook}".Trim()) },
+            StepOutcome.Done => StepResult.Wait(job.Message) with
+            {
+                Job = result.Job!.With(HooksRunKey, $"{job[HooksRunKey]} {hook}".Trim()),
+            },
             _ => result,
         };
     }
 
-    private static IEnumerable<string> HooksOf(ComponentSpec spec) => new[] { HookNames.CheckRestore, HookNames.Thaw }
-        .Where(hook => spec.Hooks.ContainsKey(hook) && !RunOnce.AppliesTo(spec) && (hook == HookNames.Thaw || spec.ProcessSpecs.Any(process => process.Image is not null && (spec.Parts.Count == 0 || process.Name == spec.Hooks[hook].Part))));
+    private static IEnumerable<string> HooksOf(ComponentSpec spec) =>
+        new[] { HookNames.CheckRestore, HookNames.Thaw }.Where(hook =>
+            spec.Hooks.ContainsKey(hook)
+            && !RunOnce.AppliesTo(spec)
+            && (
+                hook == HookNames.Thaw
+                || spec.ProcessSpecs.Any(process =>
+                    process.Image is not null && (spec.Parts.Count == 0 || process.Name == spec.Hooks[hook].Part)
+                )
+            )
+        );
 
-    private static StepResult StartRollback(Job job, string reason) => job[RolledBack].Length > 0
-        ? new StepResult(StepOutcome.Fail, $"the data was rolled back, but {reason}. {job[Notice]}")
-        : StepResult.Done() with { Job = (job with { Work = null }).With(FailureKey, reason), NextStep = "stop-again" };
+    private static StepResult StartRollback(Job job, string reason) =>
+        job[RolledBack].Length > 0
+            ? new StepResult(StepOutcome.Fail, $"the data was rolled back, but {reason}. {job[Notice]}")
+            : StepResult.Done() with
+            {
+                Job = (job with { Work = null }).With(FailureKey, reason),
+                NextStep = "stop-again",
+            };
 
     /// <summary>
     /// A follower with newer data than its primary could take over with that data, or fail to replicate. It stays stopped until
@@ -254,35 +379,57 @@ public static class RestoreJob
         }
 
         var next = (job with { Work = null }).With(Emptied, (at + 1).ToString(CultureInfo.InvariantCulture));
-        if (input.State.Running.Assignments.Find(JobRules.InstanceOf(job.Subjects[at])!.Value) is not { } copy || input.IsRemoved(copy.Node))
+        if (
+            input.State.Running.Assignments.Find(JobRules.InstanceOf(job.Subjects[at])!.Value) is not { } copy
+            || input.IsRemoved(copy.Node)
+        )
         {
             return StepResult.Wait(job.Message) with { Job = next };
         }
 
         var result = WorkStep.Do(job, input, WorkOf(copy, Empty), $"the reset of {copy.Instance}", StartTimeout);
-        return result.Outcome == StepOutcome.Done ? StepResult.Wait($"{copy.Instance} replicates from scratch") with { Job = next } : result;
+        return result.Outcome == StepOutcome.Done
+            ? StepResult.Wait($"{copy.Instance} replicates from scratch") with
+            {
+                Job = next,
+            }
+            : result;
     }
 
-    private static string NameOf(Job job) => job[Copy] switch
-    {
-        PreUpdate => "the copy from before the update",
-        _ when SourceOf(job) is { } source => $"copy {source.Id}",
-        var backup => $"backup {backup[..8]}",
-    };
+    private static string NameOf(Job job) =>
+        job[Copy] switch
+        {
+            PreUpdate => "the copy from before the update",
+            _ when SourceOf(job) is { } source => $"copy {source.Id}",
+            var backup => $"backup {backup[..8]}",
+        };
 
-    private static JobWork WorkOf(Assignment assignment, string mode) => new() { Node = assignment.Node, Action = JobWork.Put, Command = $"{mode} {assignment.Instance}" };
+    private static JobWork WorkOf(Assignment assignment, string mode) =>
+        new()
+        {
+            Node = assignment.Node,
+            Action = JobWork.Put,
+            Command = $"{mode} {assignment.Instance}",
+        };
 
     private static StepResult WithAssignment(Job job, StepInput input, Func<Assignment, StepResult> step)
     {
-        if (JobRules.InstanceOf(job.Subjects[0]) is not { } instance || input.State.Running.Assignments.Find(instance) is not { } assignment)
+        if (
+            JobRules.InstanceOf(job.Subjects[0]) is not { } instance
+            || input.State.Running.Assignments.Find(instance) is not { } assignment
+        )
         {
             return new StepResult(StepOutcome.Fail, $"{job.Subjects[0]} no longer exists");
         }
 
         return input.IsRemoved(assignment.Node)
-            ? new StepResult(StepOutcome.Fail, $"node {NodeOf(input, assignment)}, which had {instance}, was removed from the cluster; 'pryvd backup restore {instance.First}' starts again on another node")
+            ? new StepResult(
+                StepOutcome.Fail,
+                $"node {NodeOf(input, assignment)}, which had {instance}, was removed from the cluster; 'pryvd backup restore {instance.First}' starts again on another node"
+            )
             : step(assignment);
     }
 
-    private static string NodeOf(StepInput input, Assignment assignment) => input.State.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value;
+    private static string NodeOf(StepInput input, Assignment assignment) =>
+        input.State.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value;
 }

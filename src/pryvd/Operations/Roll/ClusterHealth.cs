@@ -10,16 +10,28 @@ internal static class ClusterHealth
     public static string? FindBlocker(StepInput input)
     {
         var state = input.State;
-        var unresponsive = state.Nodes.Active.FirstOrDefault(node => !input.IsResponsive(node.Id) && (!node.Member.IsNone || state.Running.Assignments.On(node.Id).Any()));
+        var unresponsive = state.Nodes.Active.FirstOrDefault(node =>
+            !input.IsResponsive(node.Id) && (!node.Member.IsNone || state.Running.Assignments.On(node.Id).Any())
+        );
         return unresponsive is not null
             ? $"waiting for an answer from {unresponsive.Name}, which {(unresponsive.Member.IsNone ? "has instances" : "may vote")}{((unresponsive.Condition?.Text ?? DiskCopies.Advice(unresponsive)) is { } advice ? $". {advice}" : $"; if it is permanently lost: 'pryvd node decommission {unresponsive.Name}'")}"
-            : state.Running.Components.Values.Where(component => component is { Stopped: false, Deleting: false } && !input.Ignored.Contains(component.Name)).Select(component => BlockerOf(input, component)).FirstOrDefault(blocker => blocker is not null);
+            : state
+                .Running.Components.Values.Where(component =>
+                    component is { Stopped: false, Deleting: false } && !input.Ignored.Contains(component.Name)
+                )
+                .Select(component => BlockerOf(input, component))
+                .FirstOrDefault(blocker => blocker is not null);
     }
 
     /// <summary>Describes what must become healthy on one node, or returns null if everything on it is healthy.</summary>
-    public static string? FindBlocker(StepInput input, Node node) => !input.IsResponsive(node.Id)
-        ? $"waiting until {node.Name} answers and has caught up"
-        : input.State.Running.Assignments.On(node.Id).Where(assignment => assignment.Wanted && !input.Ignored.Contains(assignment.Instance.Component)).Select(assignment => BlockerOf(input, assignment)).FirstOrDefault(blocker => blocker is not null);
+    public static string? FindBlocker(StepInput input, Node node) =>
+        !input.IsResponsive(node.Id)
+            ? $"waiting until {node.Name} answers and has caught up"
+            : input
+                .State.Running.Assignments.On(node.Id)
+                .Where(assignment => assignment.Wanted && !input.Ignored.Contains(assignment.Instance.Component))
+                .Select(assignment => BlockerOf(input, assignment))
+                .FirstOrDefault(blocker => blocker is not null);
 
     private static string? BlockerOf(StepInput input, Component component)
     {

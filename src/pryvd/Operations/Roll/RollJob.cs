@@ -30,33 +30,51 @@ public static class RollJob
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(15);
 
-    public static readonly JobKind Kind = new(Name,
-    [
-        new("next", (job, input) => Next(job, WithIgnored(job, input)), Restore),
-        new("empty", (job, input) => Drain(job, WithIgnored(job, input))),
-        new("run", RunCommand, WorkStep.End),
-        new("reboot", Restart, WorkStep.End),
-        new("verify", (job, input) => Verify(job, WithIgnored(job, input))),
-    ]);
+    public static readonly JobKind Kind = new(
+        Name,
+        [
+            new("next", (job, input) => Next(job, WithIgnored(job, input)), Restore),
+            new("empty", (job, input) => Drain(job, WithIgnored(job, input))),
+            new("run", RunCommand, WorkStep.End),
+            new("reboot", Restart, WorkStep.End),
+            new("verify", (job, input) => Verify(job, WithIgnored(job, input))),
+        ]
+    );
 
     /// <param name="nodes">Node names, in update order.</param>
     /// <param name="run">A shell command line, or empty for none.</param>
     /// <param name="needsApproval">Whether an operator must approve before each node.</param>
     /// <param name="ignored">Components whose health is ignored.</param>
-    public static Job Create(IReadOnlyList<string> nodes, string run, bool reboot, bool needsApproval, IEnumerable<string> ignored) => new Job
-    {
-        Kind = Name,
-        Subjects = [Name, .. nodes.Select(node => $"node/{node}")],
-        Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
-        Step = Kind.Steps[0].Name,
-    }.With(RemainingKey, string.Join(' ', nodes)).With(Run, run).With(Reboot, reboot ? Yes : "").With(NeedsApprovalKey, needsApproval ? Yes : "").With(Ignored, string.Join(' ', ignored));
+    public static Job Create(
+        IReadOnlyList<string> nodes,
+        string run,
+        bool reboot,
+        bool needsApproval,
+        IEnumerable<string> ignored
+    ) =>
+        new Job
+        {
+            Kind = Name,
+            Subjects = [Name, .. nodes.Select(node => $"node/{node}")],
+            Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
+            Step = Kind.Steps[0].Name,
+        }
+            .With(RemainingKey, string.Join(' ', nodes))
+            .With(Run, run)
+            .With(Reboot, reboot ? Yes : "")
+            .With(NeedsApprovalKey, needsApproval ? Yes : "")
+            .With(Ignored, string.Join(' ', ignored));
 
     private static StepInput WithIgnored(Job job, StepInput input) => input with { Ignored = ListValue(job, Ignored) };
 
     private static StepResult Next(Job job, StepInput input)
     {
         // Nodes that have left the cluster in the meantime are skipped.
-        var remaining = ListValue(job, RemainingKey).Select(input.State.Nodes.FindActive).OfType<Node>().OrderBy(node => node.Id == input.Leader).ToList();
+        var remaining = ListValue(job, RemainingKey)
+            .Select(input.State.Nodes.FindActive)
+            .OfType<Node>()
+            .OrderBy(node => node.Id == input.Leader)
+            .ToList();
         if (remaining.Count == 0)
         {
             return new StepResult(StepOutcome.End, $"updated {JobMessages.Names(ListValue(job, Updated))}");
@@ -82,72 +100,121 @@ public static class RollJob
         return StepResult.Done() with
         {
             Job = job.With(Node, node.Name).With(Before, PreviousNodeState.Capture(node)).With(JobRules.Approved, ""),
-            Nodes = PreviousNodeState.Desired(node) == NodeState.Maintenance ? [] : [new JobNodeAction(node.Name, reboots ? NodeActions.Drain : NodeActions.Maintenance)],
+            Nodes =
+                PreviousNodeState.Desired(node) == NodeState.Maintenance
+                    ? []
+                    : [new JobNodeAction(node.Name, reboots ? NodeActions.Drain : NodeActions.Maintenance)],
             NextStep = reboots ? null : "run",
         };
     }
 
     private static StepResult Drain(Job job, StepInput input) => WithNode(job, input, node =>
-    {
-        var leaving = DrainJob.InstancesToMove(input.State, node);
-        var isMoving = input.State.Running.Assignments.On(node.Id).Any(assignment => DrainMoves.IsMoving(input.State, assignment));
-        var isStuck = !isMoving && input.Waited > StuckTimeout && ClusterHealth.FindBlocker(input) is null;
-        if (leaving.Count == 0 || isStuck || PreviousNodeState.Desired(node) == NodeState.Maintenance)
         {
-            return StepResult.Done() with { Nodes = [new JobNodeAction(node.Name, NodeActions.Maintenance)] };
-        }
+            var leaving = DrainJob.InstancesToMove(input.State, node);
+            var isMoving = input
+                .State.Running.Assignments.On(node.Id)
+                .Any(assignment => DrainMoves.IsMoving(input.State, assignment));
+            var isStuck = !isMoving && input.Waited > StuckTimeout && ClusterHealth.FindBlocker(input) is null;
+            if (leaving.Count == 0 || isStuck || PreviousNodeState.Desired(node) == NodeState.Maintenance)
+            {
+                return StepResult.Done() with { Nodes = [new JobNodeAction(node.Name, NodeActions.Maintenance)] };
+            }
 
-        if (PreviousNodeState.Desired(node) != NodeState.Draining)
-        {
-            return ReclaimNode(job, node, NodeActions.Drain);
-        }
+            if (PreviousNodeState.Desired(node) != NodeState.Draining)
+            {
+                return ReclaimNode(job, node, NodeActions.Drain);
+            }
 
-        return !isMoving && input.Waited > StepTimeout
-            ? new StepResult(StepOutcome.Halt, $"{JobMessages.Names(leaving)} did not leave {node.Name}; 'pryvd component explain {leaving[0]}' shows why")
-            : StepResult.Wait($"waiting until {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left {node.Name}");
-    });
+            return !isMoving && input.Waited > StepTimeout
+                ? new StepResult(
+                    StepOutcome.Halt,
+                    $"{JobMessages.Names(leaving)} did not leave {node.Name}; 'pryvd component explain {leaving[0]}' shows why"
+                )
+                : StepResult.Wait(
+                    $"waiting until {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left {node.Name}"
+                );
+        });
 
-    private static StepResult RunCommand(Job job, StepInput input) => job[Run].Length == 0 ? StepResult.Done() : InMaintenance(job, input, node =>
-        WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.Run, Command = job[Run] }, "the command", TimeSpan.MaxValue));
+    private static StepResult RunCommand(Job job, StepInput input) =>
+        job[Run].Length == 0 ? StepResult.Done() : InMaintenance(job, input, node => WorkStep.Do(
+                    job,
+                    input,
+                    new JobWork
+                    {
+                        Node = node.Id,
+                        Action = JobWork.Run,
+                        Command = job[Run],
+                    },
+                    "the command",
+                    TimeSpan.MaxValue
+                ));
 
-    private static StepResult Restart(Job job, StepInput input) => job[Reboot].Length == 0 ? StepResult.Done() : InMaintenance(job, input, node =>
-        WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.Reboot }, "the reboot", StepTimeout));
+    private static StepResult Restart(Job job, StepInput input) =>
+        job[Reboot].Length == 0
+            ? StepResult.Done()
+            : InMaintenance(job, input, node =>
+                WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.Reboot }, "the reboot", StepTimeout)
+            );
 
     private static StepResult Verify(Job job, StepInput input) => WithNode(job, input, node =>
-    {
-        var blocker = ClusterHealth.FindBlocker(input, node);
-        if (blocker is null && input.Waited >= SettleTime)
         {
-            return StepResult.Done() with
+            var blocker = ClusterHealth.FindBlocker(input, node);
+            if (blocker is null && input.Waited >= SettleTime)
             {
-                Job = job.With(RemainingKey, string.Join(' ', ListValue(job, RemainingKey).Where(name => name != node.Name))).With(Updated, $"{job[Updated]} {node.Name}".Trim()).With(Node, "").With(Before, ""),
-                Nodes = PreviousNodeState.Restore(node, job[Before]),
-                NextStep = "next",
-            };
-        }
+                return StepResult.Done() with
+                {
+                    Job = job.With(RemainingKey, string.Join(' ', ListValue(job, RemainingKey).Where(name => name != node.Name)))
+                        .With(Updated, $"{job[Updated]} {node.Name}".Trim())
+                        .With(Node, "")
+                        .With(Before, ""),
+                    Nodes = PreviousNodeState.Restore(node, job[Before]),
+                    NextStep = "next",
+                };
+            }
 
-        return input.Waited > StepTimeout
-            ? new StepResult(StepOutcome.Halt, $"{node.Name} is not healthy after its update: {blocker}")
-            : StepResult.Wait(blocker ?? $"checking that everything on {node.Name} stays healthy");
-    });
+            return input.Waited > StepTimeout
+                ? new StepResult(StepOutcome.Halt, $"{node.Name} is not healthy after its update: {blocker}")
+                : StepResult.Wait(blocker ?? $"checking that everything on {node.Name} stays healthy");
+        });
 
-    private static StepResult Restore(Job job, StepInput input) => StepResult.Done($"updated {JobMessages.Names([.. ListValue(job, Updated).DefaultIfEmpty("no node")])}; not updated: {JobMessages.Names(ListValue(job, RemainingKey))}") with
-    {
-        Nodes = input.State.Nodes.FindActive(job[Node]) is { } node ? PreviousNodeState.Restore(node, job[Before]) : [],
-    };
+    private static StepResult Restore(Job job, StepInput input) =>
+        StepResult.Done(
+            $"updated {JobMessages.Names([.. ListValue(job, Updated).DefaultIfEmpty("no node")])}; not updated: {JobMessages.Names(ListValue(job, RemainingKey))}"
+        ) with
+        {
+            Nodes = input.State.Nodes.FindActive(job[Node]) is { } node ? PreviousNodeState.Restore(node, job[Before]) : [],
+        };
 
     /// <summary>No work starts on a node that an operator has returned to service in the meantime (O4).</summary>
-    private static StepResult InMaintenance(Job job, StepInput input, Func<Node, StepResult> step) => WithNode(job, input, node =>
-        job.Work is not null || PreviousNodeState.Desired(node) == NodeState.Maintenance ? step(node) : ReclaimNode(job, node, NodeActions.Maintenance));
+    private static StepResult InMaintenance(Job job, StepInput input, Func<Node, StepResult> step) =>
+        WithNode(job, input, node =>
+            job.Work is not null || PreviousNodeState.Desired(node) == NodeState.Maintenance
+                ? step(node)
+                : ReclaimNode(job, node, NodeActions.Maintenance)
+        );
 
     /// <summary>Halts the job. If an operator resumes it, the node is taken out of service again.</summary>
-    private static StepResult ReclaimNode(Job job, Node node, string action) => job[JobRules.Retry].Length > 0
-        ? StepResult.Wait($"taking {node.Name} out of service again") with { Job = job.With(JobRules.Retry, ""), Nodes = [new JobNodeAction(node.Name, action)] }
-        : new StepResult(StepOutcome.Halt, $"{node.Name} is {PreviousNodeState.Desired(node).Word()}: it was returned to service in the meantime");
+    private static StepResult ReclaimNode(Job job, Node node, string action) =>
+        job[JobRules.Retry].Length > 0
+            ? StepResult.Wait($"taking {node.Name} out of service again") with
+            {
+                Job = job.With(JobRules.Retry, ""),
+                Nodes = [new JobNodeAction(node.Name, action)],
+            }
+            : new StepResult(
+                StepOutcome.Halt,
+                $"{node.Name} is {PreviousNodeState.Desired(node).Word()}: it was returned to service in the meantime"
+            );
 
-    private static StepResult WithNode(Job job, StepInput input, Func<Node, StepResult> step) => input.State.Nodes.FindActive(job[Node]) is { } node
-        ? step(node)
-        : StepResult.Done() with { Job = job with { Work = null }, NextStep = "next" };
+    private static StepResult WithNode(Job job, StepInput input, Func<Node, StepResult> step) =>
+        input.State.Nodes.FindActive(job[Node]) is { } node
+            ? step(node)
+            : StepResult.Done() with
+            {
+                Job = job with { Work = null },
+                NextStep = "next",
+            };
 
-    private static List<string> ListValue(Job job, string name) => [.. job[name].Split(' ', StringSplitOptions.RemoveEmptyEntries)];
+    private static List<string> ListValue(Job job, string name) =>
+        [.. job[name].Split(' ', StringSplitOptions.RemoveEmptyEntries)];
 }

@@ -13,7 +13,12 @@ internal static class RollRequest
 {
     private const int MaxCommandLength = 8_192;
 
-    public static readonly OperationRequest<RollNodesRequest> Start = new("/pryv.v1.Jobs/RollNodes", "node roll", SubjectOf, CreateJob);
+    public static readonly OperationRequest<RollNodesRequest> Start = new(
+        "/pryv.v1.Jobs/RollNodes",
+        "node roll",
+        SubjectOf,
+        CreateJob
+    );
 
     private static string SubjectOf(RollNodesRequest request)
     {
@@ -24,7 +29,9 @@ internal static class RollRequest
 
         if (request.Run.Length > MaxCommandLength || request.Run.Contains('\0', StringComparison.Ordinal))
         {
-            throw Errors.Invalid($"The command has {request.Run.Length} characters; at most {MaxCommandLength} are allowed, and no NUL character. Put a longer command into a script on the nodes.");
+            throw Errors.Invalid(
+                $"The command has {request.Run.Length} characters; at most {MaxCommandLength} are allowed, and no NUL character. Put a longer command into a script on the nodes."
+            );
         }
 
         return $"nodes: {(request.Run.Length > 0 ? request.Run : "reboot")}";
@@ -33,22 +40,34 @@ internal static class RollRequest
     private static Job CreateJob(ClusterState state, RollNodesRequest request)
     {
         _ = SubjectOf(request);
-        var nodes = state.Nodes.Active.Where(node => node.State is not (NodeState.Commissioning or NodeState.Decommissioning) && HasAllTags(node, request.Tags))
-            .Select(node => node.Name).Order(StringComparer.Ordinal).ToList();
+        var nodes = state
+            .Nodes.Active.Where(node =>
+                node.State is not (NodeState.Commissioning or NodeState.Decommissioning) && HasAllTags(node, request.Tags)
+            )
+            .Select(node => node.Name)
+            .Order(StringComparer.Ordinal)
+            .ToList();
         if (nodes.Count == 0)
         {
-            throw Errors.NotFound($"No node has {string.Join(" and ", request.Tags.Select(tag => $"{tag.Key}={tag.Value}"))}; 'pryvd node list' shows their tags.");
+            throw Errors.NotFound(
+                $"No node has {string.Join(" and ", request.Tags.Select(tag => $"{tag.Key}={tag.Value}"))}; 'pryvd node list' shows their tags."
+            );
         }
 
         if (request.Ignore.FirstOrDefault(name => !state.Running.Components.ContainsKey(name)) is { } unknown)
         {
-            throw Errors.NotFound($"There is no component '{Clip.To(unknown, 64)}' to ignore; 'pryvd component list' shows those that exist.");
+            throw Errors.NotFound(
+                $"There is no component '{Clip.To(unknown, 64)}' to ignore; 'pryvd component list' shows those that exist."
+            );
         }
 
         return nodes.Count < Limits.JobSubjects
             ? RollJob.Create(nodes, request.Run, request.Reboot, request.Approve, request.Ignore)
-            : throw Errors.Invalid($"{nodes.Count} nodes are too many for one job (the limit is {Limits.JobSubjects - 1}); select some of them by their tags.");
+            : throw Errors.Invalid(
+                $"{nodes.Count} nodes are too many for one job (the limit is {Limits.JobSubjects - 1}); select some of them by their tags."
+            );
     }
 
-    public static bool HasAllTags(Node node, IEnumerable<KeyValuePair<string, string>> tags) => tags.All(tag => DataResidency.TagOf(node, tag.Key) == tag.Value);
+    public static bool HasAllTags(Node node, IEnumerable<KeyValuePair<string, string>> tags) =>
+        tags.All(tag => DataResidency.TagOf(node, tag.Key) == tag.Value);
 }

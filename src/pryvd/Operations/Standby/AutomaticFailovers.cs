@@ -20,21 +20,46 @@ public static class AutomaticFailovers
     /// <param name="silenceOf">Returns the time since the leader last heard from a node.</param>
     /// <param name="copyOf">Returns the reported status of an instance's standby, or null if there is none.</param>
     /// <param name="timeMs">The cluster time.</param>
-    public static IEnumerable<Assignment> Due(ClusterState state, Func<NodeId, TimeSpan> silenceOf, Func<Assignment, StandbyCopy?> copyOf, long timeMs) =>
-        state.Running.Assignments.All.Where(assignment => assignment is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null } && IsWanted(state, assignment) && (IsNodeLost(state, assignment, silenceOf) || HasLostData(state, assignment, timeMs)) && CopyPolicy.MayStartFromStandby(state, assignment, copyOf(assignment), timeMs) == StandbyVerdict.Allowed && !CleanShutdown.LacksLastWrites(state, assignment, copyOf(assignment)) && IsRetryDue(state, assignment, timeMs)).Take(MaxPerBatch);
+    public static IEnumerable<Assignment> Due(
+        ClusterState state,
+        Func<NodeId, TimeSpan> silenceOf,
+        Func<Assignment, StandbyCopy?> copyOf,
+        long timeMs
+    ) =>
+        state
+            .Running.Assignments.All.Where(assignment =>
+                assignment is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null }
+                && IsWanted(state, assignment)
+                && (IsNodeLost(state, assignment, silenceOf) || HasLostData(state, assignment, timeMs))
+                && CopyPolicy.MayStartFromStandby(state, assignment, copyOf(assignment), timeMs) == StandbyVerdict.Allowed
+                && !CleanShutdown.LacksLastWrites(state, assignment, copyOf(assignment))
+                && IsRetryDue(state, assignment, timeMs)
+            )
+            .Take(MaxPerBatch);
 
     /// <summary>Creates the failover job that the leader starts automatically.</summary>
-    public static Job CreateJob(Assignment assignment) => FailoverJob.Create(assignment.Instance, machineOff: false).With(FailoverJob.ByItself, "yes");
+    public static Job CreateJob(Assignment assignment) =>
+        FailoverJob.Create(assignment.Instance, machineOff: false).With(FailoverJob.ByItself, "yes");
 
     private static bool IsWanted(ClusterState state, Assignment assignment) =>
-        state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false } component && component.Spec.Has(assignment.Instance)
-        && !(component.Spec.Schedule is null && assignment.RunVersion == component.RunVersion && RunOnce.IsDone(assignment, state.Running.StatusOf(assignment)));
+        state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false } component
+        && component.Spec.Has(assignment.Instance)
+        && !(
+            component.Spec.Schedule is null
+            && assignment.RunVersion == component.RunVersion
+            && RunOnce.IsDone(assignment, state.Running.StatusOf(assignment))
+        );
 
     private static bool IsNodeLost(ClusterState state, Assignment assignment, Func<NodeId, TimeSpan> silenceOf) =>
-        state.Nodes.Find(assignment.Node) is null or { IsRemoved: true } || (state.Nodes.Find(assignment.Node)!.State == NodeState.Dead && silenceOf(assignment.Node) >= TimeSpan.FromMilliseconds(state.Settings.StandbyAfterMs));
+        state.Nodes.Find(assignment.Node) is null or { IsRemoved: true }
+        || (
+            state.Nodes.Find(assignment.Node)!.State == NodeState.Dead
+            && silenceOf(assignment.Node) >= TimeSpan.FromMilliseconds(state.Settings.StandbyAfterMs)
+        );
 
     private static bool HasLostData(ClusterState state, Assignment assignment, long timeMs) =>
-        state.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost && timeMs - state.PastMs(lost.SinceMs) >= state.Settings.StandbyAfterMs;
+        state.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost
+        && timeMs - state.PastMs(lost.SinceMs) >= state.Settings.StandbyAfterMs;
 
     /// <summary>An open job is no obstacle if it gives way. A failover that did not move the instance is retried after a pause.</summary>
     private static bool IsRetryDue(ClusterState state, Assignment assignment, long timeMs)
@@ -45,8 +70,10 @@ public static class AutomaticFailovers
         }
 
         var subject = JobRules.SubjectOf(assignment.Instance);
-        return state.Jobs.Values
-            .Where(job => job.Kind == FailoverJob.Kind.Name && job.Id > assignment.HomeJob && job.Subjects.Contains(subject))
+        return state
+            .Jobs.Values.Where(job =>
+                job.Kind == FailoverJob.Kind.Name && job.Id > assignment.HomeJob && job.Subjects.Contains(subject)
+            )
             .All(job => timeMs - state.PastMs(job.ChangedMs) >= RetryDelayMs);
     }
 }

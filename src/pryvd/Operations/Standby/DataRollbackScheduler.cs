@@ -25,8 +25,13 @@ public static class DataRollbackScheduler
     /// <param name="assignment">The instance.</param>
     /// <param name="copy">What its standby is like.</param>
     public static bool IsDue(ClusterState state, Component component, Assignment assignment, StandbyCopy? copy) =>
-        assignment.Rollback == RollbackData.None && component.Update.Failed is > 0 and var failed && assignment is { Wanted: true, Spec.EffectiveUpdatePolicy.RollsBackData: true } && assignment.SpecVersion == failed
-        && copy?.PreUpdate is { } preUpdate && (DataRollbacks.AreRecorded(state) ? preUpdate.Version == failed : preUpdate.Version <= failed) && state.Running.Versions.Find(component.Name, preUpdate.Version) is not { Fate: VersionOutcome.Ran }
+        assignment.Rollback == RollbackData.None
+        && component.Update.Failed is > 0 and var failed
+        && assignment is { Wanted: true, Spec.EffectiveUpdatePolicy.RollsBackData: true }
+        && assignment.SpecVersion == failed
+        && copy?.PreUpdate is { } preUpdate
+        && (DataRollbacks.AreRecorded(state) ? preUpdate.Version == failed : preUpdate.Version <= failed)
+        && state.Running.Versions.Find(component.Name, preUpdate.Version) is not { Fate: VersionOutcome.Ran }
         && !JobsOf(state, assignment).Any(job => job[Failed] == Text(failed) && job.State is JobState.Done or JobState.Cancelled);
 
     /// <summary>Returns the restore jobs to start now.</summary>
@@ -42,7 +47,9 @@ public static class DataRollbackScheduler
             return copy.FirstVersion > assignment.Rollback.ReturnTo ? (copy.Node, copy.MomentMs) : null;
         }
 
-        return reported?.PreUpdate is { } preUpdate && (assignment.Rollback.ReturnTo == 0 || IsUnrecordedCopy(state, assignment, preUpdate))
+        return
+            reported?.PreUpdate is { } preUpdate
+            && (assignment.Rollback.ReturnTo == 0 || IsUnrecordedCopy(state, assignment, preUpdate))
             ? (assignment.Standby ?? assignment.Node, preUpdate.SnapshotTimeMs)
             : null;
     }
@@ -56,13 +63,17 @@ public static class DataRollbackScheduler
         }
 
         var node = state.Nodes.Find(copy.Node);
-        return node is { IsRemoved: false, IsUnresponsive: false } ? null : $"node {node?.Name ?? copy.Node.Value}, which has the copy, is down";
+        return node is { IsRemoved: false, IsUnresponsive: false }
+            ? null
+            : $"node {node?.Name ?? copy.Node.Value}, which has the copy, is down";
     }
 
     /// <summary>The last job that failed to bring the data back for the present version, or was cancelled.</summary>
     public static Job? LastFailure(ClusterState state, Component component, Assignment assignment) =>
         JobsOf(state, assignment).LastOrDefault() is { State: JobState.Failed or JobState.Cancelled } job
-        && job[ForVersion] == Text(component.Version) ? job : null;
+        && job[ForVersion] == Text(component.Version)
+            ? job
+            : null;
 
     /// <summary>
     /// Until 0.6: whether a reported copy lies exactly between the version that comes back and the one that wrote the data. A
@@ -80,13 +91,18 @@ public static class DataRollbackScheduler
         {
             var component = state.Running.Components[assignment.Instance.Component];
             var isWanted = component is { Deleting: false, Update.IsPaused: false } && component.Spec.Has(assignment.Instance);
-            var isPossible = state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false }
+            var isPossible =
+                state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false }
                 && JobRules.OpenJobOn(state, assignment.Instance) is null
                 && Obstacle(state, assignment, copyOf(assignment)) is null;
-            var retryAtMs = LastFailure(state, component, assignment) is { } failure ? state.PastMs(failure.ChangedMs) + RetryMs : 0;
+            var retryAtMs = LastFailure(state, component, assignment) is { } failure
+                ? state.PastMs(failure.ChangedMs) + RetryMs
+                : 0;
             if (isWanted && isPossible && nowMs >= retryAtMs)
             {
-                yield return RestoreJob.Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false).With(ForVersion, Text(component.Version));
+                yield return RestoreJob
+                    .Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false)
+                    .With(ForVersion, Text(component.Version));
             }
         }
     }
@@ -95,12 +111,20 @@ public static class DataRollbackScheduler
         from component in state.Running.Components.Values
         where component.Update.Failed > 0 && !component.Deleting
         from assignment in state.Running.Assignments.ForComponent(component.Name)
-        where IsDue(state, component, assignment, copyOf(assignment)) && !JobsOf(state, assignment).Any(job => job.IsOpen || (job[Failed] == Text(component.Update.Failed) && nowMs < state.PastMs(job.ChangedMs) + RetryMs))
-        select RestoreJob.Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false).With(Failed, Text(component.Update.Failed));
+        where
+            IsDue(state, component, assignment, copyOf(assignment))
+            && !JobsOf(state, assignment)
+                .Any(job =>
+                    job.IsOpen || (job[Failed] == Text(component.Update.Failed) && nowMs < state.PastMs(job.ChangedMs) + RetryMs)
+                )
+        select RestoreJob
+            .Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false)
+            .With(Failed, Text(component.Update.Failed));
 
     /// <summary>Returns the last job that failed to roll back the instance's data, or null if none failed.</summary>
     public static Job? LastFailedJob(ClusterState state, Component component, Assignment assignment) =>
-        JobsOf(state, assignment).LastOrDefault(job => job.State == JobState.Failed && job[Failed] == Text(component.Update.Failed));
+        JobsOf(state, assignment)
+            .LastOrDefault(job => job.State == JobState.Failed && job[Failed] == Text(component.Update.Failed));
 
     private static IEnumerable<Job> JobsOf(ClusterState state, Assignment assignment)
     {

@@ -42,19 +42,25 @@ public static class FailoverJob
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
-    public static readonly JobKind Kind = new(Name, [new("check", Check), new("take", Promote, WorkStep.End, LocksSubjects: true), new("start", Start, IsFinal: true)]);
+    public static readonly JobKind Kind = new(
+        Name,
+        [new("check", Check), new("take", Promote, WorkStep.End, LocksSubjects: true), new("start", Start, IsFinal: true)]
+    );
 
     /// <param name="machineOff">Whether an operator has confirmed that the instance's previous machine is switched off.</param>
-    public static Job Create(InstanceId instance, bool machineOff) => new Job
-    {
-        Kind = Name,
-        Subjects = [JobRules.SubjectOf(instance)],
-        Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
-        Step = Kind.Steps[0].Name,
-    }.With(MachineOff, machineOff ? "yes" : "");
+    public static Job Create(InstanceId instance, bool machineOff) =>
+        new Job
+        {
+            Kind = Name,
+            Subjects = [JobRules.SubjectOf(instance)],
+            Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
+            Step = Kind.Steps[0].Name,
+        }.With(MachineOff, machineOff ? "yes" : "");
 
     public static bool IsUnderWay(ClusterState state, Assignment assignment) =>
-        state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance));
+        state.Jobs.Values.Any(job =>
+            job.IsOpen && job.Kind == Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance)
+        );
 
     /// <summary>The time of the standby that the job gave to its instance; 0 for other jobs, and before that step.</summary>
     public static long MomentOf(Job job) => job.Kind == Name ? Number(job[SnapshotTimeKey]) : 0;
@@ -84,18 +90,25 @@ public static class FailoverJob
             : $"node {standbyNode.Name} has no complete copy of {assignment.Instance} yet{(copy is { Error.Length: > 0 } ? $": {copy.Error}" : "")}";
     }
 
-    private static bool IsHomeAvailable(ClusterState state, Assignment assignment) => state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: not NodeState.Dead } && assignment.HomeFrom == 0 && !HasLostData(state, assignment);
+    private static bool IsHomeAvailable(ClusterState state, Assignment assignment) =>
+        state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: not NodeState.Dead }
+        && assignment.HomeFrom == 0
+        && !HasLostData(state, assignment);
 
-    private static bool HasLostData(ClusterState state, Assignment assignment) => state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
+    private static bool HasLostData(ClusterState state, Assignment assignment) =>
+        state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
 
     /// <summary>
     /// A machine that is only partitioned keeps running instances without a lease, and does not learn that another node has taken
     /// over (invariant 7).
     /// </summary>
     private static string? FindFencingError(Job job, ClusterState state, Assignment assignment) =>
-        assignment is { Spec.Exclusive: true, IsLeased: false } && job[MachineOff].Length == 0 && state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: NodeState.Dead } home
-            && !HasLostData(state, assignment)
-            ? $"node {home.Name} does not answer, but its machine may still run {assignment.Instance}, and both copies would write. Switch that machine off, and confirm it with --machine-off" : null;
+        assignment is { Spec.Exclusive: true, IsLeased: false }
+        && job[MachineOff].Length == 0
+        && state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: NodeState.Dead } home
+        && !HasLostData(state, assignment)
+            ? $"node {home.Name} does not answer, but its machine may still run {assignment.Instance}, and both copies would write. Switch that machine off, and confirm it with --machine-off"
+            : null;
 
     private static StepResult Check(Job job, StepInput input)
     {
@@ -111,14 +124,27 @@ public static class FailoverJob
             return Fail($"the standby of {instance} is from before its data was replaced");
         }
 
-        job = job.With(Lineage, assignment.History.Lineage.ToString(CultureInfo.InvariantCulture)).With(Replaced, isReplaced ? "yes" : "");
-        return (FindError(input.State, assignment, input.StandbyOf(assignment)) ?? FindFencingError(job, input.State, assignment)) is { } error ? Fail(error)
-            : StepResult.Done() with { Job = job.With(Job.From, input.State.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value).With(To, input.State.Nodes.Find(assignment.Standby!.Value)!.Name).With(Lost, HasLostData(input.State, assignment) ? "yes" : "") };
+        job = job.With(Lineage, assignment.History.Lineage.ToString(CultureInfo.InvariantCulture))
+            .With(Replaced, isReplaced ? "yes" : "");
+        return
+            (FindError(input.State, assignment, input.StandbyOf(assignment)) ?? FindFencingError(job, input.State, assignment))
+                is { } error
+            ? Fail(error)
+            : StepResult.Done() with
+            {
+                Job = job.With(Job.From, input.State.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value)
+                    .With(To, input.State.Nodes.Find(assignment.Standby!.Value)!.Name)
+                    .With(Lost, HasLostData(input.State, assignment) ? "yes" : ""),
+            };
     }
 
     private static StepResult Promote(Job job, StepInput input)
     {
-        if (input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is not { } assignment || input.State.Nodes.FindActive(job[To]) is not { } standbyNode || assignment.Standby != standbyNode.Id)
+        if (
+            input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is not { } assignment
+            || input.State.Nodes.FindActive(job[To]) is not { } standbyNode
+            || assignment.Standby != standbyNode.Id
+        )
         {
             return StepResult.RollBack($"the instance no longer exists, or {job[To]} no longer has its standby");
         }
@@ -142,7 +168,9 @@ public static class FailoverJob
         {
             if (IsHomeAvailable(input.State, assignment))
             {
-                return StepResult.RollBack($"node {job[Job.From]} answers again, and {assignment.Instance} continues there with all its data");
+                return StepResult.RollBack(
+                    $"node {job[Job.From]} answers again, and {assignment.Instance} continues there with all its data"
+                );
             }
 
             if (FindFencingError(job, input.State, assignment) is { } error)
@@ -156,7 +184,14 @@ public static class FailoverJob
             return StepResult.Wait($"stopping {assignment.Instance} on {job[Job.From]}") with
             {
                 Job = job.With(ShutdownMs, $"{CleanShutdown.StoppedAtMs(input.State, assignment)}"),
-                Instances = [input.Decide(assignment, JobDecision.Stop, $"job {job.Id} fails it over to its standby on node {standbyNode.Name}")],
+                Instances =
+                [
+                    input.Decide(
+                        assignment,
+                        JobDecision.Stop,
+                        $"job {job.Id} fails it over to its standby on node {standbyNode.Name}"
+                    ),
+                ],
             };
         }
 
@@ -167,14 +202,24 @@ public static class FailoverJob
 
         if (job.Work is not { } work)
         {
-            return StepResult.Wait($"waiting for {standbyNode.Name}") with { Job = job with { Work = new JobWork { Node = standbyNode.Id, Action = JobWork.Take } } };
+            return StepResult.Wait($"waiting for {standbyNode.Name}") with
+            {
+                Job = job with
+                {
+                    Work = new JobWork { Node = standbyNode.Id, Action = JobWork.Take },
+                },
+            };
         }
 
         return input.ResultOf(work) switch
         {
             { State: WorkState.Done } taken => Reassign(job, input, assignment, standbyNode, taken.Detail),
-            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack($"the standby on {standbyNode.Name} cannot be used: {failed.Detail}"),
-            _ => StepResult.Wait($"waiting for {standbyNode.Name}{(input.IsResponsive(standbyNode.Id) ? "" : ", which does not answer")}"),
+            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
+                $"the standby on {standbyNode.Name} cannot be used: {failed.Detail}"
+            ),
+            _ => StepResult.Wait(
+                $"waiting for {standbyNode.Name}{(input.IsResponsive(standbyNode.Id) ? "" : ", which does not answer")}"
+            ),
         };
     }
 
@@ -187,17 +232,27 @@ public static class FailoverJob
             return StepResult.Wait(destination.Error);
         }
 
-        var next = (job with { Work = null }).With(FailedOver, $"{assignment.Instance}").With(SnapshotTimeKey, snapshotTime).With(AgeMs, $"{Math.Max(0, input.NowMs - Number(snapshotTime))}");
+        var next = (job with { Work = null })
+            .With(FailedOver, $"{assignment.Instance}")
+            .With(SnapshotTimeKey, snapshotTime)
+            .With(AgeMs, $"{Math.Max(0, input.NowMs - Number(snapshotTime))}");
         return StepResult.Done($"starting {assignment.Instance} on {standbyNode.Name} {DescribeData(next)}") with
         {
             Job = next,
-            Instances = [input.Decide(assignment, JobDecision.Move, $"went on with its standby by job {job.Id}, {DescribeData(next)}. {LostWrites(next)}") with
-            {
-                Node = standbyNode.Id,
-                Ports = destination.Ports,
-                NodeChanged = standbyNode.Changed,
-                CopyMomentMs = assignment.Rollback.Copy is null ? 0 : Number(snapshotTime),
-            }],
+            Instances =
+            [
+                input.Decide(
+                    assignment,
+                    JobDecision.Move,
+                    $"went on with its standby by job {job.Id}, {DescribeData(next)}. {LostWrites(next)}"
+                ) with
+                {
+                    Node = standbyNode.Id,
+                    Ports = destination.Ports,
+                    NodeChanged = standbyNode.Changed,
+                    CopyMomentMs = assignment.Rollback.Copy is null ? 0 : Number(snapshotTime),
+                },
+            ],
         };
     }
 
@@ -215,7 +270,8 @@ public static class FailoverJob
         }
 
         var status = input.State.Running.StatusOf(assignment);
-        var oldDataText = $"{LostWrites(job)}. What {job[Job.From]} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
+        var oldDataText =
+            $"{LostWrites(job)}. What {job[Job.From]} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
         if (!assignment.Wanted)
         {
             return StepResult.Done($"{instance} is on {job[To]} {DescribeData(job)}, and is stopped. {oldDataText}");
@@ -227,7 +283,9 @@ public static class FailoverJob
         }
 
         return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
-            ? Fail($"{instance} is on {job[To]} {DescribeData(job)}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. {oldDataText}")
+            ? Fail(
+                $"{instance} is on {job[To]} {DescribeData(job)}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. {oldDataText}"
+            )
             : StepResult.Wait(job.Message);
     }
 
@@ -235,7 +293,11 @@ public static class FailoverJob
     public static (InstanceId Instance, string Text)? DescribeLoss(Job job)
     {
         var (snapshotMs, shutdownMs) = (Number(job[SnapshotTimeKey]), Number(job[ShutdownMs]));
-        if (job.Kind != Name || !InstanceId.TryParse(job[FailedOver], out var instance) || (shutdownMs > 0 && snapshotMs >= shutdownMs))
+        if (
+            job.Kind != Name
+            || !InstanceId.TryParse(job[FailedOver], out var instance)
+            || (shutdownMs > 0 && snapshotMs >= shutdownMs)
+        )
         {
             return null;
         }
@@ -243,11 +305,14 @@ public static class FailoverJob
         return (instance, $"{instance} failed over from {job[Job.From]} to {job[To]}. {LostWrites(job)}");
     }
 
-    private static string DescribeData(Job job) => string.Create(
-        CultureInfo.InvariantCulture, $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(Number(job[SnapshotTimeKey])):yyyy-MM-dd HH:mm:ss} UTC, {Age.Format(Number(job[AgeMs]))} old")
-        + (job[Replaced].Length > 0 ? ", from before its data was replaced" : "");
+    private static string DescribeData(Job job) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(Number(job[SnapshotTimeKey])):yyyy-MM-dd HH:mm:ss} UTC, {Age.Format(Number(job[AgeMs]))} old"
+        ) + (job[Replaced].Length > 0 ? ", from before its data was replaced" : "");
 
-    private static long Number(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+    private static long Number(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     /// <summary>The interval ends at the shutdown. After a failure only its upper bound is known, the time of the failover.</summary>
     private static string LostWrites(Job job)

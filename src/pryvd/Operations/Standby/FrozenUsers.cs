@@ -15,9 +15,10 @@ public static class FrozenUsers
     private const string DoneUpTo = "thawed_job";
 
     /// <summary>The user whom a failover is thawing; null for other jobs.</summary>
-    public static UserMove? Read(Job job) => job[User].Length == 0
-        ? null
-        : new UserMove(job[User], MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsFinalPass: false);
+    public static UserMove? Read(Job job) =>
+        job[User].Length == 0
+            ? null
+            : new UserMove(job[User], MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsFinalPass: false);
 
     /// <summary>The next change of the failover job; null when no user is left to thaw.</summary>
     public static StepResult? Thaw(Job failover, StepInput input, Assignment assignment, long standbyMs)
@@ -28,13 +29,20 @@ public static class FrozenUsers
         }
 
         _ = long.TryParse(failover[DoneUpTo], CultureInfo.InvariantCulture, out var doneUpTo);
-        var earlier = input.State.Jobs.Values.FirstOrDefault(job => job.Id > doneUpTo && MayHaveFrozen(job, input, assignment, standbyMs));
+        var earlier = input.State.Jobs.Values.FirstOrDefault(job =>
+            job.Id > doneUpTo && MayHaveFrozen(job, input, assignment, standbyMs)
+        );
         if (earlier is null)
         {
             return null;
         }
 
-        var result = UserSteps.RunRequired(failover.With(User, UserOf(earlier)!.User), input, HookNames.Thaw, assignment.Instance);
+        var result = UserSteps.RunRequired(
+            failover.With(User, UserOf(earlier)!.User),
+            input,
+            HookNames.Thaw,
+            assignment.Instance
+        );
         if (result.Outcome != StepOutcome.Done)
         {
             return result;

@@ -37,8 +37,10 @@ public static class StandbySchedule
     /// </summary>
     public static long? VersionToKeep(ClusterState state, Assignment assignment, PreUpdateSnapshot? kept)
     {
-        if (state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component
-            || DataRollbacks.IsCopyFor(assignment, component.Version, kept))
+        if (
+            state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component
+            || DataRollbacks.IsCopyFor(assignment, component.Version, kept)
+        )
         {
             return null;
         }
@@ -49,7 +51,8 @@ public static class StandbySchedule
         }
 
         // The version in the status shows that the node has obeyed this stop, and not an earlier one.
-        var hasStopped = state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status
+        var hasStopped =
+            state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status
             && status.SpecVersion == assignment.RunVersion;
         return hasStopped && DataRollbacks.AwaitsCopy(component, assignment) ? component.Version : null;
     }
@@ -68,12 +71,15 @@ public static class StandbySchedule
 
     /// <summary>Whether the copy is of an earlier lineage or term, so that no failover is automatic before the next round.</summary>
     public static bool IsAwaitedByFailover(ClusterState state, Assignment assignment, StandbyCopy? standby) =>
-        standby is { IsComplete: true } && !CopyPolicy.IsCurrent(assignment, standby) && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
+        standby is { IsComplete: true }
+        && !CopyPolicy.IsCurrent(assignment, standby)
+        && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
 
     /// <summary>Whether a new pre-update copy replaces the previous one. Until 0.6 the standby node may have to decide that.</summary>
     public static bool ReplacesKeptCopy(ClusterState state, Assignment assignment) =>
         DataRollbacks.AreRecorded(state)
-        || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion) is not { Fate: not VersionOutcome.Ran };
+        || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion)
+            is not { Fate: not VersionOutcome.Ran };
 
     /// <summary>How long the last pass of a round may take. Holding an instance that is not running delays nobody.</summary>
     public static TimeSpan MaxHold(ClusterState state, bool isRunning) =>
@@ -93,9 +99,10 @@ public static class StandbySchedule
 
     /// <summary>The rounds that start now: urgent ones first, then the oldest copies.</summary>
     /// <param name="running">The number of rounds in progress.</param>
-    public static IEnumerable<DueRound> Choose(IEnumerable<DueRound> due, int running) => due
-        .OrderByDescending(round => round.IsUrgent).ThenBy(round => round.MomentMs)
-        .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent ? 2 : 1));
+    public static IEnumerable<DueRound> Choose(IEnumerable<DueRound> due, int running) =>
+        due.OrderByDescending(round => round.IsUrgent)
+            .ThenBy(round => round.MomentMs)
+            .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent ? 2 : 1));
 
     /// <summary>These steps neither change the home nor take the standby.</summary>
     private static bool AllowsRounds(Job job, Assignment assignment)

@@ -17,31 +17,48 @@ public static class AutomaticSwitchovers
     public static bool IsDue(ClusterState state, Assignment assignment) =>
         assignment is { Role: InstanceRole.Primary, Wanted: true }
         && (!IsWithinCount(state, assignment) || state.Nodes.Find(assignment.Node)?.State == NodeState.Draining)
-        && state.Running.Assignments.CopiesOf(assignment.Instance).Any(copy => copy.Role == InstanceRole.Follower && Stays(state, copy) && state.Running.IsServing(copy));
+        && state
+            .Running.Assignments.CopiesOf(assignment.Instance)
+            .Any(copy => copy.Role == InstanceRole.Follower && Stays(state, copy) && state.Running.IsServing(copy));
 
     /// <summary>Whether a switchover is due or running. The new primary may not have started yet.</summary>
     public static bool IsPending(ClusterState state, Assignment assignment) =>
-        IsDue(state, assignment) || (assignment.Role != InstanceRole.Alone && state.Jobs.Values.Any(job => job.IsOpen && job.Kind == SwitchoverJob.Kind.Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance)));
+        IsDue(state, assignment)
+        || (
+            assignment.Role != InstanceRole.Alone
+            && state.Jobs.Values.Any(job =>
+                job.IsOpen && job.Kind == SwitchoverJob.Kind.Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance)
+            )
+        );
 
     /// <summary>Returns the jobs that may start now, at most one per component.</summary>
     /// <param name="timeMs">The cluster time.</param>
-    public static IEnumerable<Job> Due(ClusterState state, long timeMs) => state.Running.Assignments.All
-        .Where(assignment => IsDue(state, assignment) && !IsBusy(state, assignment, timeMs))
-        .DistinctBy(assignment => assignment.Instance.Component)
-        .Select(assignment => SwitchoverJob.Create(assignment.Instance, OtherReplicas(state, assignment), to: null));
+    public static IEnumerable<Job> Due(ClusterState state, long timeMs) =>
+        state
+            .Running.Assignments.All.Where(assignment => IsDue(state, assignment) && !IsBusy(state, assignment, timeMs))
+            .DistinctBy(assignment => assignment.Instance.Component)
+            .Select(assignment => SwitchoverJob.Create(assignment.Instance, OtherReplicas(state, assignment), to: null));
 
     /// <summary>Whether a replica will stay where it is, and so is a suitable primary.</summary>
-    public static bool Stays(ClusterState state, Assignment copy) => IsWithinCount(state, copy) && state.Nodes.Find(copy.Node)?.State == NodeState.Ready;
+    public static bool Stays(ClusterState state, Assignment copy) =>
+        IsWithinCount(state, copy) && state.Nodes.Find(copy.Node)?.State == NodeState.Ready;
 
     public static IEnumerable<InstanceId> OtherReplicas(ClusterState state, Assignment assignment) =>
-        state.Running.Assignments.CopiesOf(assignment.Instance).Select(copy => copy.Instance).Where(copy => copy != assignment.Instance);
+        state
+            .Running.Assignments.CopiesOf(assignment.Instance)
+            .Select(copy => copy.Instance)
+            .Where(copy => copy != assignment.Instance);
 
     private static bool IsWithinCount(ClusterState state, Assignment copy) =>
-        state.Running.Components.GetValueOrDefault(copy.Instance.Component) is { Deleting: false } component && component.Spec.Has(copy.Instance);
+        state.Running.Components.GetValueOrDefault(copy.Instance.Component) is { Deleting: false } component
+        && component.Spec.Has(copy.Instance);
 
     private static bool IsBusy(ClusterState state, Assignment assignment, long timeMs)
     {
         var subjects = OtherReplicas(state, assignment).Prepend(assignment.Instance).Select(JobRules.SubjectOf).ToList();
-        return state.Jobs.Values.Any(job => (job.IsOpen || (job.State != JobState.Done && timeMs - state.PastMs(job.ChangedMs) < RetryDelayMs)) && job.Subjects.Any(subjects.Contains));
+        return state.Jobs.Values.Any(job =>
+            (job.IsOpen || (job.State != JobState.Done && timeMs - state.PastMs(job.ChangedMs) < RetryDelayMs))
+            && job.Subjects.Any(subjects.Contains)
+        );
     }
 }

@@ -25,31 +25,44 @@ public static class SwitchoverJob
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
-    public static readonly JobKind Kind = new(Name,
-    [
-        new("choose", Choose),
-        new("demote", Demote, Restart),
-        new("stop", Stop, AwaitPrimaryRestart, LocksSubjects: true),
-        new("start", Start, IsFinal: true),
-    ]);
+    public static readonly JobKind Kind = new(
+        Name,
+        [
+            new("choose", Choose),
+            new("demote", Demote, Restart),
+            new("stop", Stop, AwaitPrimaryRestart, LocksSubjects: true),
+            new("start", Start, IsFinal: true),
+        ]
+    );
 
     /// <summary>
     /// The switchover as steps of another job, which must have all replicas as its subjects. The steps do nothing if that job's
     /// instance is not a primary.
     /// </summary>
-    public static IEnumerable<JobStep> EmbeddedSteps => Kind.Steps.Select(step => step with { Name = $"{Name}-{step.Name}", Do = (job, input) => RunEmbedded(step, job, input), IsFinal = false });
+    public static IEnumerable<JobStep> EmbeddedSteps =>
+        Kind.Steps.Select(step =>
+            step with
+            {
+                Name = $"{Name}-{step.Name}",
+                Do = (job, input) => RunEmbedded(step, job, input),
+                IsFinal = false,
+            }
+        );
 
     /// <param name="primary">The current primary.</param>
     /// <param name="others">All other replicas.</param>
     /// <param name="to">Name of the node whose replica takes over, or null for the most up-to-date replica.</param>
     /// <param name="acceptsLoss">Whether the replica takes over even if it cannot get all data.</param>
-    public static Job Create(InstanceId primary, IEnumerable<InstanceId> others, string? to, bool acceptsLoss = false) => new Job
-    {
-        Kind = Name,
-        Subjects = [.. others.Prepend(primary).Select(JobRules.SubjectOf)],
-        Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
-        Step = Kind.Steps[0].Name,
-    }.With(SuccessorNodeKey, to ?? "").With(AcceptLoss, acceptsLoss ? "yes" : "");
+    public static Job Create(InstanceId primary, IEnumerable<InstanceId> others, string? to, bool acceptsLoss = false) =>
+        new Job
+        {
+            Kind = Name,
+            Subjects = [.. others.Prepend(primary).Select(JobRules.SubjectOf)],
+            Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
+            Step = Kind.Steps[0].Name,
+        }
+            .With(SuccessorNodeKey, to ?? "")
+            .With(AcceptLoss, acceptsLoss ? "yes" : "");
 
     private static StepResult RunEmbedded(JobStep step, Job job, StepInput input)
     {
@@ -61,7 +74,10 @@ public static class SwitchoverJob
         // Release the other replicas once one of them is the primary.
         var result = step.Do(job, input);
         return step == Kind.Steps[^1] && result.Outcome is StepOutcome.Done or StepOutcome.End
-            ? StepResult.Done(result.Message) with { Job = job with { Subjects = [job.Subjects[0]] } }
+            ? StepResult.Done(result.Message) with
+            {
+                Job = job with { Subjects = [job.Subjects[0]] },
+            }
             : result;
     }
 
@@ -72,23 +88,52 @@ public static class SwitchoverJob
             return Fail($"{MoveJob.InstanceOf(job)} is no longer the primary; try again");
         }
 
-        var successor = input.State.Running.Assignments.CopiesOf(primary.Instance)
-            .Where(copy => CanTakeOver(copy, input) && (job[SuccessorNodeKey].Length == 0 ? AutomaticSwitchovers.Stays(input.State, copy) : input.State.Nodes.Find(copy.Node)?.Name == job[SuccessorNodeKey]))
-            .OrderByDescending(copy => input.PositionOf(copy)?.Value ?? 0).FirstOrDefault();
+        var successor = input
+            .State.Running.Assignments.CopiesOf(primary.Instance)
+            .Where(copy =>
+                CanTakeOver(copy, input)
+                && (
+                    job[SuccessorNodeKey].Length == 0
+                        ? AutomaticSwitchovers.Stays(input.State, copy)
+                        : input.State.Nodes.Find(copy.Node)?.Name == job[SuccessorNodeKey]
+                )
+            )
+            .OrderByDescending(copy => input.PositionOf(copy)?.Value ?? 0)
+            .FirstOrDefault();
         return successor is not null
-            ? StepResult.Done() with { Job = job.With(SuccessorKey, successor.Instance.ToString()) }
-            : Fail($"{primary.Instance} stays the primary: {(job[SuccessorNodeKey].Length > 0 ? $"node {job[SuccessorNodeKey]} has no" : "there is no")} other copy that is healthy; 'pryvd component show {primary.Instance.Component}' shows them");
+            ? StepResult.Done() with
+            {
+                Job = job.With(SuccessorKey, successor.Instance.ToString()),
+            }
+            : Fail(
+                $"{primary.Instance} stays the primary: {(job[SuccessorNodeKey].Length > 0 ? $"node {job[SuccessorNodeKey]} has no" : "there is no")} other copy that is healthy; 'pryvd component show {primary.Instance.Component}' shows them"
+            );
     }
 
     /// <summary>Lets the component end its writes with its own hook before it is stopped.</summary>
     private static StepResult Demote(Job job, StepInput input)
     {
-        if (PrimaryOf(job, input) is not { } primary || !primary.Spec.Hooks.ContainsKey(HookNames.Demote) || IsPrimaryAbandoned(job, input, primary))
+        if (
+            PrimaryOf(job, input) is not { } primary
+            || !primary.Spec.Hooks.ContainsKey(HookNames.Demote)
+            || IsPrimaryAbandoned(job, input, primary)
+        )
         {
             return StepResult.Done();
         }
 
-        var result = WorkStep.Do(job, input, new JobWork { Node = primary.Node, Action = JobWork.Hook, Command = HookNames.Demote }, $"the hook {HookNames.Demote}", HandoverTimeout);
+        var result = WorkStep.Do(
+            job,
+            input,
+            new JobWork
+            {
+                Node = primary.Node,
+                Action = JobWork.Hook,
+                Command = HookNames.Demote,
+            },
+            $"the hook {HookNames.Demote}",
+            HandoverTimeout
+        );
         return result.Outcome == StepOutcome.Halt ? StepResult.RollBack(result.Message) : result;
     }
 
@@ -101,12 +146,16 @@ public static class SwitchoverJob
 
         if (CanTakeOver(successor, input) && IsPrimaryAbandoned(job, input, primary))
         {
-            return input.IsFenced(primary) ? Promote(job, input, primary, successor) : StepResult.Wait($"{successor.Instance} takes over as soon as {primary.Instance} is certain to have stopped");
+            return input.IsFenced(primary)
+                ? Promote(job, input, primary, successor)
+                : StepResult.Wait($"{successor.Instance} takes over as soon as {primary.Instance} is certain to have stopped");
         }
 
         if (!CanTakeOver(successor, input) || !input.IsResponsive(primary.Node))
         {
-            return StepResult.RollBack($"{(input.IsResponsive(primary.Node) ? $"{successor.Instance} is not healthy" : $"the node of {primary.Instance} does not answer")}, so {primary.Instance} stays the primary{(input.IsResponsive(primary.Node) || input.State.Nodes.Find(primary.Node) is { MayBeAbandoned: false } ? "" : "; --accept-loss discards the data that only the primary has")}");
+            return StepResult.RollBack(
+                $"{(input.IsResponsive(primary.Node) ? $"{successor.Instance} is not healthy" : $"the node of {primary.Instance} does not answer")}, so {primary.Instance} stays the primary{(input.IsResponsive(primary.Node) || input.State.Nodes.Find(primary.Node) is { MayBeAbandoned: false } ? "" : "; --accept-loss discards the data that only the primary has")}"
+            );
         }
 
         if (primary.Wanted)
@@ -118,7 +167,9 @@ public static class SwitchoverJob
             };
         }
 
-        return input.HasStopped(primary) ? CatchUp(job, input, primary, successor) : StepResult.Wait($"stopping {primary.Instance}");
+        return input.HasStopped(primary)
+            ? CatchUp(job, input, primary, successor)
+            : StepResult.Wait($"stopping {primary.Instance}");
     }
 
     private static StepResult CatchUp(Job job, StepInput input, Assignment primary, Assignment successor)
@@ -127,8 +178,14 @@ public static class SwitchoverJob
         {
             // The position reported after the stop is final. A component that cannot report one must have sent everything before
             // it exited.
-            var last = Math.Max(long.Parse(job[Position], CultureInfo.InvariantCulture), CurrentPosition(input, primary, primary)?.Value ?? 0);
-            var (successorPosition, isKnown) = (CurrentPosition(input, primary, successor)?.Value, CurrentPosition(input, primary, primary) is not null);
+            var last = Math.Max(
+                long.Parse(job[Position], CultureInfo.InvariantCulture),
+                CurrentPosition(input, primary, primary)?.Value ?? 0
+            );
+            var (successorPosition, isKnown) = (
+                CurrentPosition(input, primary, successor)?.Value,
+                CurrentPosition(input, primary, primary) is not null
+            );
             if (successorPosition is not { } position || position < last || !isKnown)
             {
                 if (input.Waited <= HandoverTimeout)
@@ -138,17 +195,30 @@ public static class SwitchoverJob
 
                 return job[AcceptLoss].Length > 0
                     ? Promote(job, input, primary, successor)
-                    : StepResult.RollBack($"{successor.Instance} {(successorPosition is { } reached ? $"is at position {Text(reached)} of {Text(last)} and does not catch up" : $"cannot take over: its hook {HookNames.Position} fails")}, so {primary.Instance} stays the primary");
+                    : StepResult.RollBack(
+                        $"{successor.Instance} {(successorPosition is { } reached ? $"is at position {Text(reached)} of {Text(last)} and does not catch up" : $"cannot take over: its hook {HookNames.Position} fails")}, so {primary.Instance} stays the primary"
+                    );
             }
         }
 
         return Promote(job, input, primary, successor);
     }
 
-    private static StepResult Promote(Job job, StepInput input, Assignment primary, Assignment successor) => StepResult.Done($"{successor.Instance} becomes the primary") with
-    {
-        Instances = [input.Decide(successor, JobDecision.MakePrimary, $"job {job.Id} made it the primary in place of {primary.Instance}") with { PrimaryChanged = primary.Changed }],
-    };
+    private static StepResult Promote(Job job, StepInput input, Assignment primary, Assignment successor) =>
+        StepResult.Done($"{successor.Instance} becomes the primary") with
+        {
+            Instances =
+            [
+                input.Decide(
+                    successor,
+                    JobDecision.MakePrimary,
+                    $"job {job.Id} made it the primary in place of {primary.Instance}"
+                ) with
+                {
+                    PrimaryChanged = primary.Changed,
+                },
+            ],
+        };
 
     private static StepResult Start(Job job, StepInput input)
     {
@@ -163,7 +233,9 @@ public static class SwitchoverJob
         }
 
         return input.IsRemoved(successor.Node) || input.Waited > StartTimeout
-            ? Fail($"{successor.Instance} is the primary, but not healthy: {Sentence.WithPeriod(input.State.Running.StatusOf(successor)?.Detail ?? "")} 'pryvd component explain {successor.Instance}' shows more")
+            ? Fail(
+                $"{successor.Instance} is the primary, but not healthy: {Sentence.WithPeriod(input.State.Running.StatusOf(successor)?.Detail ?? "")} 'pryvd component explain {successor.Instance}' shows more"
+            )
             : StepResult.Wait(job.Message);
     }
 
@@ -176,28 +248,41 @@ public static class SwitchoverJob
         }
 
         var done = StepResult.Done() with { Job = job.With(Position, "") with { Work = null } };
-        return job[Position].Length == 0 && PrimaryOf(job, input) is { Wanted: true } primary && primary.Spec.Hooks.ContainsKey(HookNames.Demote)
-            ? done with { Instances = [input.Decide(primary, JobDecision.Restart, $"job {job.Id} was rolled back")] }
+        return
+            job[Position].Length == 0
+            && PrimaryOf(job, input) is { Wanted: true } primary
+            && primary.Spec.Hooks.ContainsKey(HookNames.Demote)
+            ? done with
+            {
+                Instances = [input.Decide(primary, JobDecision.Restart, $"job {job.Id} was rolled back")],
+            }
             : done;
     }
 
     /// <summary>Waits for the planner to start the primary again, now that the job no longer locks it.</summary>
-    private static StepResult AwaitPrimaryRestart(Job job, StepInput input) => PrimaryOf(job, input) is { Wanted: false } primary && input.IsResponsive(primary.Node) && input.Waited < HandoverTimeout
-        ? StepResult.Wait($"starting {primary.Instance} again")
-        : StepResult.Done();
+    private static StepResult AwaitPrimaryRestart(Job job, StepInput input) =>
+        PrimaryOf(job, input) is { Wanted: false } primary && input.IsResponsive(primary.Node) && input.Waited < HandoverTimeout
+            ? StepResult.Wait($"starting {primary.Instance} again")
+            : StepResult.Done();
 
     /// <summary>A primary whose node does not answer can neither be stopped nor send its remaining data.</summary>
-    private static bool IsPrimaryAbandoned(Job job, StepInput input, Assignment primary) => job[AcceptLoss].Length > 0 && !input.IsResponsive(primary.Node);
+    private static bool IsPrimaryAbandoned(Job job, StepInput input, Assignment primary) =>
+        job[AcceptLoss].Length > 0 && !input.IsResponsive(primary.Node);
 
     private static ReplicaPosition? CurrentPosition(StepInput input, Assignment primary, Assignment copy) =>
-        input.PositionOf(copy) is { } reported && reported.Applied >= Math.Max(primary.Changed.Value, input.State.Running.StatusOf(primary)?.Changed.Value ?? 0) ? reported : null;
+        input.PositionOf(copy) is { } reported
+        && reported.Applied >= Math.Max(primary.Changed.Value, input.State.Running.StatusOf(primary)?.Changed.Value ?? 0)
+            ? reported
+            : null;
 
     private static bool CanTakeOver(Assignment copy, StepInput input) =>
         copy.Role == InstanceRole.Follower && input.IsResponsive(copy.Node) && input.State.Running.IsServing(copy);
 
-    private static Assignment? PrimaryOf(Job job, StepInput input) => input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is { Role: InstanceRole.Primary } primary ? primary : null;
+    private static Assignment? PrimaryOf(Job job, StepInput input) =>
+        input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is { Role: InstanceRole.Primary } primary ? primary : null;
 
-    private static Assignment? SuccessorOf(Job job, StepInput input) => InstanceId.TryParse(job[SuccessorKey], out var successor) ? input.State.Running.Assignments.Find(successor) : null;
+    private static Assignment? SuccessorOf(Job job, StepInput input) =>
+        InstanceId.TryParse(job[SuccessorKey], out var successor) ? input.State.Running.Assignments.Find(successor) : null;
 
     private static StepResult Fail(string message) => new(StepOutcome.Fail, message);
 

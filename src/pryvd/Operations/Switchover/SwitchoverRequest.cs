@@ -10,7 +10,12 @@ namespace Pryvd.Operations;
 internal static class SwitchoverRequest
 {
     public static readonly OperationRequest<SwitchOverRequest> Start = new(
-        "/pryv.v1.Jobs/SwitchOver", "component switchover", request => $"primary of {RequestParser.ParseInstance(request.Instance)} to {(request.To.Length > 0 ? request.To : "another node")}", CreateJob);
+        "/pryv.v1.Jobs/SwitchOver",
+        "component switchover",
+        request =>
+            $"primary of {RequestParser.ParseInstance(request.Instance)} to {(request.To.Length > 0 ? request.To : "another node")}",
+        CreateJob
+    );
 
     private static Job CreateJob(ClusterState state, SwitchOverRequest request)
     {
@@ -22,10 +27,23 @@ internal static class SwitchoverRequest
         }
 
         var primary = copies.Find(copy => copy.Role == InstanceRole.Primary)
-            ?? throw Errors.Conflict($"{instance} has only one copy. 'replicas: 2' in the file of {instance.Component} adds another one that can take over.");
-        var to = request.To.Length == 0 ? null : state.Nodes.FindActive(request.To) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows all nodes.");
+            ?? throw Errors.Conflict(
+                $"{instance} has only one copy. 'replicas: 2' in the file of {instance.Component} adds another one that can take over."
+            );
+        var to =
+            request.To.Length == 0
+                ? null
+                : state.Nodes.FindActive(request.To)
+                    ?? throw Errors.NotFound(
+                        $"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows all nodes."
+                    );
         return to?.Id == primary.Node
             ? throw Errors.Conflict($"{primary.Instance} on node {to.Name} is already the primary.")
-            : SwitchoverJob.Create(primary.Instance, copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance), to?.Name, request.AcceptLoss);
+            : SwitchoverJob.Create(
+                primary.Instance,
+                copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance),
+                to?.Name,
+                request.AcceptLoss
+            );
     }
 }

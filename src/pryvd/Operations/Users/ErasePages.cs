@@ -23,7 +23,8 @@ public static class ErasePages
     /// <param name="cursor">The value of <see cref="Cursor"/>; empty for the first page.</param>
     public static string Write(IEnumerable<string> lines, string cursor)
     {
-        var rest = lines.Select(line => Clip.To(line.ReplaceLineEndings(" "), MaxPageLength))
+        var rest = lines
+            .Select(line => Clip.To(line.ReplaceLineEndings(" "), MaxPageLength))
             .Where(line => string.CompareOrdinal(DescriptionOf(line), DescriptionOf(cursor)) > 0)
             .OrderBy(DescriptionOf, StringComparer.Ordinal)
             .ToList();

@@ -12,8 +12,12 @@ public static class RemainingCopies
     /// <param name="instances">The instances that have or had the user.</param>
     /// <param name="renewed">The instances whose standby on this node was copied anew after the deletion.</param>
     public static IEnumerable<DataCopy> Find(
-        IEnumerable<DataCopy> copies, IReadOnlyCollection<InstanceId> instances, IReadOnlyCollection<InstanceId> renewed,
-        ClusterState state, long nowMs)
+        IEnumerable<DataCopy> copies,
+        IReadOnlyCollection<InstanceId> instances,
+        IReadOnlyCollection<InstanceId> renewed,
+        ClusterState state,
+        long nowMs
+    )
     {
         var candidates = copies.Where(copy => MayHaveUser(copy, instances));
         foreach (var copy in candidates.Select(copy => CopyPolicy.Describe(copy, state, nowMs)))
@@ -38,14 +42,22 @@ public static class RemainingCopies
         var (what, hasEnd) = copy switch
         {
             { MountPoint.Length: > 0 } => ("data with a mount point, which only an operator deletes,", false),
-            { AwaitsHealth: true } =>
-                ($"the former data of {copy.Instance}, kept until the instance is healthy on its new node,", false),
-            { Role: CopyRole.Home, Reason: CopyReason.Unassigned } =>
-                ($"the data of {copy.Instance}, an instance that was removed,", true),
-            { Role: CopyRole.Home, Reason: CopyReason.None } =>
-                ($"the data of {copy.Instance}, until that copy runs again,", false),
-            { Role: CopyRole.Standby, Reason: CopyReason.None } =>
-                ($"the standby of {copy.Instance}, until two rounds have copied the instance without the user,", false),
+            { AwaitsHealth: true } => (
+                $"the former data of {copy.Instance}, kept until the instance is healthy on its new node,",
+                false
+            ),
+            { Role: CopyRole.Home, Reason: CopyReason.Unassigned } => (
+                $"the data of {copy.Instance}, an instance that was removed,",
+                true
+            ),
+            { Role: CopyRole.Home, Reason: CopyReason.None } => (
+                $"the data of {copy.Instance}, until that copy runs again,",
+                false
+            ),
+            { Role: CopyRole.Standby, Reason: CopyReason.None } => (
+                $"the standby of {copy.Instance}, until two rounds have copied the instance without the user,",
+                false
+            ),
             { Role: CopyRole.Standby } => ($"the former standby of {copy.Instance}", true),
             { Role: CopyRole.PreUpdate } => ($"the data of {copy.Instance} from before an update", true),
             { Role: CopyRole.Staging } => ($"the working copy of job {copy.Job}, until that job ends,", false),
@@ -65,6 +77,8 @@ public static class RemainingCopies
     /// <summary>The job itself reports the copy that takes writes. A follower gets the deletion only while both run.</summary>
     private static bool IsHandledByHook(ClusterState state, InstanceId instance) =>
         state.Running.Assignments.ServingOf(instance.First) is { } primary
-        && (primary.Instance == instance
-            || (state.Running.IsServing(primary) && state.Running.IsServing(state.Running.Assignments.Find(instance)!)));
+        && (
+            primary.Instance == instance
+            || (state.Running.IsServing(primary) && state.Running.IsServing(state.Running.Assignments.Find(instance)!))
+        );
 }

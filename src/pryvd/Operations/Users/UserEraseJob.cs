@@ -42,26 +42,38 @@ public static class UserEraseJob
     /// <summary>How long to wait for a node that has already been given work to come back.</summary>
     private static readonly TimeSpan WorkNodeTimeout = TimeSpan.FromMinutes(2);
 
-    public static readonly JobKind Kind = new(Name,
-    [
-        new("delete", Delete, IsFinal: true),
-        new("backups", DeleteBackups, IsFinal: true),
-        new("look", CleanNodes, IsFinal: true),
-    ]);
+    public static readonly JobKind Kind = new(
+        Name,
+        [
+            new("delete", Delete, IsFinal: true),
+            new("backups", DeleteBackups, IsFinal: true),
+            new("look", CleanNodes, IsFinal: true),
+        ]
+    );
 
     /// <param name="instances">All instances that have or had the user's data, including the home.</param>
-    public static Job Create(ClusterState state, string component, UserName user, IReadOnlyList<InstanceId> instances) => new Job
-    {
-        Kind = Name,
+    public static Job Create(ClusterState state, string component, UserName user, IReadOnlyList<InstanceId> instances) =>
+        new Job
+        {
+            Kind = Name,
 
-        // Copies that another job has claimed are left out. That job deletes them as soon as the user is removed.
-        Subjects = [UserEvent.SubjectOf(component, user.Key), .. instances.Select(instance => UserEvent.CopyOf(instance, user.Key)).Where(copy => OtherJobOn(state, copy, 0) is null)],
-        Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
-        Step = Kind.Steps[0].Name,
-    }.With(UserNameKey, user.Text).With(InstancesKey, string.Join(' ', instances));
+            // Copies that another job has claimed are left out. That job deletes them as soon as the user is removed.
+            Subjects =
+            [
+                UserEvent.SubjectOf(component, user.Key),
+                .. instances
+                    .Select(instance => UserEvent.CopyOf(instance, user.Key))
+                    .Where(copy => OtherJobOn(state, copy, 0) is null),
+            ],
+            Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
+            Step = Kind.Steps[0].Name,
+        }
+            .With(UserNameKey, user.Text)
+            .With(InstancesKey, string.Join(' ', instances));
 
     /// <summary>Returns the hook parameters of an erase job, or null for other jobs.</summary>
-    public static UserMove? Read(Job job) => job.Kind == Name ? new UserMove(job[UserNameKey], default, default, "", IsFinalPass: false) : null;
+    public static UserMove? Read(Job job) =>
+        job.Kind == Name ? new UserMove(job[UserNameKey], default, default, "", IsFinalPass: false) : null;
 
     /// <summary>Returns the subject under which the user's backups are stored.</summary>
     public static string SubjectOf(Job job) => job.Subjects[0];
@@ -75,15 +87,28 @@ public static class UserEraseJob
             return StepResult.Done();
         }
 
-        if (job.Work is { } work && (input.IsRemoved(work.Node) || (input.Waited > WorkNodeTimeout && !input.IsResponsive(work.Node))))
+        if (
+            job.Work is { } work
+            && (input.IsRemoved(work.Node) || (input.Waited > WorkNodeTimeout && !input.IsResponsive(work.Node)))
+        )
         {
             return StepResult.Wait(job.Message) with { Job = job with { Work = null } };
         }
 
         // The removal is recorded for each instance, so that a stopped one deletes the data at its next start. The home comes
         // last, because that removes the user and the read replicas.
-        UserHomeChange[] removal = [new UserHomeChange(KeyOf(job), instances[index], 0, instances[index], 0) { NewName = job[UserNameKey], RemovesUser = true }];
-        var (assignment, nextIndex) = (input.State.Running.Assignments.ServingOf(instances[index]), (index + 1).ToString(CultureInfo.InvariantCulture));
+        UserHomeChange[] removal =
+        [
+            new UserHomeChange(KeyOf(job), instances[index], 0, instances[index], 0)
+            {
+                NewName = job[UserNameKey],
+                RemovesUser = true,
+            },
+        ];
+        var (assignment, nextIndex) = (
+            input.State.Running.Assignments.ServingOf(instances[index]),
+            (index + 1).ToString(CultureInfo.InvariantCulture)
+        );
         if (assignment is null || OtherJobOn(input.State, UserEvent.CopyOf(instances[index], KeyOf(job)), job.Id) is not null)
         {
             return StepResult.Wait(job.Message) with { Job = job.With(IndexKey, nextIndex), Users = removal };
@@ -91,14 +116,34 @@ public static class UserEraseJob
 
         if (job.Work is null && !IsServing(input, assignment))
         {
-            return StepResult.Wait(job.Message) with { Job = AddRemaining(job.With(IndexKey, nextIndex), 0, $"the data in {assignment.Instance}, which does not run; it deletes that at its next start, before it serves, and until then new copies of the instance have it too"), Users = removal };
+            return StepResult.Wait(job.Message) with
+            {
+                Job = AddRemaining(
+                    job.With(IndexKey, nextIndex),
+                    0,
+                    $"the data in {assignment.Instance}, which does not run; it deletes that at its next start, before it serves, and until then new copies of the instance have it too"
+                ),
+                Users = removal,
+            };
         }
 
         var result = UserSteps.RunRequired(job, input, HookNames.Delete, instances[index]);
         return result.Outcome switch
         {
-            StepOutcome.Done => StepResult.Wait($"deleted the data of {job[UserNameKey]} in {assignment.Instance}") with { Job = Add(result.Job!.With(IndexKey, nextIndex), Deleted, input.NowMs, $"the data in {assignment.Instance} on {NameOf(input, assignment.Node)}"), Users = removal },
-            StepOutcome.Halt => new StepResult(StepOutcome.Fail, $"{result.Message}. {job[UserNameKey]} still exists; you can run 'pryvd user erase' again"),
+            StepOutcome.Done => StepResult.Wait($"deleted the data of {job[UserNameKey]} in {assignment.Instance}") with
+            {
+                Job = Add(
+                    result.Job!.With(IndexKey, nextIndex),
+                    Deleted,
+                    input.NowMs,
+                    $"the data in {assignment.Instance} on {NameOf(input, assignment.Node)}"
+                ),
+                Users = removal,
+            },
+            StepOutcome.Halt => new StepResult(
+                StepOutcome.Fail,
+                $"{result.Message}. {job[UserNameKey]} still exists; you can run 'pryvd user erase' again"
+            ),
             _ => result,
         };
     }
@@ -116,11 +161,35 @@ public static class UserEraseJob
             return StepResult.Wait(job.Message) with { Job = job with { Work = null } };
         }
 
-        var result = WorkStep.Do(job, input, new JobWork { Node = input.Leader, Action = JobWork.UserForget, Command = job[InstancesKey] }, $"the backups of {job[UserNameKey]}", TimeSpan.MaxValue);
+        var result = WorkStep.Do(
+            job,
+            input,
+            new JobWork
+            {
+                Node = input.Leader,
+                Action = JobWork.UserForget,
+                Command = job[InstancesKey],
+            },
+            $"the backups of {job[UserNameKey]}",
+            TimeSpan.MaxValue
+        );
         return result.Outcome switch
         {
-            StepOutcome.Done => TakeBackups(result.Job!, input.ResultOf(job.Work!)!.Detail, NameOf(input, job.Work!.Node), input.NowMs),
-            StepOutcome.Halt => StepResult.Done(job.Message) with { Job = AddRemaining((job with { Work = null }).With(ErasePages.Cursor, ""), 0, $"backups of {job[UserNameKey]}, if there are any").With(ErrorKey, result.Message) },
+            StepOutcome.Done => TakeBackups(
+                result.Job!,
+                input.ResultOf(job.Work!)!.Detail,
+                NameOf(input, job.Work!.Node),
+                input.NowMs
+            ),
+            StepOutcome.Halt => StepResult.Done(job.Message) with
+            {
+                Job = AddRemaining(
+                        (job with { Work = null }).With(ErasePages.Cursor, ""),
+                        0,
+                        $"backups of {job[UserNameKey]}, if there are any"
+                    )
+                    .With(ErrorKey, result.Message),
+            },
             _ => result,
         };
     }
@@ -129,7 +198,10 @@ public static class UserEraseJob
     private static StepResult CleanNodes(Job job, StepInput input)
     {
         var cleanedNodes = job[CleanedNodesKey].Split(' ');
-        if (input.State.Nodes.Active.FirstOrDefault(node => node.Has(Duty.Worker) && !cleanedNodes.Contains(node.Id.Value)) is not { } node)
+        if (
+            input.State.Nodes.Active.FirstOrDefault(node => node.Has(Duty.Worker) && !cleanedNodes.Contains(node.Id.Value))
+            is not { } node
+        )
         {
             return End(job, input);
         }
@@ -140,13 +212,31 @@ public static class UserEraseJob
             return StepResult.Wait(job.Message) with { Job = (job with { Work = null }).With(ErasePages.Cursor, "") };
         }
 
-        var next = (job with { Work = null }).With(CleanedNodesKey, $"{job[CleanedNodesKey]} {node.Id}".Trim()).With(ErasePages.Cursor, "");
+        var next = (job with { Work = null })
+            .With(CleanedNodesKey, $"{job[CleanedNodesKey]} {node.Id}".Trim())
+            .With(ErasePages.Cursor, "");
         if (!input.IsResponsive(node.Id))
         {
-            return input.Waited < UnresponsiveTimeout ? StepResult.Wait($"waiting until {node.Name} answers") : StepResult.Wait(job.Message) with { Job = AddRemaining(next, 0, $"any copies on {node.Name}, which does not answer") };
+            return input.Waited < UnresponsiveTimeout
+                ? StepResult.Wait($"waiting until {node.Name} answers")
+                : StepResult.Wait(job.Message) with
+                {
+                    Job = AddRemaining(next, 0, $"any copies on {node.Name}, which does not answer"),
+                };
         }
 
-        var result = WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.UserRemains, Command = job[InstancesKey] }, "the cleanup of copies", TimeSpan.MaxValue);
+        var result = WorkStep.Do(
+            job,
+            input,
+            new JobWork
+            {
+                Node = node.Id,
+                Action = JobWork.UserRemains,
+                Command = job[InstancesKey],
+            },
+            "the cleanup of copies",
+            TimeSpan.MaxValue
+        );
         if (result.Outcome == StepOutcome.Done)
         {
             var (lines, cursor) = ErasePages.Read(input.ResultOf(job.Work!)!.Detail, node.Name);
@@ -154,7 +244,12 @@ public static class UserEraseJob
             return StepResult.Wait(job.Message) with { Job = RecordCleanupResult(nextIndex, lines, input.NowMs) };
         }
 
-        return result.Outcome == StepOutcome.Halt ? StepResult.Wait(job.Message) with { Job = AddRemaining(next, 0, $"any copies on {node.Name}: {result.Message}") } : result;
+        return result.Outcome == StepOutcome.Halt
+            ? StepResult.Wait(job.Message) with
+            {
+                Job = AddRemaining(next, 0, $"any copies on {node.Name}: {result.Message}"),
+            }
+            : result;
     }
 
     private static StepResult End(Job job, StepInput input)
@@ -174,14 +269,25 @@ public static class UserEraseJob
             job = AddRemaining(job, 0, $"the data in {instance}, until job {other.Id} has deleted it");
         }
 
-        if (input.State.Nodes.Removed.Where(node => node.Has(Duty.Worker)).Select(node => node.Name).Distinct().ToList() is { Count: > 0 } removed)
+        if (
+            input.State.Nodes.Removed.Where(node => node.Has(Duty.Worker)).Select(node => node.Name).Distinct().ToList() is
+            { Count: > 0 } removed
+        )
         {
-            job = AddRemaining(job, 0, $"any copies on the disks of removed machines, which the cluster cannot reach: {string.Join(", ", removed)}");
+            job = AddRemaining(
+                job,
+                0,
+                $"any copies on the disks of removed machines, which the cluster cannot reach: {string.Join(", ", removed)}"
+            );
         }
 
-        var remainingText = job[Remains].Length == 0 ? "only the name is left" : "data that remains in full copies of instances is listed with its expiry time";
+        var remainingText =
+            job[Remains].Length == 0
+                ? "only the name is left"
+                : "data that remains in full copies of instances is listed with its expiry time";
         var ended = WithName(job with { Work = null }, input);
-        return job[ErrorKey].Length > 0 ? new StepResult(StepOutcome.Fail, $"{job[ErrorKey]}. You can run 'pryvd user erase' again") { Job = ended }
+        return job[ErrorKey].Length > 0
+            ? new StepResult(StepOutcome.Fail, $"{job[ErrorKey]}. You can run 'pryvd user erase' again") { Job = ended }
             : new StepResult(StepOutcome.End, $"the data of {job[UserNameKey]} is deleted; {remainingText}") { Job = ended };
     }
 
@@ -193,10 +299,19 @@ public static class UserEraseJob
         var rememberedUntilMs = RetentionSpan.Longest(backups) is { } span ? input.NowMs + (long)span.TotalMilliseconds : 0;
         job = AddRemaining(job, eventsEndMs, "the name in events");
         job = AddRemaining(job, 0, $"the name in jobs, this one included, until more than {Limits.Jobs} later jobs have ended");
-        job = AddRemaining(job, rememberedUntilMs, "the name in the list of removed users, by which older copies are cleaned when they come back");
+        job = AddRemaining(
+            job,
+            rememberedUntilMs,
+            "the name in the list of removed users, by which older copies are cleaned when they come back"
+        );
         job = AddRemaining(job, 0, "the name in the logs of the nodes and in the audit log, until they are rotated");
-        return backups.To.Length == 0 ? job
-            : AddRemaining(job, 0, "the name in each backup of the cluster's state that is made while these have it, until the policy deletes that backup");
+        return backups.To.Length == 0
+            ? job
+            : AddRemaining(
+                job,
+                0,
+                "the name in each backup of the cluster's state that is made while these have it, until the policy deletes that backup"
+            );
     }
 
     /// <param name="answer">How many backups were deleted, and then a page of those that remain.</param>
@@ -237,12 +352,23 @@ public static class UserEraseJob
         return job.With(list, $"{job[list]}\n{(job[list].Length > MaxListLength ? Overflow : line)}".Trim('\n'));
     }
 
-    private static Job? OtherJobOn(ClusterState state, string subject, long except) => state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != except && job.Subjects.Contains(subject));
+    private static Job? OtherJobOn(ClusterState state, string subject, long except) =>
+        state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != except && job.Subjects.Contains(subject));
 
-    private static List<InstanceId> InstancesOf(Job job) => [.. job[InstancesKey].Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(name => InstanceId.TryParse(name, out var instance) ? instance : throw new FormatException($"job {job.Id} names no instance"))];
+    private static List<InstanceId> InstancesOf(Job job) =>
+        [
+            .. job[InstancesKey]
+                .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                .Select(name =>
+                    InstanceId.TryParse(name, out var instance)
+                        ? instance
+                        : throw new FormatException($"job {job.Id} names no instance")
+                ),
+        ];
 
     /// <summary>Also checks the node, because the recorded status of an instance on an unresponsive node is outdated.</summary>
-    private static bool IsServing(StepInput input, Assignment assignment) => input.State.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(input.State, assignment, node);
+    private static bool IsServing(StepInput input, Assignment assignment) =>
+        input.State.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(input.State, assignment, node);
 
     private static string KeyOf(Job job) => UserEvent.KeyOf(job.Subjects[0]);
 

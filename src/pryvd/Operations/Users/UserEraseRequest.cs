@@ -18,23 +18,35 @@ internal static class UserEraseRequest
         var (name, component) = (UserRequests.Name(request.Name), UserRequests.Component(state, request.Component));
         if (CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is { } behind)
         {
-            throw Errors.Conflict($"This needs pryvd 0.4 on all nodes, but {behind.Name} runs an older version. Nothing was deleted.");
+            throw Errors.Conflict(
+                $"This needs pryvd 0.4 on all nodes, but {behind.Name} runs an older version. Nothing was deleted."
+            );
         }
 
         var known = users.Get(component, name.Key);
         List<InstanceId> instances =
         [
-            .. users.RemovalsOf(component, name.Key).Select(tombstone => tombstone.Instance).Concat(state.UserReplicas.ForUser(component, name.Key).Select(replica => replica.Instance))
-                .Where(instance => instance != known?.Instance).Distinct().Order(),
+            .. users
+                .RemovalsOf(component, name.Key)
+                .Select(tombstone => tombstone.Instance)
+                .Concat(state.UserReplicas.ForUser(component, name.Key).Select(replica => replica.Instance))
+                .Where(instance => instance != known?.Instance)
+                .Distinct()
+                .Order(),
             .. known is null ? [] : new[] { known.Instance },
         ];
         if (instances.Count == 0)
         {
-            throw Errors.NotFound($"There is no user {name.Text} in {component}, and there never was. Nothing was deleted; 'pryvd backup forget --user {name.Text}' deletes old backups.");
+            throw Errors.NotFound(
+                $"There is no user {name.Text} in {component}, and there never was. Nothing was deleted; 'pryvd backup forget --user {name.Text}' deletes old backups."
+            );
         }
 
-        return state.Running.Components.GetValueOrDefault(component) is { } found && !found.Spec.Hooks.ContainsKey(HookNames.Delete)
-            ? throw Errors.Conflict($"{component} has no hook {HookNames.Delete}, so the cluster cannot delete the data of one user there. Delete it in the component, and then run 'pryvd user remove {name.Text}'.")
+        return
+            state.Running.Components.GetValueOrDefault(component) is { } found && !found.Spec.Hooks.ContainsKey(HookNames.Delete)
+            ? throw Errors.Conflict(
+                $"{component} has no hook {HookNames.Delete}, so the cluster cannot delete the data of one user there. Delete it in the component, and then run 'pryvd user remove {name.Text}'."
+            )
             : UserEraseJob.Create(state, component, name, instances);
     }
 }

@@ -19,7 +19,10 @@ internal static class UserMoveRequest
     /// <summary>Runs on the leader. Returns null if the user is already in the target instance.</summary>
     public static PutJob? Start(ClusterState state, User user, MoveUserRequest request)
     {
-        var target = request.To.Length > 0 ? RequestParser.ParseInstance(request.To).First : ChooseInstance(state, user.Component, user.Instance, request.MayLeave);
+        var target =
+            request.To.Length > 0
+                ? RequestParser.ParseInstance(request.To).First
+                : ChooseInstance(state, user.Component, user.Instance, request.MayLeave);
         if (target == user.Instance)
         {
             return null;
@@ -32,12 +35,19 @@ internal static class UserMoveRequest
 
         if (!request.MayLeave && !DataResidency.Allows(state, user.Instance, target))
         {
-            throw Errors.Conflict($"The data of {user.Name} must stay in its {DataResidency.KeyOf(state, user.Component)} ('stays_in' of {user.Component}), and {target} is elsewhere. 'pryvd user move --may-leave' overrides that.");
+            throw Errors.Conflict(
+                $"The data of {user.Name} must stay in its {DataResidency.KeyOf(state, user.Component)} ('stays_in' of {user.Component}), and {target} is elsewhere. 'pryvd user move --may-leave' overrides that."
+            );
         }
 
         Require(state, user.Instance, "move");
         Require(state, target, "move");
-        var job = UserMoveJob.Create(user, target, Time(request.HasKeepMs, request.KeepMs, DefaultKeepMs), Time(request.HasFrozenMs, request.FrozenMs, DefaultFrozenMs));
+        var job = UserMoveJob.Create(
+            user,
+            target,
+            Time(request.HasKeepMs, request.KeepMs, DefaultKeepMs),
+            Time(request.HasFrozenMs, request.FrozenMs, DefaultFrozenMs)
+        );
         return JobRecords.ToProto(new JobChange(job, []));
     }
 
@@ -45,15 +55,35 @@ internal static class UserMoveRequest
     /// <param name="except">The user's current home, or null for an unknown user.</param>
     /// <param name="mayLeave">Whether the data may leave the location that it is restricted to.</param>
     /// <param name="previousHome">The previous home of an unknown user, or null if there is no record of it.</param>
-    public static InstanceId ChooseInstance(ClusterState state, string component, InstanceId? except, bool mayLeave = false, InstanceId? previousHome = null) => UserRequests.AcceptingInstances(state, component, []).Select(candidate => candidate.Instance.First)
-        .Where(instance => instance != except && (mayLeave || (except ?? previousHome) is not { } home || DataResidency.Allows(state, home, instance)))
-        .OrderBy(instance => state.UserCounts.GetValueOrDefault(instance)).ThenBy(instance => instance).Cast<InstanceId?>().FirstOrDefault()
-        ?? throw Errors.Conflict($"No {(except is null ? "" : "other ")}instance of {component} accepts users now; 'pryvd component show {component}' shows the instances.");
+    public static InstanceId ChooseInstance(
+        ClusterState state,
+        string component,
+        InstanceId? except,
+        bool mayLeave = false,
+        InstanceId? previousHome = null
+    ) =>
+        UserRequests
+            .AcceptingInstances(state, component, [])
+            .Select(candidate => candidate.Instance.First)
+            .Where(instance =>
+                instance != except
+                && (mayLeave || (except ?? previousHome) is not { } home || DataResidency.Allows(state, home, instance))
+            )
+            .OrderBy(instance => state.UserCounts.GetValueOrDefault(instance))
+            .ThenBy(instance => instance)
+            .Cast<InstanceId?>()
+            .FirstOrDefault()
+        ?? throw Errors.Conflict(
+            $"No {(except is null ? "" : "other ")}instance of {component} accepts users now; 'pryvd component show {component}' shows the instances."
+        );
 
     /// <param name="action">The requested action, such as "move".</param>
     public static void Require(ClusterState state, InstanceId instance, string action)
     {
-        var assignment = state.Running.Assignments.ServingOf(instance) ?? throw Errors.NotFound($"There is no instance {instance}; 'pryvd component show {instance.Component}' shows the instances.");
+        var assignment = state.Running.Assignments.ServingOf(instance)
+            ?? throw Errors.NotFound(
+                $"There is no instance {instance}; 'pryvd component show {instance.Component}' shows the instances."
+            );
         if (DescribeMissingHooks(assignment) is { Length: > 0 } missing)
         {
             throw Errors.Conflict($"{instance} cannot {action} users: {missing}");
@@ -61,14 +91,17 @@ internal static class UserMoveRequest
 
         if (state.Nodes.Find(assignment.Node) is not { } node || !RouteTable.IsServing(state, assignment, node))
         {
-            throw Errors.Conflict($"{instance} is not healthy, so nothing was started; 'pryvd component explain {instance}' shows why.");
+            throw Errors.Conflict(
+                $"{instance} is not healthy, so nothing was started; 'pryvd component explain {instance}' shows why."
+            );
         }
     }
 
     /// <summary>Describes the hooks that the component lacks, or returns an empty string if it has all of them.</summary>
-    public static string DescribeMissingHooks(Assignment assignment) => UserMoveJob.Hooks.Where(hook => !assignment.Spec.Hooks.ContainsKey(hook)).ToList() is { Count: > 0 } missing
-        ? $"its component has no hook {string.Join(", ", missing)}. The chapter 'Users that move' of docs/data.md says what each does."
-        : "";
+    public static string DescribeMissingHooks(Assignment assignment) =>
+        UserMoveJob.Hooks.Where(hook => !assignment.Spec.Hooks.ContainsKey(hook)).ToList() is { Count: > 0 } missing
+            ? $"its component has no hook {string.Join(", ", missing)}. The chapter 'Users that move' of docs/data.md says what each does."
+            : "";
 
     private static TimeSpan Time(bool hasValue, long valueMs, long defaultMs)
     {

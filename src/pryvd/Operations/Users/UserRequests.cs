@@ -18,24 +18,39 @@ internal static class UserRequests
     {
         if (name.Length > 0)
         {
-            return Names.IsName(name) ? name : throw Errors.Invalid($"'{Clip.To(name, Names.MaxName)}' is not a valid component name.");
+            return Names.IsName(name)
+                ? name
+                : throw Errors.Invalid($"'{Clip.To(name, Names.MaxName)}' is not a valid component name.");
         }
 
-        var all = state.Running.Components.Values.Where(component => !component.Deleting).Select(component => component.Name).ToList();
-        var withUsers = all.Where(component => state.Running.Components[component].Spec.Hooks.ContainsKey(HookNames.Export) || state.UserCounts.Keys.Any(instance => instance.Component == component)).ToList();
+        var all = state
+            .Running.Components.Values.Where(component => !component.Deleting)
+            .Select(component => component.Name)
+            .ToList();
+        var withUsers = all.Where(component =>
+                state.Running.Components[component].Spec.Hooks.ContainsKey(HookNames.Export)
+                || state.UserCounts.Keys.Any(instance => instance.Component == component)
+            )
+            .ToList();
         return (withUsers.Count > 0 ? withUsers : all) switch
         {
             [var only] => only,
             [] => throw Errors.NotFound("There is no component that could have users; 'pryvd component apply' adds one."),
-            var several => throw Errors.Invalid($"Specify the component that has the users with --component: {string.Join(", ", several.Take(10))}."),
+            var several => throw Errors.Invalid(
+                $"Specify the component that has the users with --component: {string.Join(", ", several.Take(10))}."
+            ),
         };
     }
 
     /// <summary>Runs on the leader, which has the most current view of the instances that accept new users.</summary>
     public static AddUsers Add(ClusterState state, AddUsersRequest request)
     {
-        var homes = request.Users.Where(user => user.Instance.Length > 0).Select(user => RequestParser.ParseInstance(user.Instance)).ToList();
-        var component = homes.Count > 0 && request.Component.Length == 0 ? homes[0].Component : Component(state, request.Component);
+        var homes = request
+            .Users.Where(user => user.Instance.Length > 0)
+            .Select(user => RequestParser.ParseInstance(user.Instance))
+            .ToList();
+        var component =
+            homes.Count > 0 && request.Component.Length == 0 ? homes[0].Component : Component(state, request.Component);
         if (homes.Where(home => home.Component != component).Cast<InstanceId?>().FirstOrDefault() is { } other)
         {
             throw Errors.Invalid($"{other} is not an instance of {component}; a request can add users to only one component.");
@@ -43,16 +58,34 @@ internal static class UserRequests
 
         if (request.Place.Length > 0 && DataResidency.KeyOf(state, component).Length == 0)
         {
-            throw Errors.Conflict($"The data of {component} is not restricted to a location: its file has no 'stays_in'. No users were added. Add 'stays_in: datacenter' to the file, or choose the users' initial location with --tag datacenter={Clip.To(request.Place, Names.MaxName)}.");
+            throw Errors.Conflict(
+                $"The data of {component} is not restricted to a location: its file has no 'stays_in'. No users were added. Add 'stays_in: datacenter' to the file, or choose the users' initial location with --tag datacenter={Clip.To(request.Place, Names.MaxName)}."
+            );
         }
 
-        var outside = request.Place.Length == 0 ? [] : homes.Where(home => !(state.Running.Assignments.ServingOf(home) is { } assignment && state.Nodes.Find(assignment.Node) is { } node && DataResidency.TagOf(node, DataResidency.KeyOf(state, component)) == request.Place)).ToList();
+        var outside =
+            request.Place.Length == 0
+                ? []
+                : homes
+                    .Where(home =>
+                        !(
+                            state.Running.Assignments.ServingOf(home) is { } assignment
+                            && state.Nodes.Find(assignment.Node) is { } node
+                            && DataResidency.TagOf(node, DataResidency.KeyOf(state, component)) == request.Place
+                        )
+                    )
+                    .ToList();
         if (outside.Count > 0)
         {
-            throw Errors.Conflict($"{outside[0]} is not in {Clip.To(request.Place, Names.MaxName)}, so the users cannot be added there. No users were added.");
+            throw Errors.Conflict(
+                $"{outside[0]} is not in {Clip.To(request.Place, Names.MaxName)}, so the users cannot be added there. No users were added."
+            );
         }
 
-        var tags = request.Place.Length > 0 ? request.Tags.Append(KeyValuePair.Create(DataResidency.KeyOf(state, component), request.Place)) : request.Tags;
+        var tags =
+            request.Place.Length > 0
+                ? request.Tags.Append(KeyValuePair.Create(DataResidency.KeyOf(state, component), request.Place))
+                : request.Tags;
         return new AddUsers
         {
             Component = component,
@@ -68,25 +101,51 @@ internal static class UserRequests
     /// </summary>
     public static void RequireNoPendingDeletion(ClusterState state, StoredUsers users, AddUsers command)
     {
-        if (!state.Running.Components.TryGetValue(command.Component, out var component) || !component.Spec.Hooks.ContainsKey(HookNames.Delete))
+        if (
+            !state.Running.Components.TryGetValue(command.Component, out var component)
+            || !component.Spec.Hooks.ContainsKey(HookNames.Delete)
+        )
         {
             return;
         }
 
-        foreach (var group in command.Users.Where(user => user.HasHome).ToLookup(user => new InstanceId(command.Component, user.Home), user => user.Key.Length > 0 ? user.Key : user.Name))
+        foreach (
+            var group in command
+                .Users.Where(user => user.HasHome)
+                .ToLookup(
+                    user => new InstanceId(command.Component, user.Home),
+                    user => user.Key.Length > 0 ? user.Key : user.Name
+                )
+        )
         {
             // An instance with lost data has nothing to delete. Data that is restored later is checked then.
-            if (state.Running.Assignments.ServingOf(group.Key) is { } assignment
-                && ((state.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(state, assignment, node)) || state.Running.StatusOf(assignment)?.State == InstanceState.DataLost))
+            if (
+                state.Running.Assignments.ServingOf(group.Key) is { } assignment
+                && (
+                    (state.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(state, assignment, node))
+                    || state.Running.StatusOf(assignment)?.State == InstanceState.DataLost
+                )
+            )
             {
                 continue;
             }
 
-            var last = users.Removed(group.Key, "").Where(user => !user.IsUnnamed).GroupBy(user => user.Key, StringComparer.Ordinal).ToDictionary(tombstones => tombstones.Key, tombstones => tombstones.Last(), StringComparer.Ordinal);
-            if (group.Select(key => last.GetValueOrDefault(key)).FirstOrDefault(user => user is { IsDeletionPending: true } && users.Get(component.Name, user.Key) is null) is { } due)
+            var last = users
+                .Removed(group.Key, "")
+                .Where(user => !user.IsUnnamed)
+                .GroupBy(user => user.Key, StringComparer.Ordinal)
+                .ToDictionary(tombstones => tombstones.Key, tombstones => tombstones.Last(), StringComparer.Ordinal);
+            if (
+                group
+                    .Select(key => last.GetValueOrDefault(key))
+                    .FirstOrDefault(user => user is { IsDeletionPending: true } && users.Get(component.Name, user.Key) is null) is
+                { } due
+            )
             {
-                throw Errors.Conflict($"{group.Key} is not running, and may still have data of the removed user {due.Name}. It deletes that data at its next start, even if the name has been reused, so no users were added. "
-                    + $"If you need that data, copy it first from {LostHome.Homes}{group.Key} in the data folder of its node. Then start {group.Key}, and add {due.Name} when it is healthy.");
+                throw Errors.Conflict(
+                    $"{group.Key} is not running, and may still have data of the removed user {due.Name}. It deletes that data at its next start, even if the name has been reused, so no users were added. "
+                        + $"If you need that data, copy it first from {LostHome.Homes}{group.Key} in the data folder of its node. Then start {group.Key}, and add {due.Name} when it is healthy."
+                );
             }
         }
     }
@@ -95,7 +154,14 @@ internal static class UserRequests
     {
         var instance = RequestParser.ParseInstance(request.To);
         return request.Component.Length == 0 || request.Component == instance.Component
-            ? new ReplicateUser { Component = instance.Component, Key = Name(request.Name).Key, To = instance.Ordinal, Part = request.Part, Ends = request.Ends }
+            ? new ReplicateUser
+            {
+                Component = instance.Component,
+                Key = Name(request.Name).Key,
+                To = instance.Ordinal,
+                Part = request.Part,
+                Ends = request.Ends,
+            }
             : throw Errors.Invalid($"{instance} is not an instance of {Clip.To(request.Component, Names.MaxName)}.");
     }
 
@@ -112,7 +178,17 @@ internal static class UserRequests
     }
 
     /// <summary>Returns the serving instances on nodes that accept new work.</summary>
-    public static IEnumerable<Assignment> AcceptingInstances(ClusterState state, string component, IEnumerable<KeyValuePair<string, string>> tags) =>
-        state.Running.Assignments.ForComponent(component).Where(item => item.Role != InstanceRole.Follower && state.Nodes.Find(item.Node) is { State: NodeState.Ready, Cordoned: false } node
-            && RouteTable.IsServing(state, item, node) && RollRequest.HasAllTags(node, tags));
+    public static IEnumerable<Assignment> AcceptingInstances(
+        ClusterState state,
+        string component,
+        IEnumerable<KeyValuePair<string, string>> tags
+    ) =>
+        state
+            .Running.Assignments.ForComponent(component)
+            .Where(item =>
+                item.Role != InstanceRole.Follower
+                && state.Nodes.Find(item.Node) is { State: NodeState.Ready, Cordoned: false } node
+                && RouteTable.IsServing(state, item, node)
+                && RollRequest.HasAllTags(node, tags)
+            );
 }

@@ -21,12 +21,10 @@ public static class UserRestoreJob
     /// <summary>Job value: the result message for the operator.</summary>
     private const string Result = "result";
 
-    public static readonly JobKind Kind = new(Name,
-    [
-        new("fetch", Fetch, WorkStep.Stop),
-        new("put", Import, RollBack),
-        new("thaw", Thaw, IsFinal: true),
-    ]);
+    public static readonly JobKind Kind = new(
+        Name,
+        [new("fetch", Fetch, WorkStep.Stop), new("put", Import, RollBack), new("thaw", Thaw, IsFinal: true)]
+    );
 
     /// <summary>A job that only verifies that a backup can be restored.</summary>
     public static readonly JobKind Verification = new("user-verify", [new("fetch", Fetch, WorkStep.Stop)]);
@@ -35,18 +33,26 @@ public static class UserRestoreJob
     /// <param name="copy">Id of the backup.</param>
     /// <param name="isNew">Whether the user is unknown to the cluster.</param>
     /// <param name="isTest">True to only verify the backup.</param>
-    public static Job Create(UserName user, InstanceId home, string copy, bool isNew, bool isTest) => new Job
-    {
-        Kind = (isTest ? Verification : Kind).Name,
+    public static Job Create(UserName user, InstanceId home, string copy, bool isNew, bool isTest) =>
+        new Job
+        {
+            Kind = (isTest ? Verification : Kind).Name,
 
-        // The fetched backup is stored on the instance's node, so the instance must not move in the meantime.
-        Subjects = [UserEvent.SubjectOf(home.Component, user.Key), JobRules.SubjectOf(home)],
-        Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
-        Step = Kind.Steps[0].Name,
-    }.With(UserNameKey, user.Text).With(Home, $"{home}").With(Copy, copy).With(IsNew, isNew ? "yes" : "");
+            // The fetched backup is stored on the instance's node, so the instance must not move in the meantime.
+            Subjects = [UserEvent.SubjectOf(home.Component, user.Key), JobRules.SubjectOf(home)],
+            Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
+            Step = Kind.Steps[0].Name,
+        }
+            .With(UserNameKey, user.Text)
+            .With(Home, $"{home}")
+            .With(Copy, copy)
+            .With(IsNew, isNew ? "yes" : "");
 
     /// <summary>Returns the parameters of a user restore job, or null for other jobs.</summary>
-    public static UserMove? Read(Job job) => job.Kind == Name || job.Kind == Verification.Name ? new UserMove(job[UserNameKey], HomeOf(job), HomeOf(job), "", IsFinalPass: false) : null;
+    public static UserMove? Read(Job job) =>
+        job.Kind == Name || job.Kind == Verification.Name
+            ? new UserMove(job[UserNameKey], HomeOf(job), HomeOf(job), "", IsFinalPass: false)
+            : null;
 
     /// <summary>Id of the backup.</summary>
     public static string CopyOf(Job job) => job[Copy];
@@ -57,7 +63,8 @@ public static class UserRestoreJob
     private static StepResult Fetch(Job job, StepInput input)
     {
         var description = $"backup {job[Copy][..8]} of {job[UserNameKey]}";
-        var result = UserSteps.WaitForOldCopyDeletion(job, input, HomeOf(job), KeyOf(job)) ?? RunOnHomeNode(job, input, JobWork.UserFetch, description);
+        var result = UserSteps.WaitForOldCopyDeletion(job, input, HomeOf(job), KeyOf(job))
+            ?? RunOnHomeNode(job, input, JobWork.UserFetch, description);
         return result.Outcome == StepOutcome.Done ? result with { Message = $"{description} is complete" } : result;
     }
 
@@ -75,10 +82,26 @@ public static class UserRestoreJob
             return StepResult.RollBack($"{job[UserNameKey]} was given a home in {known} in the meantime");
         }
 
-        var done = result.Job!.With(Result, $"{job[UserNameKey]} has the data of backup {job[Copy][..8]} in {HomeOf(job)}{input.ResultOf(job.Work!)!.Detail}");
+        var done = result.Job!.With(
+            Result,
+            $"{job[UserNameKey]} has the data of backup {job[Copy][..8]} in {HomeOf(job)}{input.ResultOf(job.Work!)!.Detail}"
+        );
         return MayHaveNoData(job) && input.HomeOf(home.Instance.Component, KeyOf(job)) is null
-            ? result with { Job = done, Users = [new UserHomeChange(KeyOf(job), HomeOf(job), home.Generation, HomeOf(job), home.Generation) { NewName = job[UserNameKey] }] }
-            : result with { Job = done };
+            ? result with
+            {
+                Job = done,
+                Users =
+                [
+                    new UserHomeChange(KeyOf(job), HomeOf(job), home.Generation, HomeOf(job), home.Generation)
+                    {
+                        NewName = job[UserNameKey],
+                    },
+                ],
+            }
+            : result with
+            {
+                Job = done,
+            };
     }
 
     private static StepResult Thaw(Job job, StepInput input)
@@ -90,20 +113,43 @@ public static class UserRestoreJob
     /// <summary>Runs work on the instance's node. Any failure rolls the job back.</summary>
     private static StepResult RunOnHomeNode(Job job, StepInput input, string action, string description)
     {
-        if (input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { Wanted: true } assignment || (job.Work is { } work && work.Node != assignment.Node))
+        if (
+            input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { Wanted: true } assignment
+            || (job.Work is { } work && work.Node != assignment.Node)
+        )
         {
             return StepResult.RollBack($"{job[Home]} was stopped or moved in the meantime");
         }
 
-        var result = WorkStep.Do(job, input, new JobWork { Node = assignment.Node, Action = action }, description, TimeSpan.MaxValue);
-        return result.Outcome == StepOutcome.Halt ? StepResult.RollBack($"{result.Message}; {job[UserNameKey]} has the same data as before") : result;
+        var result = WorkStep.Do(
+            job,
+            input,
+            new JobWork { Node = assignment.Node, Action = action },
+            description,
+            TimeSpan.MaxValue
+        );
+        return result.Outcome == StepOutcome.Halt
+            ? StepResult.RollBack($"{result.Message}; {job[UserNameKey]} has the same data as before")
+            : result;
     }
 
-    private static StepResult RollBack(Job job, StepInput input) => UserSteps.StopWork(job, input, JobWork.UserPut)
-        ?? (input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { } assignment ? StepResult.Done(job.Message)
-            : UserSteps.RunRequired(job, input, new JobWork { Node = assignment.Node, Action = JobWork.UserBack }, $"the previous data of {job[UserNameKey]}"));
+    private static StepResult RollBack(Job job, StepInput input) =>
+        UserSteps.StopWork(job, input, JobWork.UserPut)
+        ?? (
+            input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { } assignment
+                ? StepResult.Done(job.Message)
+                : UserSteps.RunRequired(
+                    job,
+                    input,
+                    new JobWork { Node = assignment.Node, Action = JobWork.UserBack },
+                    $"the previous data of {job[UserNameKey]}"
+                )
+        );
 
-    private static InstanceId HomeOf(Job job) => InstanceId.TryParse(job[Home], out var instance) ? instance : throw new FormatException($"job {job.Id} names no instance");
+    private static InstanceId HomeOf(Job job) =>
+        InstanceId.TryParse(job[Home], out var instance)
+            ? instance
+            : throw new FormatException($"job {job.Id} names no instance");
 
     private static string KeyOf(Job job) => UserEvent.KeyOf(job.Subjects[0]);
 }

@@ -14,7 +14,17 @@ internal static class UserRestoreRequest
     {
         var (name, component) = (UserRequests.Name(request.User), UserRequests.Component(state, request.Component));
         var known = users.Get(component, name.Key);
-        var home = known?.Instance ?? UserMoveRequest.ChooseInstance(state, component, except: null, previousHome: users.RemovalsOf(component, name.Key).OrderBy(user => user.RemovedAt, StringComparer.Ordinal).LastOrDefault()?.Instance);
+        var home = known?.Instance
+            ?? UserMoveRequest.ChooseInstance(
+                state,
+                component,
+                except: null,
+                previousHome: users
+                    .RemovalsOf(component, name.Key)
+                    .OrderBy(user => user.RemovedAt, StringComparer.Ordinal)
+                    .LastOrDefault()
+                    ?.Instance
+            );
         UserMoveRequest.Require(state, home, "restore");
         return UserRestoreJob.Create(name, home, request.Copy, isNew: known is null, request.OnlyVerify);
     }

@@ -23,7 +23,9 @@ internal static class UserSteps
     public static StepResult? WaitForOldCopyDeletion(Job job, StepInput input, InstanceId instance, string key)
     {
         var copy = UserEvent.CopyOf(instance, key);
-        return job.Work is null && input.State.Jobs.Values.FirstOrDefault(other => other.IsOpen && other.Subjects.Contains(copy)) is { } first
+        return
+            job.Work is null
+            && input.State.Jobs.Values.FirstOrDefault(other => other.IsOpen && other.Subjects.Contains(copy)) is { } first
             ? StepResult.Wait($"waiting until job {first.Id} has deleted the old copy in {instance}")
             : null;
     }
@@ -42,15 +44,34 @@ internal static class UserSteps
         }
 
         return WorkStep.End(job, input) is { Outcome: StepOutcome.Wait } wait
-            ? wait with { Message = job.Message }
-            : StepResult.Wait(job.Message) with { Job = job with { Work = null } };
+            ? wait with
+            {
+                Message = job.Message,
+            }
+            : StepResult.Wait(job.Message) with
+            {
+                Job = job with { Work = null },
+            };
     }
 
     /// <summary>Runs a hook that must succeed, if the component has it.</summary>
     public static StepResult RunRequired(Job job, StepInput input, string hook, InstanceId instance) =>
         input.State.Running.Assignments.ServingOf(instance) is { } assignment && assignment.Spec.Hooks.ContainsKey(hook)
-            ? RunRequired(job, input, new JobWork { Node = assignment.Node, Action = JobWork.UserHook, Command = $"{hook} {instance}" }, $"the hook {hook} of {instance}")
-            : StepResult.Done(job.Message) with { Job = job with { Work = null } };
+            ? RunRequired(
+                job,
+                input,
+                new JobWork
+                {
+                    Node = assignment.Node,
+                    Action = JobWork.UserHook,
+                    Command = $"{hook} {instance}",
+                },
+                $"the hook {hook} of {instance}"
+            )
+            : StepResult.Done(job.Message) with
+            {
+                Job = job with { Work = null },
+            };
 
     /// <summary>
     /// Runs work that must succeed. It is retried, and finally the job halts for an operator. Work on a removed node counts as
@@ -74,9 +95,15 @@ internal static class UserSteps
         return result.Outcome switch
         {
             StepOutcome.Done => result with { Job = result.Job!.With(Tries, ""), Message = job.Message },
-            StepOutcome.Halt when tries >= MaxRetries && job.State == JobState.Running => result with { Job = job.With(Tries, "") },
+            StepOutcome.Halt when tries >= MaxRetries && job.State == JobState.Running => result with
+            {
+                Job = job.With(Tries, ""),
+            },
             StepOutcome.Halt when input.Waited < RetryDelay => StepResult.Wait(result.Message),
-            StepOutcome.Halt => StepResult.Wait(result.Message) with { Job = (job with { Work = null }).With(Tries, (tries + 1).ToString(CultureInfo.InvariantCulture)) },
+            StepOutcome.Halt => StepResult.Wait(result.Message) with
+            {
+                Job = (job with { Work = null }).With(Tries, (tries + 1).ToString(CultureInfo.InvariantCulture)),
+            },
             _ => result,
         };
     }

@@ -13,12 +13,18 @@ internal static class AddressSelector
     /// <param name="last">The current address, or null if there is none.</param>
     /// <param name="sources">The source address for each peer, or null for a peer without a route.</param>
     /// <param name="own">Lists all addresses of the machine, for a node that has no peers yet.</param>
-    public static IPAddress Select(IPAddress? last, IReadOnlyCollection<IPAddress?> sources, Func<IEnumerable<MachineAddress>> own)
+    public static IPAddress Select(
+        IPAddress? last,
+        IReadOnlyCollection<IPAddress?> sources,
+        Func<IEnumerable<MachineAddress>> own
+    )
     {
         var usable = sources.OfType<IPAddress>().Where(MayReachOthers).ToList();
         if (usable.Count > 0)
         {
-            return last is not null && usable.Contains(last) ? last : usable.GroupBy(source => source).MaxBy(group => group.Count())!.Key;
+            return last is not null && usable.Contains(last)
+                ? last
+                : usable.GroupBy(source => source).MaxBy(group => group.Count())!.Key;
         }
 
         last = last is not null && MayReachOthers(last) ? last : null;
@@ -29,7 +35,9 @@ internal static class AddressSelector
     private static IPAddress BestLocalAddress(IPAddress? last, IEnumerable<MachineAddress> own)
     {
         var best = own.Where(item => MayReachOthers(item.Address))
-            .OrderBy(Penalty).ThenBy(item => !item.Address.Equals(last)).ThenBy(item => item.Address.AddressFamily == AddressFamily.InterNetworkV6)
+            .OrderBy(Penalty)
+            .ThenBy(item => !item.Address.Equals(last))
+            .ThenBy(item => item.Address.AddressFamily == AddressFamily.InterNetworkV6)
             .FirstOrDefault();
         return best is null || (last is not null && Penalty(best) >= HighPenalty) ? last ?? IPAddress.Loopback : best.Address;
     }
@@ -41,10 +49,14 @@ internal static class AddressSelector
     /// failed) will not improve, so its penalty is higher.
     /// </summary>
     private static int Penalty(MachineAddress item) =>
-        (IsIPv4LinkLocal(item.Address) ? 2 * HighPenalty : 0) + (item is { IsBridge: true, HasGateway: false } ? HighPenalty : 0) + (item.IsUp ? 0 : 2) + (item.HasGateway ? 0 : 1);
+        (IsIPv4LinkLocal(item.Address) ? 2 * HighPenalty : 0)
+        + (item is { IsBridge: true, HasGateway: false } ? HighPenalty : 0)
+        + (item.IsUp ? 0 : 2)
+        + (item.HasGateway ? 0 : 1);
 
     private static bool MayReachOthers(IPAddress address) => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal;
 
     /// <summary>Whether the address is in 169.254.0.0/16.</summary>
-    private static bool IsIPv4LinkLocal(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork && address.GetAddressBytes() is [169, 254, ..];
+    private static bool IsIPv4LinkLocal(IPAddress address) =>
+        address.AddressFamily == AddressFamily.InterNetwork && address.GetAddressBytes() is [169, 254, ..];
 }

@@ -9,7 +9,8 @@ namespace Pryvd.Peers.Addresses;
 /// <param name="IsUp">Whether its interface has a link.</param>
 internal sealed record MachineAddress(IPAddress Address, bool HasGateway, bool IsBridge, bool IsUp)
 {
-    public static IReadOnlyList<MachineAddress> All() => [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(FromInterface)];
+    public static IReadOnlyList<MachineAddress> All() =>
+        [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(FromInterface)];
 
     private static IEnumerable<MachineAddress> FromInterface(NetworkInterface device)
     {
@@ -19,6 +20,7 @@ internal sealed record MachineAddress(IPAddress Address, bool HasGateway, bool I
             own.Address,
             properties.GatewayAddresses.Any(gateway => gateway.Address.AddressFamily == own.Address.AddressFamily),
             isBridge,
-            device.OperationalStatus == OperationalStatus.Up));
+            device.OperationalStatus == OperationalStatus.Up
+        ));
     }
 }

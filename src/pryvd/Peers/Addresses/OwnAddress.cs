@@ -40,7 +40,8 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
     /// Returns the host:port to advertise on a connection from <paramref name="source"/>. A machine in two networks has one for
     /// each.
     /// </summary>
-    public string AdvertisedFor(IPAddress source) => options.Advertise?.ToString()
+    public string AdvertisedFor(IPAddress source) =>
+        options.Advertise?.ToString()
         ?? new IPEndPoint(IsBound || !IsServed(source) ? Local : source, options.Listen.Port).ToString();
 
     /// <summary>Starts from the address that the cluster recorded for this node before the daemon started.</summary>
@@ -61,7 +62,11 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
             return;
         }
 
-        if (options.Advertise is { } advertise && await _ownNames.ResolveAsync([$"{advertise}"]) is [{ } own] && PeerRoutes.IsOwn(own))
+        if (
+            options.Advertise is { } advertise
+            && await _ownNames.ResolveAsync([$"{advertise}"]) is [{ } own]
+            && PeerRoutes.IsOwn(own)
+        )
         {
             _found = own;
             return;
@@ -74,7 +79,8 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
         }
     }
 
-    private bool IsListingDue() => _found is not { } found || clock.GetElapsedTime(_listedAt) > ListInterval || !PeerRoutes.IsOwn(found);
+    private bool IsListingDue() =>
+        _found is not { } found || clock.GetElapsedTime(_listedAt) > ListInterval || !PeerRoutes.IsOwn(found);
 
     private IPAddress? SourceFor(IPAddress? peer) => peer is not null && IsServed(peer) ? PeerRoutes.SourceFor(peer) : null;
 
@@ -87,5 +93,6 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
     /// <summary>
     /// A port bound to 0.0.0.0 is not reachable over IPv6. A port bound to :: is reachable over both protocols.
     /// </summary>
-    private bool IsServed(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork || options.Listen.AddressFamily == AddressFamily.InterNetworkV6;
+    private bool IsServed(IPAddress address) =>
+        address.AddressFamily == AddressFamily.InterNetwork || options.Listen.AddressFamily == AddressFamily.InterNetworkV6;
 }

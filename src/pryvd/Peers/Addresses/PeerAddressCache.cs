@@ -25,12 +25,16 @@ public sealed class PeerAddressCache
             return [recorded];
         }
 
-        return observed.Recorded == recorded ? [.. observed.Addresses.Append(recorded).Distinct()] : [.. observed.Addresses.Prepend(recorded).Distinct()];
+        return observed.Recorded == recorded
+            ? [.. observed.Addresses.Append(recorded).Distinct()]
+            : [.. observed.Addresses.Prepend(recorded).Distinct()];
     }
 
     /// <summary>The nodes whose observed address differs from the recorded one.</summary>
     public IEnumerable<(string Node, string Recorded, string Address)> Moved =>
-        _observations.Select(item => (item.Key, item.Value.Recorded, Address: item.Value.Addresses[0])).Where(item => item.Address != item.Recorded);
+        _observations
+            .Select(item => (item.Key, item.Value.Recorded, Address: item.Value.Addresses[0]))
+            .Where(item => item.Address != item.Recorded);
 
     /// <summary>Records an address that the node itself reported. Returns true if its preferred address has changed.</summary>
     public bool RecordSelfReported(string node, string address, string recorded)
@@ -80,7 +84,8 @@ public sealed class PeerAddressCache
     /// <summary>Dialing a malformed address would throw exceptions that callers do not expect.</summary>
     private static bool IsAddress(string text) => HostAndPort.Parse(text, DaemonOptions.DefaultPeerPort) is not null;
 
-    private void Put(string node, string recorded, IEnumerable<string> addresses) => _observations[node] = new Observation(recorded, [.. addresses.Take(MaxAddressesPerNode)]);
+    private void Put(string node, string recorded, IEnumerable<string> addresses) =>
+        _observations[node] = new Observation(recorded, [.. addresses.Take(MaxAddressesPerNode)]);
 
     private sealed record Observation(string Recorded, IReadOnlyList<string> Addresses);
 }

@@ -21,9 +21,10 @@ internal sealed class PeerDnsCache(TimeProvider clock)
         var fresh = new Dictionary<string, (long At, IPAddress? Address)>();
         foreach (var host in peers.Select(peer => HostAndPort.Parse(peer, DaemonOptions.DefaultPeerPort)?.Host ?? ""))
         {
-            fresh[host] = _cache.TryGetValue(host, out var cached) && clock.GetElapsedTime(cached.At) < Ttl
-                ? cached
-                : (clock.GetTimestamp(), await ResolveAsync(host));
+            fresh[host] =
+                _cache.TryGetValue(host, out var cached) && clock.GetElapsedTime(cached.At) < Ttl
+                    ? cached
+                    : (clock.GetTimestamp(), await ResolveAsync(host));
         }
 
         _cache = fresh;

@@ -52,12 +52,23 @@ internal sealed class ChunkReader(Func<CancellationToken, Task<Stream>> from) : 
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
     {
         var stream = await from(cancellationToken);
-        if (_isEnded || await stream.ReadAtLeastAsync(_buffer.AsMemory(0, ChunkFraming.HeaderBytes), ChunkFraming.HeaderBytes, throwOnEndOfStream: false, cancellationToken) < ChunkFraming.HeaderBytes)
+        if (
+            _isEnded
+            || await stream.ReadAtLeastAsync(
+                _buffer.AsMemory(0, ChunkFraming.HeaderBytes),
+                ChunkFraming.HeaderBytes,
+                throwOnEndOfStream: false,
+                cancellationToken
+            ) < ChunkFraming.HeaderBytes
+        )
         {
             return _isEnded ? false : throw new RpcException(new Status(StatusCode.Unavailable, "the connection was lost"));
         }
 
-        var (length, kind) = (BinaryPrimitives.ReadInt32LittleEndian(_buffer), (ChunkFraming.Kind)_buffer[ChunkFraming.HeaderBytes - 1]);
+        var (length, kind) = (
+            BinaryPrimitives.ReadInt32LittleEndian(_buffer),
+            (ChunkFraming.Kind)_buffer[ChunkFraming.HeaderBytes - 1]
+        );
         if (length is < 0 or > ChunkFraming.MaxChunkBytes)
         {
             throw new RpcException(new Status(StatusCode.Internal, $"invalid stream chunk length: {length} bytes"));
@@ -91,19 +102,32 @@ internal sealed class ChunkReader(Func<CancellationToken, Task<Stream>> from) : 
 }
 
 /// <summary>Writes chunks, on either the client or the server side.</summary>
-internal sealed class ChunkWriter(Func<CancellationToken, Task<Stream>> to) : IClientStreamWriter<StreamPiece>, IServerStreamWriter<StreamPiece>
+internal sealed class ChunkWriter(Func<CancellationToken, Task<Stream>> to)
+    : IClientStreamWriter<StreamPiece>,
+        IServerStreamWriter<StreamPiece>
 {
     public WriteOptions? WriteOptions { get; set; }
 
     public Task WriteAsync(StreamPiece message) => WriteAsync(message, CancellationToken.None);
 
-    public Task WriteAsync(StreamPiece message, CancellationToken cancellationToken) => SendAsync(
-        message is { Opening: null, End: null, Input: null, Output: null } ? ChunkFraming.FrameOf(ChunkFraming.Kind.Data, message.Data.Span) : ChunkFraming.FrameOf(ChunkFraming.Kind.Message, message.ToByteArray()), cancellationToken);
+    public Task WriteAsync(StreamPiece message, CancellationToken cancellationToken) =>
+        SendAsync(
+            message is { Opening: null, End: null, Input: null, Output: null }
+                ? ChunkFraming.FrameOf(ChunkFraming.Kind.Data, message.Data.Span)
+                : ChunkFraming.FrameOf(ChunkFraming.Kind.Message, message.ToByteArray()),
+            cancellationToken
+        );
 
     public Task CompleteAsync() => SendAsync(ChunkFraming.FrameOf(ChunkFraming.Kind.End, []), CancellationToken.None);
 
     public Task RejectAsync(RpcException rejection) =>
-        SendAsync(ChunkFraming.FrameOf(ChunkFraming.Kind.Rejection, new LinkAnswer { Status = (int)rejection.StatusCode, Message = rejection.Status.Detail }.ToByteArray()), CancellationToken.None);
+        SendAsync(
+            ChunkFraming.FrameOf(
+                ChunkFraming.Kind.Rejection,
+                new LinkAnswer { Status = (int)rejection.StatusCode, Message = rejection.Status.Detail }.ToByteArray()
+            ),
+            CancellationToken.None
+        );
 
     private async Task SendAsync(byte[] frame, CancellationToken cancel)
     {

@@ -16,7 +16,11 @@ internal static class LinkDialer
     /// <param name="address">The address as host:port.</param>
     /// <param name="tls">The TLS options. This method sets their target host.</param>
     /// <exception cref="RpcException">Nothing answers at the address, or a different node does.</exception>
-    public static async Task<(SslStream Stream, IPAddress? Source)> DialAsync(string address, SslClientAuthenticationOptions tls, CancellationToken cancel)
+    public static async Task<(SslStream Stream, IPAddress? Source)> DialAsync(
+        string address,
+        SslClientAuthenticationOptions tls,
+        CancellationToken cancel
+    )
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         deadline.CancelAfter(ConnectTimeout);
@@ -34,7 +38,9 @@ internal static class LinkDialer
             await stream.AuthenticateAsClientAsync(tls, deadline.Token);
             return tls.ApplicationProtocols!.Contains(stream.NegotiatedApplicationProtocol)
                 ? (stream, SourceOf(socket))
-                : throw new AuthenticationException($"it does not support {tls.ApplicationProtocols[0]}; it may run another version");
+                : throw new AuthenticationException(
+                    $"it does not support {tls.ApplicationProtocols[0]}; it may run another version"
+                );
         }
         catch (Exception failure)
         {
@@ -43,15 +49,21 @@ internal static class LinkDialer
             cancel.ThrowIfCancellationRequested();
             throw failure switch
             {
-                AuthenticationException => Unavailable($"The TLS handshake with {address} failed: {failure.GetBaseException().Message}"),
-                OperationCanceledException => Unavailable($"{address} cannot be reached: it did not answer within {ConnectTimeout.TotalSeconds:F0} s"),
+                AuthenticationException => Unavailable(
+                    $"The TLS handshake with {address} failed: {failure.GetBaseException().Message}"
+                ),
+                OperationCanceledException => Unavailable(
+                    $"{address} cannot be reached: it did not answer within {ConnectTimeout.TotalSeconds:F0} s"
+                ),
                 _ => Unavailable($"{address} cannot be reached: {failure.GetBaseException().Message}"),
             };
         }
     }
 
     private static EndPoint EndPointOf(Uri target) =>
-        IPAddress.TryParse(target.DnsSafeHost, out var ip) ? new IPEndPoint(ip, target.Port) : new DnsEndPoint(target.DnsSafeHost, target.Port);
+        IPAddress.TryParse(target.DnsSafeHost, out var ip)
+            ? new IPEndPoint(ip, target.Port)
+            : new DnsEndPoint(target.DnsSafeHost, target.Port);
 
     private static IPAddress? SourceOf(Socket socket)
     {

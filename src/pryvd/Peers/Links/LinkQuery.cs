@@ -11,6 +11,8 @@ internal static class LinkQuery
     public static async Task<LinkAnswer> QueryAsync(Stream stream, LinkOpening question, CancellationToken cancel)
     {
         await stream.WriteAsync(LinkRecords.Encode(question), cancel);
-        return LinkAnswer.Parser.ParseFrom(await LinkRecords.ReadFirstAsync(LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, cancel));
+        return LinkAnswer.Parser.ParseFrom(
+            await LinkRecords.ReadFirstAsync(LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, cancel)
+        );
     }
 }

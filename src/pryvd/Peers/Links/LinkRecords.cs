@@ -35,14 +35,19 @@ internal static class LinkRecords
         return bytes.WrittenSpan.ToArray();
     }
 
-    public static PipeReader ReaderOf(Stream link, int bufferBytes) => PipeReader.Create(link, new StreamPipeReaderOptions(bufferSize: bufferBytes, leaveOpen: true));
+    public static PipeReader ReaderOf(Stream link, int bufferBytes) =>
+        PipeReader.Create(link, new StreamPipeReaderOptions(bufferSize: bufferBytes, leaveOpen: true));
 
     /// <summary>Reads until the other side closes the link.</summary>
     /// <param name="consume">Consumes complete records and returns the rest, which is passed again when more data has
     /// arrived.</param>
-    public static async Task ReadAsync(PipeReader from, Func<ReadOnlySequence<byte>, ValueTask<ReadOnlySequence<byte>>> consume, CancellationToken cancel)
+    public static async Task ReadAsync(
+        PipeReader from,
+        Func<ReadOnlySequence<byte>, ValueTask<ReadOnlySequence<byte>>> consume,
+        CancellationToken cancel
+    )
     {
-        for (var isEnded = false; !isEnded;)
+        for (var isEnded = false; !isEnded; )
         {
             var read = await from.ReadAsync(cancel);
             var rest = read.Buffer;
@@ -104,7 +109,9 @@ internal static class LinkRecords
 
         if (length < 0 || length > maxBytes)
         {
-            throw new WireFormatException($"a record of {(uint)length} bytes was announced on a link, but the limit is {maxBytes}");
+            throw new WireFormatException(
+                $"a record of {(uint)length} bytes was announced on a link, but the limit is {maxBytes}"
+            );
         }
 
         if (reader.Remaining < length)

@@ -15,7 +15,13 @@ public sealed record OpenLink(Stream Stream, CancellationToken Superseded, IPAdd
     /// <param name="writer">Writes to <see cref="Stream"/>.</param>
     /// <param name="answers">Reads from <see cref="Stream"/>.</param>
     /// <param name="onReply">Handles one reply.</param>
-    internal async Task RunAsync<T>(LinkWriter<T> writer, PipeReader answers, int maxReplyBytes, Action<ReadOnlySequence<byte>> onReply, CancellationToken stop)
+    internal async Task RunAsync<T>(
+        LinkWriter<T> writer,
+        PipeReader answers,
+        int maxReplyBytes,
+        Action<ReadOnlySequence<byte>> onReply,
+        CancellationToken stop
+    )
     {
         using var closing = CancellationTokenSource.CreateLinkedTokenSource(stop, Superseded);
         var reading = LinkRecords.ReadAsync(answers, HandleRecords, closing.Token);

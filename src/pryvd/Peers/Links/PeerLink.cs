@@ -38,10 +38,30 @@ internal sealed class PeerLink : IAsyncDisposable
     private volatile bool _wasStable;
 
     public PeerLink(
-        string node, Func<string, string> nameOf, Func<CancellationToken, Task<OpenLink>> dial, Func<OpenLink, LinkOpening> opening, PeerNotices notices, Action<LinkAnswer> answered, int capacity, TimeProvider clock, ILogger logger)
+        string node,
+        Func<string, string> nameOf,
+        Func<CancellationToken, Task<OpenLink>> dial,
+        Func<OpenLink, LinkOpening> opening,
+        PeerNotices notices,
+        Action<LinkAnswer> answered,
+        int capacity,
+        TimeProvider clock,
+        ILogger logger
+    )
     {
-        (_node, _nameOf, _dial, _opening, _notices, _answered, _clock, _logger) = (node, nameOf, dial, opening, notices, answered, clock, logger);
-        _queue = Channel.CreateBounded<Message>(new BoundedChannelOptions(capacity) { FullMode = BoundedChannelFullMode.DropWrite });
+        (_node, _nameOf, _dial, _opening, _notices, _answered, _clock, _logger) = (
+            node,
+            nameOf,
+            dial,
+            opening,
+            notices,
+            answered,
+            clock,
+            logger
+        );
+        _queue = Channel.CreateBounded<Message>(
+            new BoundedChannelOptions(capacity) { FullMode = BoundedChannelFullMode.DropWrite }
+        );
         _running = Task.Run(RunAsync);
     }
 
@@ -56,7 +76,11 @@ internal sealed class PeerLink : IAsyncDisposable
 
         if (!heartbeat.OnSend(_clock.GetTimestamp()))
         {
-            writer.Break(new IOException($"the node has not acknowledged any message for {LinkHeartbeat.AckTimeout.TotalSeconds:F0} s; it may be frozen"));
+            writer.Break(
+                new IOException(
+                    $"the node has not acknowledged any message for {LinkHeartbeat.AckTimeout.TotalSeconds:F0} s; it may be frozen"
+                )
+            );
             return;
         }
 
@@ -109,13 +133,22 @@ internal sealed class PeerLink : IAsyncDisposable
         var link = await _dial(_stop.Token);
         await using var stream = link.Stream;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, link.Superseded);
-        var connection = new Connection(new LinkWriter<Message>(stream, _queue.Reader, NewMessageWriter()), new LinkHeartbeat(_clock.GetTimestamp()));
+        var connection = new Connection(
+            new LinkWriter<Message>(stream, _queue.Reader, NewMessageWriter()),
+            new LinkHeartbeat(_clock.GetTimestamp())
+        );
         var markingStable = MarkStableAsync(ended.Token);
         try
         {
             await stream.WriteAsync(LinkRecords.Encode(_opening(link)), ended.Token);
             _connection = connection;
-            await link.RunAsync(connection.Writer, LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, record => HandleReply(record, connection.Heartbeat), _stop.Token);
+            await link.RunAsync(
+                connection.Writer,
+                LinkRecords.ReaderOf(stream, bufferBytes: 256),
+                LinkRecords.MaxAnswerBytes,
+                record => HandleReply(record, connection.Heartbeat),
+                _stop.Token
+            );
         }
         catch (OperationCanceledException) when (link.Superseded.IsCancellationRequested)
         {

@@ -41,8 +41,24 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     /// <param name="own">The address at which peers reply.</param>
     /// <param name="notices">Records the errors and rejections of peers.</param>
     /// <param name="nameOf">Returns the display name for a node id.</param>
-    public PeerTransport(LogIdentity identity, OwnAddress own, PeerChannels channels, PeerNotices notices, Func<string, string> nameOf, TimeProvider clock, ILogger logger) =>
-        (_identity, _own, _channels, _notices, _nameOf, _clock, _logger) = (identity, own, channels, notices, nameOf, clock, logger);
+    public PeerTransport(
+        LogIdentity identity,
+        OwnAddress own,
+        PeerChannels channels,
+        PeerNotices notices,
+        Func<string, string> nameOf,
+        TimeProvider clock,
+        ILogger logger
+    ) =>
+        (_identity, _own, _channels, _notices, _nameOf, _clock, _logger) = (
+            identity,
+            own,
+            channels,
+            notices,
+            nameOf,
+            clock,
+            logger
+        );
 
     /// <summary>Raised when a peer is in a later epoch, which means that this member's epoch has ended.</summary>
     public event Action<Epoch>? NewerEpoch;
@@ -56,8 +72,10 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>Members whose current address differs from the one in the configuration.</summary>
-    public IEnumerable<PeerAddress> Moved => _channels.Addresses.Moved.Where(observed => ConfiguredAddressOf(observed.Node) == observed.Recorded)
-        .Select(observed => new PeerAddress { NodeId = observed.Node, Address = observed.Address });
+    public IEnumerable<PeerAddress> Moved =>
+        _channels
+            .Addresses.Moved.Where(observed => ConfiguredAddressOf(observed.Node) == observed.Recorded)
+            .Select(observed => new PeerAddress { NodeId = observed.Node, Address = observed.Address });
 
     /// <summary>Called when a node connects to this one, which shows that it is reachable and waiting for messages.</summary>
     /// <param name="node">The node's id.</param>
@@ -66,7 +84,11 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     {
         // The address of a node that is not in the configuration yet is remembered for later.
         var recorded = ConfiguredAddressOf(node);
-        if (address.Length > 0 && _channels.Addresses.RecordSelfReported(node, address, recorded ?? address) && recorded is not null)
+        if (
+            address.Length > 0
+            && _channels.Addresses.RecordSelfReported(node, address, recorded ?? address)
+            && recorded is not null
+        )
         {
             _logger.LogInformation("Node {Node} is now at {Address}", _nameOf(node), address);
             Redial(node);
@@ -111,7 +133,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     {
         if (_introduced.Count >= Configuration.MaxMembers && !_introduced.ContainsKey(node))
         {
-            var evicted = _introduced.Values.FirstOrDefault(m => _configured.Any(configured => configured.Id == m.Id)) ?? _introduced.Values.First();
+            var evicted = _introduced.Values.FirstOrDefault(m => _configured.Any(configured => configured.Id == m.Id))
+                ?? _introduced.Values.First();
             _introduced.Remove(evicted.Node);
         }
     }
@@ -126,7 +149,11 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
             return;
         }
 
-        var wanted = _configured.Concat(_introduced.Values).Where(m => m.Id != _identity.Member).DistinctBy(m => m.Id).ToDictionary(m => m.Id);
+        var wanted = _configured
+            .Concat(_introduced.Values)
+            .Where(m => m.Id != _identity.Member)
+            .DistinctBy(m => m.Id)
+            .ToDictionary(m => m.Id);
         foreach (var (id, links) in _links)
         {
             if (!wanted.TryGetValue(id, out var member) || member.Address != links.Address)
@@ -156,13 +183,16 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
 
     private Links Open(Member member)
     {
-        Task<OpenLink> DialAsync(CancellationToken cancel) => _channels.LinkAsync(member.Node, member.Address, PeerProtocol.Messages, cancel);
-        LinkOpening Opening(OpenLink link) => PeerProtocol.OpeningOf(_identity, link.Source is { } source ? _own.AdvertisedFor(source) : _own.Current);
+        Task<OpenLink> DialAsync(CancellationToken cancel) =>
+            _channels.LinkAsync(member.Node, member.Address, PeerProtocol.Messages, cancel);
+        LinkOpening Opening(OpenLink link) =>
+            PeerProtocol.OpeningOf(_identity, link.Source is { } source ? _own.AdvertisedFor(source) : _own.Current);
         return new Links(
             member.Node,
             member.Address,
             new PeerLink(member.Node, _nameOf, DialAsync, Opening, _notices, OnAnswer, ControlCapacity, _clock, _logger),
-            new PeerLink(member.Node, _nameOf, DialAsync, Opening, _notices, OnAnswer, BulkCapacity, _clock, _logger));
+            new PeerLink(member.Node, _nameOf, DialAsync, Opening, _notices, OnAnswer, BulkCapacity, _clock, _logger)
+        );
     }
 
     private void OnAnswer(LinkAnswer answer)
@@ -181,7 +211,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
         }
     }
 
-    private string? ConfiguredAddressOf(string node) => _configured.FirstOrDefault(member => member.Node == node && member.Id != _identity.Member)?.Address;
+    private string? ConfiguredAddressOf(string node) =>
+        _configured.FirstOrDefault(member => member.Node == node && member.Id != _identity.Member)?.Address;
 
     /// <summary>Reopens the links, because a connection attempt to the previous address would take seconds to fail.</summary>
     private void Redial(string node)

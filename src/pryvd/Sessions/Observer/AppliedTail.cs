@@ -12,7 +12,11 @@ namespace Pryvd.Sessions.Observer;
 /// <param name="maxEntries">Maximum number of entries.</param>
 /// <param name="maxBytes">Maximum total size of the entries.</param>
 internal sealed class AppliedTail(
-    LogIndex applied, bool onlyWhileRead, int maxEntries = AppliedTail.DefaultEntries, long maxBytes = AppliedTail.DefaultBytes)
+    LogIndex applied,
+    bool onlyWhileRead,
+    int maxEntries = AppliedTail.DefaultEntries,
+    long maxBytes = AppliedTail.DefaultBytes
+)
 {
     private const int DefaultEntries = 16_384;
     private const long DefaultBytes = 8 << 20;
@@ -81,7 +85,11 @@ internal sealed class AppliedTail(
             }
 
             var found = new List<Entry>();
-            for (var index = after.Next(); index <= _last && (found.Count == 0 || remainingBytes >= At(index)!.Size); index = index.Next())
+            for (
+                var index = after.Next();
+                index <= _last && (found.Count == 0 || remainingBytes >= At(index)!.Size);
+                index = index.Next()
+            )
             {
                 found.Add(At(index)!);
                 remainingBytes -= At(index)!.Size;

@@ -20,16 +20,22 @@ internal static class ObserverMarker
         }
 
         var text = File.ReadAllText(folder.ObserverPath);
-        return text.StartsWith(Header, StringComparison.Ordinal) && long.TryParse(text.AsSpan(Header.Length).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var epoch)
+        return
+            text.StartsWith(Header, StringComparison.Ordinal)
+            && long.TryParse(text.AsSpan(Header.Length).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var epoch)
             ? new Epoch(epoch)
-            : throw new SessionException($"{folder.ObserverPath} has invalid content. Delete it, and the node will fetch its state from its peers again.");
+            : throw new SessionException(
+                $"{folder.ObserverPath} has invalid content. Delete it, and the node will fetch its state from its peers again."
+            );
     }
 
     public static void Write(DataFolder folder, Epoch epoch)
     {
         DurableFile.CreateFolder(folder.Path);
         DurableFile.Write(
-            folder.ObserverPath, Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Header}{epoch.Value}\n")),
-            UnixFileMode.UserRead | UnixFileMode.UserWrite);
+            folder.ObserverPath,
+            Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Header}{epoch.Value}\n")),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
     }
 }

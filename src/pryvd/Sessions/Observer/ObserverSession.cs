@@ -42,7 +42,9 @@ public sealed class ObserverSession : ClusterSession
     public override Configuration Configuration => ConfigurationCodec.Decode(Store.Configuration);
 
     public override PeerEndpoint? Leader =>
-        _upstream is { Reported.LeaderNode.Length: > 0 } upstream ? new PeerEndpoint(upstream.Reported.LeaderNode, upstream.Reported.LeaderAddress) : null;
+        _upstream is { Reported.LeaderNode.Length: > 0 } upstream
+            ? new PeerEndpoint(upstream.Reported.LeaderNode, upstream.Reported.LeaderAddress)
+            : null;
 
     public override Term Term => new(_upstream?.Reported.Term ?? Store.Position.Term.Value);
 
@@ -52,9 +54,10 @@ public sealed class ObserverSession : ClusterSession
 
     public override Task LeaderMoved => _leaderMoved.Task;
 
-    public override TimeSpan? LeaderSilence => _upstream is { Reported.AgeMs: >= 0 } upstream
-        ? TimeSpan.FromMilliseconds(upstream.Reported.AgeMs) + Stopwatch.GetElapsedTime(upstream.ReceivedAt)
-        : null;
+    public override TimeSpan? LeaderSilence =>
+        _upstream is { Reported.AgeMs: >= 0 } upstream
+            ? TimeSpan.FromMilliseconds(upstream.Reported.AgeMs) + Stopwatch.GetElapsedTime(upstream.ReceivedAt)
+            : null;
 
     public override TimeSpan? Age => _age.GetAge(Store.Applied, Stopwatch.GetTimestamp());
 
@@ -66,13 +69,18 @@ public sealed class ObserverSession : ClusterSession
     /// </summary>
     public override long LastStepTimestamp => Stopwatch.GetTimestamp();
 
-    public override int? Depth => IsAttached && _upstream is { Reported.Depth: >= 0 } upstream ? upstream.Reported.Depth + 1 : null;
+    public override int? Depth =>
+        IsAttached && _upstream is { Reported.Depth: >= 0 } upstream ? upstream.Reported.Depth + 1 : null;
 
     /// <summary>
     /// A node in the Raft configuration is treated as a root of the pull tree, so an observer that is about to become a member
     /// must not serve.
     /// </summary>
-    public override bool MayServe => Store.Applied > LogIndex.Zero && IsAttached && _upstream!.IsPlanned && Depth < PullLimits.MaxDepth
+    public override bool MayServe =>
+        Store.Applied > LogIndex.Zero
+        && IsAttached
+        && _upstream!.IsPlanned
+        && Depth < PullLimits.MaxDepth
         && !Configuration.Members.Values.Any(m => m.Node == NodeId);
 
     /// <summary>The current or most recent upstream.</summary>
@@ -91,9 +99,16 @@ public sealed class ObserverSession : ClusterSession
         var store = await context.OpenStateAsync();
         try
         {
-            var self = store.Read().State.Nodes.Find(new Model.NodeId(context.Identity.Cluster.NodeId)) is { } node ? new Member(MemberId.None, node.Id.Value, node.Address, MemberRole.Learner) : null;
+            var self = store.Read().State.Nodes.Find(new Model.NodeId(context.Identity.Cluster.NodeId)) is { } node
+                ? new Member(MemberId.None, node.Id.Value, node.Address, MemberRole.Learner)
+                : null;
             var known = ConfigurationCodec.Decode(store.Configuration).All;
-            var acknowledged = await StartCheck.RunAsync(new LogIdentity(Guid.ParseExact(context.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch), self is null ? known : known.Add(self), context, stop);
+            var acknowledged = await StartCheck.RunAsync(
+                new LogIdentity(Guid.ParseExact(context.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch),
+                self is null ? known : known.Add(self),
+                context,
+                stop
+            );
             if (acknowledged > LogIndex.Zero && context.Counters.Starts > 0)
             {
                 throw SessionException.ForOutdatedDisk(context.Folder, store.Read().State);

@@ -9,7 +9,13 @@ namespace Pryvd.Sessions.Observer;
 /// Streams to one observer: a snapshot if needed, then entries as they are applied, along with this node's status. Nothing is
 /// queued; the stream's flow control decides when the next batch is read.
 /// </summary>
-internal sealed class PullFeed(ClusterSession session, PullRequest request, IServerStreamWriter<PullFrame> stream, Action check, CancellationToken cancel)
+internal sealed class PullFeed(
+    ClusterSession session,
+    PullRequest request,
+    IServerStreamWriter<PullFrame> stream,
+    Action check,
+    CancellationToken cancel
+)
 {
     private LogIndex _sent = new(request.Index);
     private Task _leaderMoved = Task.CompletedTask;
@@ -22,7 +28,9 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
         {
             if (session.Ended.IsCompleted)
             {
-                throw new RpcException(new Status(StatusCode.Unavailable, $"Node {session.NodeName} has stopped; try another node."));
+                throw new RpcException(
+                    new Status(StatusCode.Unavailable, $"Node {session.NodeName} has stopped; try another node.")
+                );
             }
 
             var entries = Next();
@@ -58,12 +66,14 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
     private async Task SendAsync(IReadOnlyList<Entry> entries)
     {
         var pulled = new PulledEntries { First = entries[0].Index.Value };
-        pulled.Entries.AddRange(entries.Select(e => new PulledEntry
-        {
-            Term = e.Term.Value,
-            Kind = (uint)e.Kind,
-            Data = UnsafeByteOperations.UnsafeWrap(e.Data),
-        }));
+        pulled.Entries.AddRange(
+            entries.Select(e => new PulledEntry
+            {
+                Term = e.Term.Value,
+                Kind = (uint)e.Kind,
+                Data = UnsafeByteOperations.UnsafeWrap(e.Data),
+            })
+        );
         await SendAsync(new PullFrame { Entries = pulled });
         _sent = entries[^1].Index;
     }
@@ -72,7 +82,12 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
     {
         if (!await session.Copies.SendLimit.WaitAsync(TimeSpan.Zero, cancel))
         {
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Node {session.NodeName} is already sending the maximum number of snapshots; try another node, or retry later."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.ResourceExhausted,
+                    $"Node {session.NodeName} is already sending the maximum number of snapshots; try another node, or retry later."
+                )
+            );
         }
 
         try
@@ -87,39 +102,51 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
 
     private async Task SendSnapshotChunksAsync()
     {
-        var (copy, content) = await session.Copies
-            .OpenAsync(index => index > _sent && (index >= session.Store.Applied || session.ReadApplied(index, 0) is not null), cancel);
+        var (copy, content) = await session.Copies.OpenAsync(
+            index => index > _sent && (index >= session.Store.Applied || session.ReadApplied(index, 0) is not null),
+            cancel
+        );
         await using var open = content;
         var offset = copy.Id == request.SnapshotId ? Math.Clamp(request.SnapshotOffset, 0, copy.Size) : 0;
         content.Seek(offset, SeekOrigin.Begin);
         var buffer = new byte[PullLimits.ChunkBytes];
         do
         {
-            var length = await content.ReadAtLeastAsync(buffer, (int)Math.Min(buffer.Length, copy.Size - offset), throwOnEndOfStream: true, cancel);
+            var length = await content.ReadAtLeastAsync(
+                buffer,
+                (int)Math.Min(buffer.Length, copy.Size - offset),
+                throwOnEndOfStream: true,
+                cancel
+            );
             await SendAsync(new PullFrame { Snapshot = CreateChunk(copy, offset, buffer.AsSpan(0, length)) });
             offset += length;
-        }
-        while (offset < copy.Size);
+        } while (offset < copy.Size);
         _sent = copy.Position.Index;
     }
 
-    private static SnapshotPiece CreateChunk(PullSnapshot copy, long offset, ReadOnlySpan<byte> data) => new()
-    {
-        Id = copy.Id,
-        Index = copy.Position.Index.Value,
-        Term = copy.Position.Term.Value,
-        Configuration = UnsafeByteOperations.UnsafeWrap(copy.Configuration),
-        Size = copy.Size,
-        Offset = offset,
-        Data = ByteString.CopyFrom(data),
-    };
+    private static SnapshotPiece CreateChunk(PullSnapshot copy, long offset, ReadOnlySpan<byte> data) =>
+        new()
+        {
+            Id = copy.Id,
+            Index = copy.Position.Index.Value,
+            Term = copy.Position.Term.Value,
+            Configuration = UnsafeByteOperations.UnsafeWrap(copy.Configuration),
+            Size = copy.Size,
+            Offset = offset,
+            Data = ByteString.CopyFrom(data),
+        };
 
     /// <summary>Waits until an entry is applied, the leader changes, or a heartbeat is due.</summary>
     private async Task WaitAsync()
     {
         _nextApplied ??= session.Store.WaitAppliedAsync(_sent.Next(), cancel);
         using var woken = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var first = await Task.WhenAny(_nextApplied, _leaderMoved, session.Ended, Task.Delay(PullLimits.HeartbeatInterval, woken.Token));
+        var first = await Task.WhenAny(
+            _nextApplied,
+            _leaderMoved,
+            session.Ended,
+            Task.Delay(PullLimits.HeartbeatInterval, woken.Token)
+        );
         await woken.CancelAsync();
         cancel.ThrowIfCancellationRequested();
         if (first == _nextApplied)
@@ -146,7 +173,12 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
         }
         catch (TimeoutException)
         {
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The stream was closed because the observer read nothing for {PullLimits.WriteTimeout.TotalSeconds} s; resume from the applied index."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.ResourceExhausted,
+                    $"The stream was closed because the observer read nothing for {PullLimits.WriteTimeout.TotalSeconds} s; resume from the applied index."
+                )
+            );
         }
     }
 }

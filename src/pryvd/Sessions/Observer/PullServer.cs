@@ -11,11 +11,20 @@ namespace Pryvd.Sessions.Observer;
 internal static class PullServer
 {
     public static async Task ServeAsync(
-        ClusterSession session, string child, PullRequest request, IServerStreamWriter<PullFrame> stream, Action check, CancellationToken cancel)
+        ClusterSession session,
+        string child,
+        PullRequest request,
+        IServerStreamWriter<PullFrame> stream,
+        Action check,
+        CancellationToken cancel
+    )
     {
         if (request.Epoch < session.Epoch.Value)
         {
-            await stream.WriteAsync(new PullFrame { NewerEpoch = session.Epoch.Value, Standing = PullStatus.Create(session) }, cancel);
+            await stream.WriteAsync(
+                new PullFrame { NewerEpoch = session.Epoch.Value, Standing = PullStatus.Create(session) },
+                cancel
+            );
             return;
         }
 
@@ -26,7 +35,12 @@ internal static class PullServer
 
         var members = session.Configuration.Members.Count;
         using var slot = session.Pulls.TryAcquire(child, TreeShape.Capacity(session.Leads, members))
-            ?? throw Reject(session, child, StatusCode.ResourceExhausted, session.Leads ? "it is the leader and serves only a few observers" : "all of its observer slots are in use");
+            ?? throw Reject(
+                session,
+                child,
+                StatusCode.ResourceExhausted,
+                session.Leads ? "it is the leader and serves only a few observers" : "all of its observer slots are in use"
+            );
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, slot.Ended);
         try
         {
@@ -36,7 +50,13 @@ internal static class PullServer
         {
             throw Reject(session, child, StatusCode.Unavailable, "the observer's slot was reclaimed");
         }
-        catch (Exception failure) when (failure is StoreException or Pryv.Consensus.Log.DiskException or Pryv.Consensus.Log.LogDamageException or ObjectDisposedException)
+        catch (Exception failure)
+            when (failure
+                    is StoreException
+                        or Pryv.Consensus.Log.DiskException
+                        or Pryv.Consensus.Log.LogDamageException
+                        or ObjectDisposedException
+            )
         {
             throw Reject(session, child, StatusCode.Unavailable, failure.Message);
         }
@@ -44,13 +64,19 @@ internal static class PullServer
 
     private static RpcException Reject(ClusterSession session, string child, StatusCode code, string reason)
     {
-        var others = Upstreams.Known(session)
-            .Where(n => n.Node != child && n.Node != session.NodeId && (n.IsMember || UpstreamPlan.Precedes(n.Node, child) || session.Pulls.Children.Contains(n.Node)))
+        var others = Upstreams
+            .Known(session)
+            .Where(n =>
+                n.Node != child
+                && n.Node != session.NodeId
+                && (n.IsMember || UpstreamPlan.Precedes(n.Node, child) || session.Pulls.Children.Contains(n.Node))
+            )
             .OrderBy(n => n.IsMember)
             .Take(PullLimits.MaxAlternatives)
             .Select(n => $"{n.Node}@{n.Address}");
         return new RpcException(
             new Status(code, $"Node {session.NodeName} cannot be an upstream now: {reason}; try another node."),
-            new Metadata { { PullLimits.AlternativesTrailer, string.Join(',', others) } });
+            new Metadata { { PullLimits.AlternativesTrailer, string.Join(',', others) } }
+        );
     }
 }

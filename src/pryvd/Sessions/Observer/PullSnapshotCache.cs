@@ -66,5 +66,6 @@ internal sealed class PullSnapshotCache(StateStore store, string folder) : IDisp
 internal sealed record PullSnapshot(long Id, string Path, LogPosition Position, ReadOnlyMemory<byte> Configuration, long Size)
 {
     /// <summary>Opens the file. The stream stays readable if the file is deleted later.</summary>
-    public FileStream Open() => new(Path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 1, FileOptions.Asynchronous);
+    public FileStream Open() =>
+        new(Path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 1, FileOptions.Asynchronous);
 }

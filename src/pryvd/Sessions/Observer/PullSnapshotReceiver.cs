@@ -20,10 +20,19 @@ internal sealed class PullSnapshotReceiver(ObserverSession session)
     public void Receive(SnapshotPiece chunk)
     {
         var meta = MetaOf(chunk);
-        (Id, NextOffset) = (chunk.Id, session.StateMachine.StoreChunk(meta, chunk.Offset, chunk.Data.Memory) ?? throw new IOException("this node does not have enough free disk space for a snapshot of the state"));
+        (Id, NextOffset) = (
+            chunk.Id,
+            session.StateMachine.StoreChunk(meta, chunk.Offset, chunk.Data.Memory)
+                ?? throw new IOException("this node does not have enough free disk space for a snapshot of the state")
+        );
         if (NextOffset != chunk.Offset + chunk.Data.Length)
         {
-            throw new RpcException(new Status(StatusCode.DataLoss, $"received a snapshot chunk for offset {chunk.Offset}, but this node has {NextOffset} bytes of the snapshot"));
+            throw new RpcException(
+                new Status(
+                    StatusCode.DataLoss,
+                    $"received a snapshot chunk for offset {chunk.Offset}, but this node has {NextOffset} bytes of the snapshot"
+                )
+            );
         }
 
         if (NextOffset == chunk.Size)
@@ -37,7 +46,12 @@ internal sealed class PullSnapshotReceiver(ObserverSession session)
         (Id, NextOffset) = (0, 0);
         if (!session.StateMachine.Install(meta))
         {
-            throw new RpcException(new Status(StatusCode.DataLoss, $"the snapshot at index {meta.Position.Index} is damaged or not newer than the local state"));
+            throw new RpcException(
+                new Status(
+                    StatusCode.DataLoss,
+                    $"the snapshot at index {meta.Position.Index} is damaged or not newer than the local state"
+                )
+            );
         }
     }
 
@@ -46,11 +60,17 @@ internal sealed class PullSnapshotReceiver(ObserverSession session)
         try
         {
             return new SnapshotMeta(
-                new LogPosition(new LogIndex(chunk.Index), new Term(chunk.Term)), ConfigurationCodec.Decode(chunk.Configuration.Memory), chunk.Size, chunk.Id);
+                new LogPosition(new LogIndex(chunk.Index), new Term(chunk.Term)),
+                ConfigurationCodec.Decode(chunk.Configuration.Memory),
+                chunk.Size,
+                chunk.Id
+            );
         }
         catch (WireFormatException malformed)
         {
-            throw new RpcException(new Status(StatusCode.DataLoss, $"the snapshot's configuration cannot be read: {malformed.Message}"));
+            throw new RpcException(
+                new Status(StatusCode.DataLoss, $"the snapshot's configuration cannot be read: {malformed.Message}")
+            );
         }
     }
 }

@@ -8,7 +8,13 @@ using Pryvd.Peers;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>Reads the stream from one upstream until it fails, is too slow, or a better upstream may be available.</summary>
-internal sealed class PullStream(ObserverSession session, TreeNode upstream, bool planned, PullSnapshotReceiver intake, Func<bool> hasBetter)
+internal sealed class PullStream(
+    ObserverSession session,
+    TreeNode upstream,
+    bool planned,
+    PullSnapshotReceiver intake,
+    Func<bool> hasBetter
+)
 {
     private static readonly TimeSpan ReevaluationInterval = TimeSpan.FromSeconds(20);
 
@@ -23,7 +29,9 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
         timeout.CancelAfter(PullLimits.UpstreamTimeout);
-        using var call = session.Channels.Client(upstream.Node, upstream.Address).Pull(Request(), cancellationToken: timeout.Token);
+        using var call = session
+            .Channels.Client(upstream.Node, upstream.Address)
+            .Pull(Request(), cancellationToken: timeout.Token);
         var isFirst = true;
         try
         {
@@ -44,7 +52,11 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
                 timeout.CancelAfter(PullLimits.UpstreamTimeout);
             }
         }
-        catch (Exception failure) when (failure is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled } && timeout.IsCancellationRequested && !stop.IsCancellationRequested)
+        catch (Exception failure)
+            when (failure is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled }
+                && timeout.IsCancellationRequested
+                && !stop.IsCancellationRequested
+            )
         {
             throw Failed($"it sent nothing for {PullLimits.UpstreamTimeout.TotalSeconds} s");
         }
@@ -52,15 +64,16 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
         throw Failed("it closed the stream");
     }
 
-    private PullRequest Request() => new()
-    {
-        ProtocolVersion = PeerProtocol.Version,
-        ClusterId = session.ClusterId,
-        Epoch = session.Epoch.Value,
-        Index = session.Store.Applied.Value,
-        SnapshotId = intake.Id,
-        SnapshotOffset = intake.NextOffset,
-    };
+    private PullRequest Request() =>
+        new()
+        {
+            ProtocolVersion = PeerProtocol.Version,
+            ClusterId = session.ClusterId,
+            Epoch = session.Epoch.Value,
+            Index = session.Store.Applied.Value,
+            SnapshotId = intake.Id,
+            SnapshotOffset = intake.NextOffset,
+        };
 
     /// <summary>Returns false if the observer should look for another upstream.</summary>
     private bool HandleFrame(PullFrame frame)
@@ -106,18 +119,23 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
         var applied = session.Store.Position;
         if (pulled.First != applied.Index.Value + 1 || pulled.Entries.Count == 0)
         {
-            throw Failed($"it sent {pulled.Entries.Count} entries starting at {pulled.First}, but this node has applied up to {applied.Index}");
+            throw Failed(
+                $"it sent {pulled.Entries.Count} entries starting at {pulled.First}, but this node has applied up to {applied.Index}"
+            );
         }
 
         if (pulled.Entries[0].Term < applied.Term.Value)
         {
             throw new PullDivergedException(
                 $"{upstream.Address} has entry {pulled.First} with term {pulled.Entries[0].Term}, but this node applied entry {applied.Index} with term {applied.Term}: their histories have diverged. "
-                + $"To fetch the state again, {session.Context.HowToRejoin}");
+                    + $"To fetch the state again, {session.Context.HowToRejoin}"
+            );
         }
 
         var index = new LogIndex(pulled.First);
-        session.Apply([.. pulled.Entries.Select((e, i) => new Entry(index + i, new Term(e.Term), (EntryKind)e.Kind, e.Data.Memory))]);
+        session.Apply([
+            .. pulled.Entries.Select((e, i) => new Entry(index + i, new Term(e.Term), (EntryKind)e.Kind, e.Data.Memory)),
+        ]);
     }
 
     private bool ShouldSwitchUpstream()
@@ -131,7 +149,8 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
         return hasBetter();
     }
 
-    private RpcException Failed(string reason) => new(new Status(StatusCode.Unavailable, $"Disconnected from upstream {upstream.Address}: {reason}."));
+    private RpcException Failed(string reason) =>
+        new(new Status(StatusCode.Unavailable, $"Disconnected from upstream {upstream.Address}: {reason}."));
 }
 
 /// <summary>The current upstream and its last reported status.</summary>

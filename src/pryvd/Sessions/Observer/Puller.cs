@@ -37,7 +37,13 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
             {
                 return;
             }
-            catch (Exception failure) when (failure is NewerCommandException or StoreException or Pryv.Consensus.Core.InvariantException or PullDivergedException)
+            catch (Exception failure)
+                when (failure
+                        is NewerCommandException
+                            or StoreException
+                            or Pryv.Consensus.Core.InvariantException
+                            or PullDivergedException
+                )
             {
                 session.Fail(failure);
                 return;
@@ -51,10 +57,14 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     {
         try
         {
-            await new PullStream(session, upstream, planned, _intake, () => HasBetter(upstream)).RunAsync(() => OnConnected(upstream), stop);
+            await new PullStream(session, upstream, planned, _intake, () => HasBetter(upstream)).RunAsync(
+                () => OnConnected(upstream),
+                stop
+            );
             session.Context.Logger.LogDebug("A better upstream than {Upstream} may be available", upstream.Address);
         }
-        catch (Exception failure) when (failure is RpcException or IOException or InvalidOperationException && !stop.IsCancellationRequested)
+        catch (Exception failure)
+            when (failure is RpcException or IOException or InvalidOperationException && !stop.IsCancellationRequested)
         {
             _choice.Failed(upstream.Node, Now, Random.Shared.NextDouble());
             _suggested = failure is RpcException rejection ? Alternatives(rejection) : [];
@@ -91,7 +101,14 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     private static IReadOnlyList<TreeNode> Alternatives(RpcException rejection)
     {
         var named = rejection.Trailers.FirstOrDefault(t => t.Key == PullLimits.AlternativesTrailer)?.Value ?? "";
-        return [.. named.Split(',', StringSplitOptions.RemoveEmptyEntries).Take(PullLimits.MaxAlternatives)
-            .Select(t => t.Split('@', 2)).Where(t => t.Length == 2).Select(t => new TreeNode(t[0], t[1], "", false))];
+        return
+        [
+            .. named
+                .Split(',', StringSplitOptions.RemoveEmptyEntries)
+                .Take(PullLimits.MaxAlternatives)
+                .Select(t => t.Split('@', 2))
+                .Where(t => t.Length == 2)
+                .Select(t => new TreeNode(t[0], t[1], "", false)),
+        ];
     }
 }

@@ -31,7 +31,11 @@ internal static class ReadIndexClient
                 Request = new ReadIndexRequest().ToByteString(),
                 Actor = ActorMessage.ToProto(new Model.Actor(session.NodeName, -1, 0)),
             };
-            var reply = await session.Forwarding.CallAsync(leader, request, CallDeadline.For(RequestTimeout, session.LeaderMoved, stop));
+            var reply = await session.Forwarding.CallAsync(
+                leader,
+                request,
+                CallDeadline.For(RequestTimeout, session.LeaderMoved, stop)
+            );
             return reply.Status == (int)StatusCode.OK ? new LogIndex(ReadIndexReply.Parser.ParseFrom(reply.Reply).Index) : null;
         }
         catch (Exception failure) when (failure is RpcException or TimeoutException or OperationCanceledException)

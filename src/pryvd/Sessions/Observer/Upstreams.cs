@@ -11,13 +11,15 @@ internal static class Upstreams
     {
         var nodes = session.Store.Read().State.Nodes;
         var configuration = session.Configuration;
-        var members = configuration.Members.Values
-            .Select(m => new TreeNode(m.Node, m.Address, nodes.Find(new NodeId(m.Node))?.Datacenter ?? "", true))
+        var members = configuration
+            .Members.Values.Select(m => new TreeNode(m.Node, m.Address, nodes.Find(new NodeId(m.Node))?.Datacenter ?? "", true))
             .DistinctBy(m => m.Node)
             .ToList();
         var isMember = members.Select(m => m.Node).ToHashSet(StringComparer.Ordinal);
-        var observers = nodes.Active
-            .Where(n => n.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance && !isMember.Contains(n.Id.Value))
+        var observers = nodes
+            .Active.Where(n =>
+                n.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance && !isMember.Contains(n.Id.Value)
+            )
             .Select(n => new TreeNode(n.Id.Value, n.Address, n.Datacenter, false));
         return [.. members, .. observers];
     }
@@ -28,7 +30,13 @@ internal static class Upstreams
         var candidates = UpstreamPlan.Candidates(session.NodeId, DatacenterOf(session), Known(session), session.Leader?.Node);
         return candidates.Count > 0
             ? candidates
-            : [.. session.Context.Peers.Read().Where(p => p.Node != session.NodeId).Select(p => new TreeNode(p.Node, p.Address, "", true))];
+            :
+            [
+                .. session
+                    .Context.Peers.Read()
+                    .Where(p => p.Node != session.NodeId)
+                    .Select(p => new TreeNode(p.Node, p.Address, "", true)),
+            ];
     }
 
     public static string DatacenterOf(ClusterSession session) =>

@@ -14,18 +14,33 @@ internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter 
         var build = service.Keys.Take("build");
         var image = service.Keys.Text("image");
         component.Add("image", image ?? defaultName);
-        if (service.Keys.Text("platform") is { } platform && environment.Architecture.Length > 0 && platform.Split('/').ElementAtOrDefault(1) is { } architecture && architecture != environment.Architecture)
+        if (
+            service.Keys.Text("platform") is { } platform
+            && environment.Architecture.Length > 0
+            && platform.Split('/').ElementAtOrDefault(1) is { } architecture
+            && architecture != environment.Architecture
+        )
         {
-            service.Keys.AddNote("platform", $"this machine is {environment.Architecture}; 'docker pull --platform {Model.Clip.To(platform, 64)} {image ?? defaultName}' gets that image, which runs on nodes with that architecture");
+            service.Keys.AddNote(
+                "platform",
+                $"this machine is {environment.Architecture}; 'docker pull --platform {Model.Clip.To(platform, 64)} {image ?? defaultName}' gets that image, which runs on nodes with that architecture"
+            );
         }
 
         if (image is not null && build is not null)
         {
-            service.Keys.AddNote("build", "build the image first, with 'docker compose build' on the node where you apply the component");
+            service.Keys.AddNote(
+                "build",
+                "build the image first, with 'docker compose build' on the node where you apply the component"
+            );
         }
         else if (image is null && build is null)
         {
-            service.Keys.AddNote(service.Key.At, service.Name, $"the service has no image; name one, or put one next to the component file as {service.Name}.tar");
+            service.Keys.AddNote(
+                service.Key.At,
+                service.Name,
+                $"the service has no image; name one, or put one next to the component file as {service.Name}.tar"
+            );
         }
         else if (image is null)
         {
@@ -64,7 +79,10 @@ internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter 
 
     public void Stop()
     {
-        var (signal, grace) = (service.Keys.Text("stop_signal"), service.Keys.Amount("stop_grace_period", text => ComposeUnits.ClampTime(text, 0, SpecLimits.DayMs), "a time"));
+        var (signal, grace) = (
+            service.Keys.Text("stop_signal"),
+            service.Keys.Amount("stop_grace_period", text => ComposeUnits.ClampTime(text, 0, SpecLimits.DayMs), "a time")
+        );
         if ((signal ?? grace) is not null)
         {
             component.Group("stop", () =>

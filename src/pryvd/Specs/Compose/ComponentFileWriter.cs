@@ -28,7 +28,8 @@ internal sealed class ComponentFileWriter
         }
     }
 
-    public void Add(string key, int value, string comment = "") => Line($"{YamlQuoting.Format(key)}: {value.ToString(CultureInfo.InvariantCulture)}", comment);
+    public void Add(string key, int value, string comment = "") =>
+        Line($"{YamlQuoting.Format(key)}: {value.ToString(CultureInfo.InvariantCulture)}", comment);
 
     /// <summary>Writes a number or a quantity, which needs no quotes.</summary>
     public void AddUnquoted(string key, string? value)
@@ -59,8 +60,13 @@ internal sealed class ComponentFileWriter
     /// </summary>
     public void Add(string key, IEnumerable<(string Key, string Value)> entries)
     {
-        var all = entries.Select(entry => (Key: YamlQuoting.Format(entry.Key), Value: entry.Value == Yes ? Yes : YamlQuoting.Format(entry.Value))).ToList();
-        var inOneLine = $"{YamlQuoting.Format(key)}: {{ {string.Join(", ", all.Select(entry => $"{entry.Key}: {entry.Value}"))} }}";
+        var all = entries
+            .Select(entry =>
+                (Key: YamlQuoting.Format(entry.Key), Value: entry.Value == Yes ? Yes : YamlQuoting.Format(entry.Value))
+            )
+            .ToList();
+        var inOneLine =
+            $"{YamlQuoting.Format(key)}: {{ {string.Join(", ", all.Select(entry => $"{entry.Key}: {entry.Value}"))} }}";
         if (inOneLine.Length <= MaxLineLength)
         {
             Line(inOneLine, "");
@@ -118,7 +124,10 @@ internal sealed class ComponentFileWriter
 
     /// <summary>Whether the value has several lines and can be written as a YAML block scalar without changing it.</summary>
     private static bool IsBlock(string value) =>
-        value.Contains('\n', StringComparison.Ordinal) && value[0] is not (' ' or '\n') && !value.Any(c => IsBreak(c) && c is not ('\n' or '\t')) && !value.Contains("\n\t", StringComparison.Ordinal);
+        value.Contains('\n', StringComparison.Ordinal)
+        && value[0] is not (' ' or '\n')
+        && !value.Any(c => IsBreak(c) && c is not ('\n' or '\t'))
+        && !value.Contains("\n\t", StringComparison.Ordinal);
 
     private static bool IsBreak(char c) => char.IsControl(c) || c is '\u2028' or '\u2029' or '\ufeff';
 

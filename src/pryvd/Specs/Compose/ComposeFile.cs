@@ -7,7 +7,10 @@ namespace Pryvd.Specs.Compose;
 /// <summary>Converts a compose file to component files, one per service.</summary>
 public static class ComposeFile
 {
-    public static bool IsComposeFile(string text) => YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap document, ..] && document.Find("component") is null && document.Find("services") is YamlMap;
+    public static bool IsComposeFile(string text) =>
+        YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap document, ..]
+        && document.Find("component") is null
+        && document.Find("services") is YamlMap;
 
     /// <summary>Imports a compose file.</summary>
     /// <param name="file">The file name, used in notes.</param>
@@ -25,7 +28,14 @@ public static class ComposeFile
         var components = Components(read, document, interpolator, notes, environment);
         return new ImportedComponents(components, notes.All(), null)
         {
-            Secrets = [.. components.SelectMany(component => interpolator.SecretsIn(component.Yaml).Select(secret => new ImportedSecret(component.Name, secret.Key, secret.Value)))],
+            Secrets =
+            [
+                .. components.SelectMany(component =>
+                    interpolator
+                        .SecretsIn(component.Yaml)
+                        .Select(secret => new ImportedSecret(component.Name, secret.Key, secret.Value))
+                ),
+            ],
         };
     }
 
@@ -33,7 +43,12 @@ public static class ComposeFile
     /// Loads the project and checks that each service has a valid name and settings. Returns the document and all text read for
     /// it, or a null document and the error.
     /// </summary>
-    internal static (YamlMap? Document, string Text, SpecFault? Fault) Open(string file, string yaml, ComposeInterpolator interpolator, ComposeEnvironment environment)
+    internal static (YamlMap? Document, string Text, SpecFault? Fault) Open(
+        string file,
+        string yaml,
+        ComposeInterpolator interpolator,
+        ComposeEnvironment environment
+    )
     {
         var project = new ProjectDocument(interpolator, environment);
         var (document, readFault) = project.Read(file, yaml);
@@ -44,7 +59,16 @@ public static class ComposeFile
 
         if (document!.Find("services") is not YamlMap { Entries.Count: > 0 } services)
         {
-            return (null, "", new SpecFault(file, 1, 1, "no services found; a compose file needs 'services', with each service's name and settings below it"));
+            return (
+                null,
+                "",
+                new SpecFault(
+                    file,
+                    1,
+                    1,
+                    "no services found; a compose file needs 'services', with each service's name and settings below it"
+                )
+            );
         }
 
         if (ImportedComponents.ValidateCount(file, services.Entries.Count) is { } fault)
@@ -52,8 +76,12 @@ public static class ComposeFile
             return (null, "", fault);
         }
 
-        var (at, reason) = services.Entries.Select(entry => (entry.Key.At, ValidateService(entry))).FirstOrDefault(found => found.Item2 is not null);
-        return reason is null ? (document, project.Text, null) : (null, "", new SpecFault(at.File ?? file, at.Line, at.Column, reason));
+        var (at, reason) = services
+            .Entries.Select(entry => (entry.Key.At, ValidateService(entry)))
+            .FirstOrDefault(found => found.Item2 is not null);
+        return reason is null
+            ? (document, project.Text, null)
+            : (null, "", new SpecFault(at.File ?? file, at.Line, at.Column, reason));
     }
 
     private static string? ValidateService(KeyValuePair<YamlText, YamlNode> service)
@@ -66,20 +94,43 @@ public static class ComposeFile
         return service.Value is not YamlMap ? $"service '{service.Key.Value}' has no settings; give it at least an image" : null;
     }
 
-    private static IReadOnlyList<ImportedComponent> Components(string yaml, YamlMap document, ComposeInterpolator interpolator, ImportNotes notes, ComposeEnvironment environment)
+    private static IReadOnlyList<ImportedComponent> Components(
+        string yaml,
+        YamlMap document,
+        ComposeInterpolator interpolator,
+        ImportNotes notes,
+        ComposeEnvironment environment
+    )
     {
         var root = new ComposeSection(document, interpolator, notes);
-        var sections = ((YamlMap)document.Find("services")!).Entries.Select(entry => (entry.Key, Section: new ComposeSection((YamlMap)entry.Value, interpolator, notes))).ToList();
+        var sections = ((YamlMap)document.Find("services")!)
+            .Entries.Select(entry => (entry.Key, Section: new ComposeSection((YamlMap)entry.Value, interpolator, notes)))
+            .ToList();
         interpolator.CollectSecrets(sections.Select(service => (service.Key.Value, service.Section)));
-        var project = ProjectInfo.Create(yaml, root, sections.ToDictionary(service => service.Key.Value, service => service.Section, StringComparer.Ordinal), interpolator);
+        var project = ProjectInfo.Create(
+            yaml,
+            root,
+            sections.ToDictionary(service => service.Key.Value, service => service.Section, StringComparer.Ordinal),
+            interpolator
+        );
         NoteTopLevelKeys(root);
-        var others = new ServiceGraph([.. sections.Select(service => ServiceReader.Read(service.Key, service.Section, interpolator, environment, project))]);
-        return [.. others.InDependencyOrder().Select(service => CheckComponent(service, new ServiceComponent(service, others, project, environment).Write()))];
+        var others = new ServiceGraph([
+            .. sections.Select(service => ServiceReader.Read(service.Key, service.Section, interpolator, environment, project)),
+        ]);
+        return
+        [
+            .. others
+                .InDependencyOrder()
+                .Select(service => CheckComponent(service, new ServiceComponent(service, others, project, environment).Write())),
+        ];
     }
 
     private static ImportedComponent CheckComponent(Service service, string yaml)
     {
-        ImportValidator.Validate(service.Name, yaml).ToList().ForEach(rejection => service.Keys.AddNote(service.Key.At, service.Name, rejection));
+        ImportValidator
+            .Validate(service.Name, yaml)
+            .ToList()
+            .ForEach(rejection => service.Keys.AddNote(service.Key.At, service.Name, rejection));
         return new ImportedComponent(service.Name, yaml);
     }
 
@@ -96,7 +147,11 @@ public static class ComposeFile
         {
             if (volume is YamlMap map && map.Find("external") is not null)
             {
-                document.AddNote(name.At, "volumes", "in pryvd a volume is a folder on the node of its instance; copy the existing data there, see docs/import.md");
+                document.AddNote(
+                    name.At,
+                    "volumes",
+                    "in pryvd a volume is a folder on the node of its instance; copy the existing data there, see docs/import.md"
+                );
             }
         }
 

@@ -40,8 +40,19 @@ internal sealed partial class ComposeInterpolator
         _secrets = new SecretExtractor(environment);
         _outside = environment.Variable;
         _notes = notes;
-        var files = (environment.Variable("COMPOSE_ENV_FILES") ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        Main = CreateContext(new FileContext("", name => _outside(name) ?? ProjectNameVariable(name), name => PublicCallerValue(name) ?? ProjectNameVariable(name)), "", files.Length > 0 ? files : [DefaultFile]);
+        var files = (environment.Variable("COMPOSE_ENV_FILES") ?? "").Split(
+            ',',
+            StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
+        );
+        Main = CreateContext(
+            new FileContext(
+                "",
+                name => _outside(name) ?? ProjectNameVariable(name),
+                name => PublicCallerValue(name) ?? ProjectNameVariable(name)
+            ),
+            "",
+            files.Length > 0 ? files : [DefaultFile]
+        );
     }
 
     /// <summary>The context of the project's main file and its override files.</summary>
@@ -80,15 +91,28 @@ internal sealed partial class ComposeInterpolator
             return outer with { Folder = folder };
         }
 
-        var (values, publicValues) = (new Dictionary<string, string?>(StringComparer.Ordinal), new Dictionary<string, string?>(StringComparer.Ordinal));
+        var (values, publicValues) = (
+            new Dictionary<string, string?>(StringComparer.Ordinal),
+            new Dictionary<string, string?>(StringComparer.Ordinal)
+        );
         foreach (var file in files)
         {
             var text = _environment.File(file) ?? "";
-            EnvFile.Read(text, outer.ValueOf, before: values).ToList().ForEach(variable => values[variable.Name] = variable.Value);
-            EnvFile.Read(text, outer.PublicValueOf, variable => Seal(variable, file), publicValues).ToList().ForEach(variable => publicValues[variable.Name] = variable.Value);
+            EnvFile
+                .Read(text, outer.ValueOf, before: values)
+                .ToList()
+                .ForEach(variable => values[variable.Name] = variable.Value);
+            EnvFile
+                .Read(text, outer.PublicValueOf, variable => Seal(variable, file), publicValues)
+                .ToList()
+                .ForEach(variable => publicValues[variable.Name] = variable.Value);
         }
 
-        return new FileContext(folder, name => outer.ValueOf(name) ?? values.GetValueOrDefault(name), name => outer.PublicValueOf(name) ?? publicValues.GetValueOrDefault(name));
+        return new FileContext(
+            folder,
+            name => outer.ValueOf(name) ?? values.GetValueOrDefault(name),
+            name => outer.PublicValueOf(name) ?? publicValues.GetValueOrDefault(name)
+        );
     }
 
     /// <summary>Converts a path to be relative to the main compose file.</summary>
@@ -125,23 +149,43 @@ internal sealed partial class ComposeInterpolator
         var found = new List<(string Name, Action Seal)>();
         foreach (var (name, settings) in services)
         {
-            Separators().Split($"{name} {PublicText(settings.Peek("image"))} {PublicText(settings.Peek("container_name"))}").ToList().ForEach(_secrets.AddPublicValue);
-            found.AddRange(EnvironmentPairsOf(settings).Where(pair => pair.Length == 2).Select(pair => (pair[0], (Action)(() => Seal(pair[0], pair[1])))));
-            found.AddRange(ServiceVariable.EnvFilesOf(settings, this).SelectMany(file => EnvFile.Read(_environment.File(file.Path) ?? "", Main.PublicValueOf).Where(variable => variable.Value is not null).Select(variable => (variable.Name, (Action)(() => Seal(variable, file.Path))))));
+            Separators()
+                .Split($"{name} {PublicText(settings.Peek("image"))} {PublicText(settings.Peek("container_name"))}")
+                .ToList()
+                .ForEach(_secrets.AddPublicValue);
+            found.AddRange(
+                EnvironmentPairsOf(settings)
+                    .Where(pair => pair.Length == 2)
+                    .Select(pair => (pair[0], (Action)(() => Seal(pair[0], pair[1]))))
+            );
+            found.AddRange(
+                ServiceVariable
+                    .EnvFilesOf(settings, this)
+                    .SelectMany(file =>
+                        EnvFile
+                            .Read(_environment.File(file.Path) ?? "", Main.PublicValueOf)
+                            .Where(variable => variable.Value is not null)
+                            .Select(variable => (variable.Name, (Action)(() => Seal(variable, file.Path))))
+                    )
+            );
         }
 
         found.OrderByDescending(variable => SecretNames.LooksSecret(variable.Name)).ToList().ForEach(variable => variable.Seal());
     }
 
-    private IEnumerable<string[]> EnvironmentPairsOf(ComposeSection service) => service.Peek("environment") switch
-    {
-        YamlMap map => map.Entries.Select(entry => new[] { entry.Key.Value, PublicText(entry.Value) }),
-        YamlList list => list.Items.Select(item => PublicText(item).Split('=', 2)),
-        _ => [],
-    };
+    private IEnumerable<string[]> EnvironmentPairsOf(ComposeSection service) =>
+        service.Peek("environment") switch
+        {
+            YamlMap map => map.Entries.Select(entry => new[] { entry.Key.Value, PublicText(entry.Value) }),
+            YamlList list => list.Items.Select(item => PublicText(item).Split('=', 2)),
+            _ => [],
+        };
 
     /// <summary>Interpolates a value with secrets replaced, without adding notes about unset variables.</summary>
-    private string PublicText(YamlNode? node) => Fill(node, node is null ? Main.PublicValueOf : SourceAt(node.At).PublicValueOf, (_, name) => Variable(ClusterVariables.Prefix + name));
+    private string PublicText(YamlNode? node) =>
+        Fill(node, node is null ? Main.PublicValueOf : SourceAt(node.At).PublicValueOf, (_, name) =>
+            Variable(ClusterVariables.Prefix + name)
+        );
 
     /// <inheritdoc cref="SecretExtractor.AddNotes"/>
     public void NoteSecrets(string text, Action<string, string> addNote)
@@ -167,7 +211,12 @@ internal sealed partial class ComposeInterpolator
     /// </summary>
     public string ForInstance(YamlNode? node)
     {
-        var filled = Fill(node, node is null ? Main.PublicValueOf : SourceAt(node.At).PublicValueOf, _environment.IsApplied ? EmptyWithNote : ClusterVariableFor, ClusterVariableFor);
+        var filled = Fill(
+            node,
+            node is null ? Main.PublicValueOf : SourceAt(node.At).PublicValueOf,
+            _environment.IsApplied ? EmptyWithNote : ClusterVariableFor,
+            ClusterVariableFor
+        );
         filled = _secrets.ReplaceKnownSecrets(filled);
         NoteSecrets(filled, (name, advice) => _notes.Add(node!.At, name, advice));
         return filled;
@@ -175,7 +224,11 @@ internal sealed partial class ComposeInterpolator
         string ClusterVariableFor(YamlText text, string name)
         {
             var key = KeyForMissingValue(name);
-            _notes.Add(text.At, name, $"has no value; set it with 'pryvd var set {Scope}{key}=VALUE' (for a password, use --secret {key}=@FILE), or set it in the file .env and import again");
+            _notes.Add(
+                text.At,
+                name,
+                $"has no value; set it with 'pryvd var set {Scope}{key}=VALUE' (for a password, use --secret {key}=@FILE), or set it in the file .env and import again"
+            );
             return Variable(ClusterVariables.Prefix + key);
         }
     }
@@ -213,12 +266,19 @@ internal sealed partial class ComposeInterpolator
     public static string Variable(string name) => $"{Open}{name}{Close}";
 
     /// <summary>Whether the text is exactly one variable placeholder.</summary>
-    public static bool IsVariable(string text) => text.StartsWith(Open) && text.IndexOf(Close, StringComparison.Ordinal) == text.Length - 1;
+    public static bool IsVariable(string text) =>
+        text.StartsWith(Open) && text.IndexOf(Close, StringComparison.Ordinal) == text.Length - 1;
 
     public static bool HasVariable(string text) => text.Contains(Open);
 
     /// <summary>Returns the distinct names of the placeholders in a text.</summary>
-    public static IReadOnlyList<string> NamesIn(string text) => [.. Regex.Matches(text, AnyVariable, RegexOptions.CultureInvariant).Select(found => found.Value[1..^1]).Distinct(StringComparer.Ordinal)];
+    public static IReadOnlyList<string> NamesIn(string text) =>
+        [
+            .. Regex
+                .Matches(text, AnyVariable, RegexOptions.CultureInvariant)
+                .Select(found => found.Value[1..^1])
+                .Distinct(StringComparer.Ordinal),
+        ];
 
     /// <summary>Converts a text to component file syntax, where <c>${NAME}</c> is a variable.</summary>
     public static string ForComponent(string text)
@@ -226,12 +286,17 @@ internal sealed partial class ComposeInterpolator
         // An unclosed brace is harmless after the last variable. Before it, the variable's own brace would close it, so it must
         // be escaped.
         var end = text.LastIndexOf(Close) + 1;
-        return (Placeholders.Escape(text[..end] + "}")[..^1] + Placeholders.Escape(text[end..])).Replace($"{Open}", "${", StringComparison.Ordinal).Replace(Close, '}');
+        return (Placeholders.Escape(text[..end] + "}")[..^1] + Placeholders.Escape(text[end..]))
+            .Replace($"{Open}", "${", StringComparison.Ordinal)
+            .Replace(Close, '}');
     }
 
     /// <summary>Converts a text with cluster variable placeholders to a Liquid template.</summary>
     public static string ForTemplate(string text) =>
-        Braces().Replace(text, """{{ "{" }}""").Replace($"{Open}{ClusterVariables.Prefix}", "{{ var[\"", StringComparison.Ordinal).Replace($"{Close}", "\"] }}", StringComparison.Ordinal);
+        Braces()
+            .Replace(text, """{{ "{" }}""")
+            .Replace($"{Open}{ClusterVariables.Prefix}", "{{ var[\"", StringComparison.Ordinal)
+            .Replace($"{Close}", "\"] }}", StringComparison.Ordinal);
 
     // Matches the braces that would start a Liquid tag or expression.
     [GeneratedRegex(@"\{(?=[{%\ue000])", RegexOptions.CultureInvariant)]
@@ -240,15 +305,32 @@ internal sealed partial class ComposeInterpolator
     [GeneratedRegex("[^A-Za-z0-9_]+", RegexOptions.CultureInvariant)]
     private static partial Regex Separators();
 
-    private string? PublicCallerValue(string name) => _outside(name) is { } value ? _secrets.Seal(name, value, $"printenv {name}") : null;
+    private string? PublicCallerValue(string name) =>
+        _outside(name) is { } value ? _secrets.Seal(name, value, $"printenv {name}") : null;
 
     private string EmptyWithNote(YamlText text, string name)
     {
         _unset.Add(name);
-        _notes.Add(text.At, name, "has no value and is left empty, as in compose; if it needs one, set it in the file .env next to the compose file, and run this command again");
+        _notes.Add(
+            text.At,
+            name,
+            "has no value and is left empty, as in compose; if it needs one, set it in the file .env next to the compose file, and run this command again"
+        );
         return "";
     }
 
-    private string Fill(YamlNode? node, Func<string, string?> valueOf, Func<YamlText, string, string> onUnset, Func<YamlText, string, string>? onRequiredUnset = null) =>
-        node is YamlText { IsNull: false } text ? new Interpolation(valueOf, name => onUnset(text, name), _budget, name => (onRequiredUnset ?? onUnset)(text, name)).Fill(text.Value) : "";
+    private string Fill(
+        YamlNode? node,
+        Func<string, string?> valueOf,
+        Func<YamlText, string, string> onUnset,
+        Func<YamlText, string, string>? onRequiredUnset = null
+    ) =>
+        node is YamlText { IsNull: false } text
+            ? new Interpolation(
+                valueOf,
+                name => onUnset(text, name),
+                _budget,
+                name => (onRequiredUnset ?? onUnset)(text, name)
+            ).Fill(text.Value)
+            : "";
 }

@@ -21,50 +21,118 @@ public static partial class ComposeProject
 
         if (ExtensionKeys.FindRename(document) is { } position)
         {
-            return new ImportedProject("", "", [], new Dictionary<string, string>(), [], new SpecFault(position.File ?? file, position.Line, position.Column, "the component always has the project's name; set 'name' at the top of the file instead"));
+            return new ImportedProject(
+                "",
+                "",
+                [],
+                new Dictionary<string, string>(),
+                [],
+                new SpecFault(
+                    position.File ?? file,
+                    position.Line,
+                    position.Column,
+                    "the component always has the project's name; set 'name' at the top of the file instead"
+                )
+            );
         }
 
         var root = new ComposeSection(document, interpolator, notes);
         var name = NameOf(root, interpolator, environment);
         interpolator.Project = name;
         var files = new ProjectFiles(root, environment);
-        var project = new ProjectComponent(name, root, ActiveServices(read, root, interpolator, notes, environment), files, environment);
+        var project = new ProjectComponent(
+            name,
+            root,
+            ActiveServices(read, root, interpolator, notes, environment),
+            files,
+            environment
+        );
         var component = ExtensionKeys.MergeInto(project.Write(), document);
-        var secrets = interpolator.SecretsIn(component).Concat(files.Secrets).DistinctBy(secret => secret.Key).ToDictionary(StringComparer.Ordinal);
+        var secrets = interpolator
+            .SecretsIn(component)
+            .Concat(files.Secrets)
+            .DistinctBy(secret => secret.Key)
+            .ToDictionary(StringComparer.Ordinal);
         if (secrets.Count > 0 && !environment.IsApplied)
         {
-            root.AddNote(new SourcePosition(1, 1), "secrets", $"{string.Join(", ", secrets.Keys)}: left out of the component because they look like secrets; {SecretExtractor.Command([file, .. environment.OverrideFiles ?? []])} sets them in the cluster");
+            root.AddNote(
+                new SourcePosition(1, 1),
+                "secrets",
+                $"{string.Join(", ", secrets.Keys)}: left out of the component because they look like secrets; {SecretExtractor.Command([file, .. environment.OverrideFiles ?? []])} sets them in the cluster"
+            );
         }
 
-        ImportValidator.Validate(name, component, ReferencedFiles(component, files, environment)).ToList().ForEach(rejection => root.AddNote(root.PositionOf("services") is { File: null } at ? at : new SourcePosition(1, 1), "services", rejection));
+        ImportValidator
+            .Validate(name, component, ReferencedFiles(component, files, environment))
+            .ToList()
+            .ForEach(rejection =>
+                root.AddNote(
+                    root.PositionOf("services") is { File: null } at ? at : new SourcePosition(1, 1),
+                    "services",
+                    rejection
+                )
+            );
         return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null) { Unset = interpolator.Unset };
     }
 
     /// <summary>
     /// Returns the text of the files that the component references, whether they come from the project or from x-pryvd keys.
     /// </summary>
-    private static Dictionary<string, string> ReferencedFiles(string component, ProjectFiles files, ComposeEnvironment environment) =>
-        SpecFiles.TemplatePaths(component).Select(path => (Path: path, Text: files.ExternalFiles.GetValueOrDefault(path) ?? environment.ReadConfigFile(path)))
-            .Where(item => item.Text is not null).ToDictionary(item => item.Path, item => item.Text!, StringComparer.Ordinal);
+    private static Dictionary<string, string> ReferencedFiles(
+        string component,
+        ProjectFiles files,
+        ComposeEnvironment environment
+    ) =>
+        SpecFiles
+            .TemplatePaths(component)
+            .Select(path => (Path: path, Text: files.ExternalFiles.GetValueOrDefault(path) ?? environment.ReadConfigFile(path)))
+            .Where(item => item.Text is not null)
+            .ToDictionary(item => item.Path, item => item.Text!, StringComparer.Ordinal);
 
     /// <summary>Determines the project name as compose does: from the environment, then the file, then the folder name.</summary>
     private static string NameOf(ComposeSection document, ComposeInterpolator interpolator, ComposeEnvironment environment)
     {
         var declared = document.Text("name");
-        var names = new[] { interpolator.ValueOf("COMPOSE_PROJECT_NAME"), declared, environment.Folder.TrimEnd('/').Split('/')[^1], "project" };
-        return names.Select(name => InvalidCharacters().Replace((name ?? "").ToLowerInvariant(), "").TrimStart('-', '_')).First(name => name.Length > 0);
+        var names = new[]
+        {
+            interpolator.ValueOf("COMPOSE_PROJECT_NAME"),
+            declared,
+            environment.Folder.TrimEnd('/').Split('/')[^1],
+            "project",
+        };
+        return names
+            .Select(name => InvalidCharacters().Replace((name ?? "").ToLowerInvariant(), "").TrimStart('-', '_'))
+            .First(name => name.Length > 0);
     }
 
     /// <summary>Returns the services that compose would start.</summary>
-    private static IReadOnlyList<Service> ActiveServices(string yaml, ComposeSection document, ComposeInterpolator interpolator, ImportNotes notes, ComposeEnvironment environment)
+    private static IReadOnlyList<Service> ActiveServices(
+        string yaml,
+        ComposeSection document,
+        ComposeInterpolator interpolator,
+        ImportNotes notes,
+        ComposeEnvironment environment
+    )
     {
         var profiles = (interpolator.ValueOf("COMPOSE_PROFILES") ?? "").Split(',', StringSplitOptions.TrimEntries);
-        var all = ((YamlMap)document.Take("services")!).Entries.Select(service => (service.Key, Section: new ComposeSection((YamlMap)service.Value, interpolator, notes))).ToList();
+        var all = ((YamlMap)document.Take("services")!)
+            .Entries.Select(service => (service.Key, Section: new ComposeSection((YamlMap)service.Value, interpolator, notes)))
+            .ToList();
         interpolator.CollectSecrets(all.Select(service => (service.Key.Value, service.Section)));
         var sections = all.Where(service => IsActive(service.Key, service.Section, profiles)).ToList();
-        var project = ProjectInfo.Create(yaml, document, sections.ToDictionary(service => service.Key.Value, service => service.Section, StringComparer.Ordinal), interpolator)
-            with { HasOwnProxy = sections.Exists(service => ProjectInfo.IsProxy(service.Section)) };
-        return [.. sections.Select(service => ServiceReader.Read(service.Key, service.Section, interpolator, environment, project))];
+        var project = ProjectInfo.Create(
+            yaml,
+            document,
+            sections.ToDictionary(service => service.Key.Value, service => service.Section, StringComparer.Ordinal),
+            interpolator
+        ) with
+        {
+            HasOwnProxy = sections.Exists(service => ProjectInfo.IsProxy(service.Section)),
+        };
+        return
+        [
+            .. sections.Select(service => ServiceReader.Read(service.Key, service.Section, interpolator, environment, project)),
+        ];
     }
 
     /// <summary>
@@ -76,7 +144,11 @@ public static partial class ComposeProject
         var isActive = profiles.Count == 0 || active.Contains("*") || profiles.Intersect(active, StringComparer.Ordinal).Any();
         if (!isActive)
         {
-            service.AddNote(name.At, name.Value, $"was skipped because its profile is not active; put COMPOSE_PROFILES={profiles[0]} in front of this command to include it");
+            service.AddNote(
+                name.At,
+                name.Value,
+                $"was skipped because its profile is not active; put COMPOSE_PROFILES={profiles[0]} in front of this command to include it"
+            );
         }
 
         return isActive;

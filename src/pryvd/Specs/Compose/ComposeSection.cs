@@ -42,7 +42,8 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     public string ReplaceSecrets(string text) => interpolator.ReplaceSecrets(text);
 
     /// <summary>Returns the secrets that a text references, by variable name.</summary>
-    public IReadOnlyDictionary<string, string> SecretsIn(string text) => interpolator.SecretsIn(Compose.ComposeInterpolator.ForComponent(text));
+    public IReadOnlyDictionary<string, string> SecretsIn(string text) =>
+        interpolator.SecretsIn(Compose.ComposeInterpolator.ForComponent(text));
 
     /// <summary>Returns a variable from the environment or the <c>.env</c> file, or null if it is not set.</summary>
     public string? Variable(string name) => interpolator.ValueOf(name);
@@ -54,12 +55,19 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     /// Returns the labels as NAME=VALUE, without marking the key as used. For duplicate names the last one wins, as with override
     /// files.
     /// </summary>
-    public IReadOnlyList<string> Labels() => Peek("labels") switch
-    {
-        YamlMap labels => [.. labels.Entries.Select(entry => $"{entry.Key.Value}={Fill(Scalar(entry.Value))}")],
-        YamlList labels => [.. labels.Items.Select(Fill).GroupBy(label => label.Split('=')[0], StringComparer.Ordinal).Select(same => same.Last())],
-        _ => [],
-    };
+    public IReadOnlyList<string> Labels() =>
+        Peek("labels") switch
+        {
+            YamlMap labels => [.. labels.Entries.Select(entry => $"{entry.Key.Value}={Fill(Scalar(entry.Value))}")],
+            YamlList labels =>
+            [
+                .. labels
+                    .Items.Select(Fill)
+                    .GroupBy(label => label.Split('=')[0], StringComparer.Ordinal)
+                    .Select(same => same.Last()),
+            ],
+            _ => [],
+        };
 
     /// <summary>The text of a key; null when it is missing or empty.</summary>
     public string? Text(string key) => interpolator.Interpolate(Take(key)) is { Length: > 0 } text ? text : null;
@@ -70,15 +78,17 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     public bool IsTrue(string key) => Text(key)?.ToLowerInvariant() is "true" or "yes" or "on" or "y";
 
     /// <summary>Normalizes an unquoted number or Boolean the way compose does.</summary>
-    public static YamlNode Scalar(YamlNode value) => value is YamlText { IsPlain: true } plain ? plain with { Value = PlainScalar.Normalize(plain.Value) } : value;
+    public static YamlNode Scalar(YamlNode value) =>
+        value is YamlText { IsPlain: true } plain ? plain with { Value = PlainScalar.Normalize(plain.Value) } : value;
 
     /// <summary>The items of a list; a value that is no list counts as one item.</summary>
-    public IReadOnlyList<YamlNode> Items(string key) => Take(key) switch
-    {
-        null => [],
-        YamlList list => list.Items,
-        var single => [single],
-    };
+    public IReadOnlyList<YamlNode> Items(string key) =>
+        Take(key) switch
+        {
+            null => [],
+            YamlList list => list.Items,
+            var single => [single],
+        };
 
     public IReadOnlyList<string> Strings(string key) => [.. Items(key).Select(interpolator.Interpolate)];
 
@@ -86,7 +96,10 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     public IReadOnlyList<string> Arguments(string key)
     {
         var arguments = Items(key).Select(interpolator.ForArgument).ToList();
-        return [.. arguments.Select((argument, at) => at == 0 ? argument : interpolator.SealOptionValue(arguments[at - 1], argument))];
+        return
+        [
+            .. arguments.Select((argument, at) => at == 0 ? argument : interpolator.SealOptionValue(arguments[at - 1], argument)),
+        ];
     }
 
     public ComposeSection Child(string key) => new(Take(key) as YamlMap, interpolator, notes);
@@ -113,7 +126,8 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     }
 
     /// <summary>Returns the position of a key, or of the map if the key is missing.</summary>
-    public SourcePosition PositionOf(string key) => map?.Entries.FirstOrDefault(entry => entry.Key.Value == key).Key?.At ?? map?.At ?? default;
+    public SourcePosition PositionOf(string key) =>
+        map?.Entries.FirstOrDefault(entry => entry.Key.Value == key).Key?.At ?? map?.At ?? default;
 
     public void AddNote(string key, string advice) => notes.Add(PositionOf(key), key, advice);
 
@@ -122,7 +136,8 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public void AddNote(SourcePosition at, string key, string advice) => notes.Add(at, key, advice);
 
-    public void AddNote(ServiceVariable variable, string advice) => notes.Add(new ImportNote(variable.File ?? notes.File, variable.Line, variable.Name, advice));
+    public void AddNote(ServiceVariable variable, string advice) =>
+        notes.Add(new ImportNote(variable.File ?? notes.File, variable.Line, variable.Name, advice));
 
     /// <summary>Adds notes for all unused keys, except extensions and empty values.</summary>
     /// <param name="prefix">The parent keys of this map, such as <c>deploy.</c></param>
@@ -130,7 +145,11 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     {
         foreach (var (key, value) in map?.Entries ?? [])
         {
-            if (!_taken.Contains(key.Value) && !key.Value.StartsWith("x-", StringComparison.Ordinal) && value is not (YamlText { IsNull: true } or YamlList { Items.Count: 0 } or YamlMap { Entries.Count: 0 }))
+            if (
+                !_taken.Contains(key.Value)
+                && !key.Value.StartsWith("x-", StringComparison.Ordinal)
+                && value is not (YamlText { IsNull: true } or YamlList { Items.Count: 0 } or YamlMap { Entries.Count: 0 })
+            )
             {
                 notes.AddUnusedKey(key.At, key.Value, prefix + key.Value);
             }

@@ -21,14 +21,23 @@ internal sealed partial class EnvFile
     {
         before.ToList().ForEach(variable => _known[variable.Key] = variable.Value ?? "");
         _text = text.ReplaceLineEndings("\n");
-        _interpolation = new Interpolation(name => lookup(name) ?? _known.GetValueOrDefault(name), _ => "", new ExpansionBudget());
+        _interpolation = new Interpolation(
+            name => lookup(name) ?? _known.GetValueOrDefault(name),
+            _ => "",
+            new ExpansionBudget()
+        );
     }
 
     /// <summary>Parses an env file.</summary>
     /// <param name="lookup">Looks up external variables. The file may also reference its own earlier variables.</param>
     /// <param name="mapValue">Returns the text to use instead of a variable's value; null to use the value itself.</param>
     /// <param name="before">Variables from earlier files.</param>
-    public static IReadOnlyList<Variable> Read(string text, Func<string, string?> lookup, Func<Variable, string>? mapValue = null, IEnumerable<KeyValuePair<string, string?>>? before = null)
+    public static IReadOnlyList<Variable> Read(
+        string text,
+        Func<string, string?> lookup,
+        Func<Variable, string>? mapValue = null,
+        IEnumerable<KeyValuePair<string, string?>>? before = null
+    )
     {
         var file = new EnvFile(text, lookup, before ?? []);
         var variables = new List<Variable>();
@@ -43,11 +52,18 @@ internal sealed partial class EnvFile
 
     /// <summary>Parses a file with 'format: raw', where everything after the equals sign is the value.</summary>
     public static IReadOnlyList<Variable> ReadRaw(string text) =>
-    [
-        .. text.ReplaceLineEndings("\n").TrimStart('\ufeff').Split('\n').Select((line, at) => (Text: line.TrimStart(), Number: at + 1)).Where(line => line.Text.Length > 0 && line.Text[0] != '#')
-            .Select(line => line.Text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign
-                ? new Variable(line.Text[..sign], line.Text[(sign + 1)..], line.Number, IsVerbatim: true) : new Variable(line.Text.Trim(), null, line.Number)),
-    ];
+        [
+            .. text.ReplaceLineEndings("\n")
+                .TrimStart('\ufeff')
+                .Split('\n')
+                .Select((line, at) => (Text: line.TrimStart(), Number: at + 1))
+                .Where(line => line.Text.Length > 0 && line.Text[0] != '#')
+                .Select(line =>
+                    line.Text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign
+                        ? new Variable(line.Text[..sign], line.Text[(sign + 1)..], line.Number, IsVerbatim: true)
+                        : new Variable(line.Text.Trim(), null, line.Number)
+                ),
+        ];
 
     private Variable? Next()
     {
@@ -67,7 +83,12 @@ internal sealed partial class EnvFile
         var name = _text[_at..(sign < 0 ? end : _at + sign)].Trim();
         _at = sign < 0 ? end : _at + sign + 1;
         var value = sign < 0 ? null : Value();
-        return new Variable(name.StartsWith("export ", StringComparison.Ordinal) ? name[7..].Trim() : name, value, line, _text.AsSpan(start, end - start).SequenceEqual($"{name}={value}"));
+        return new Variable(
+            name.StartsWith("export ", StringComparison.Ordinal) ? name[7..].Trim() : name,
+            value,
+            line,
+            _text.AsSpan(start, end - start).SequenceEqual($"{name}={value}")
+        );
     }
 
     private string Value()
@@ -115,19 +136,20 @@ internal sealed partial class EnvFile
         return null;
     }
 
-    private static string Escaped(char c) => c switch
-    {
-        'n' => "\n",
-        'r' => "\r",
-        't' => "\t",
-        'a' => "\a",
-        'b' => "\b",
-        'f' => "\f",
-        'v' => "\v",
-        '"' or '\'' or '\\' => c.ToString(),
-        '$' => "$$",
-        _ => $"\\{c}",
-    };
+    private static string Escaped(char c) =>
+        c switch
+        {
+            'n' => "\n",
+            'r' => "\r",
+            't' => "\t",
+            'a' => "\a",
+            'b' => "\b",
+            'f' => "\f",
+            'v' => "\v",
+            '"' or '\'' or '\\' => c.ToString(),
+            '$' => "$$",
+            _ => $"\\{c}",
+        };
 
     [GeneratedRegex(@"\G\\0([0-3][0-7]{2})", RegexOptions.CultureInvariant)]
     private static partial Regex Octal();

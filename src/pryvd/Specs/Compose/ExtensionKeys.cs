@@ -20,7 +20,11 @@ internal static class ExtensionKeys
     /// <param name="project">The compose file, merged with its overrides.</param>
     public static string MergeInto(string component, YamlMap project)
     {
-        var services = project.Find("services") is YamlMap map ? map.Entries.Select(entry => (Name: entry.Key.Value, Own: (entry.Value as YamlMap)?.Find(ExtensionKey) as YamlMap)).ToList() : [];
+        var services = project.Find("services") is YamlMap map
+            ? map
+                .Entries.Select(entry => (Name: entry.Key.Value, Own: (entry.Value as YamlMap)?.Find(ExtensionKey) as YamlMap))
+                .ToList()
+            : [];
         if (project.Find(ExtensionKey) is not YamlMap && services.TrueForAll(service => service.Own is null))
         {
             return component;
@@ -33,9 +37,14 @@ internal static class ExtensionKeys
         }
 
         var known = root.Find(Parts) as YamlMap;
-        return SpecYaml.Format(services.Where(service => service.Own is not null && known?.Find(service.Name) is not null)
-            .Select(service => YamlNodes.Map((Parts, YamlNodes.Map((service.Name, service.Own)))))
-            .Aggregate(project.Find(ExtensionKey) is YamlMap own ? Merge(root, own, MergeDepth) : root, (all, part) => Merge(all, part, MergeDepth)));
+        return SpecYaml.Format(
+            services
+                .Where(service => service.Own is not null && known?.Find(service.Name) is not null)
+                .Select(service => YamlNodes.Map((Parts, YamlNodes.Map((service.Name, service.Own)))))
+                .Aggregate(project.Find(ExtensionKey) is YamlMap own ? Merge(root, own, MergeDepth) : root, (all, part) =>
+                    Merge(all, part, MergeDepth)
+                )
+        );
     }
 
     /// <summary>
@@ -43,16 +52,29 @@ internal static class ExtensionKeys
     /// identifies its containers.
     /// </summary>
     public static SourcePosition? FindRename(YamlMap project) =>
-        (project.Find(ExtensionKey) as YamlMap)?.Entries.Where(entry => entry.Key.Value == "component").Select(entry => (SourcePosition?)entry.Key.At).FirstOrDefault();
+        (project.Find(ExtensionKey) as YamlMap)
+            ?.Entries.Where(entry => entry.Key.Value == "component")
+            .Select(entry => (SourcePosition?)entry.Key.At)
+            .FirstOrDefault();
 
-    private static YamlMap Merge(YamlMap lower, YamlMap upper, int depth) => depth == 0 ? upper : lower with
-    {
-        Entries =
-        [
-            .. lower.Entries.Select(entry => upper.Find(entry.Key.Value) is not { } other ? entry : KeyValuePair.Create(entry.Key, entry.Value is YamlMap one && other is YamlMap two
-                ? Merge(one, two, entry.Key.Value == Parts ? MergeDepth + 1 : depth - 1)
-                : other)),
-            .. upper.Entries.Where(entry => lower.Find(entry.Key.Value) is null),
-        ],
-    };
+    private static YamlMap Merge(YamlMap lower, YamlMap upper, int depth) =>
+        depth == 0
+            ? upper
+            : lower with
+            {
+                Entries =
+                [
+                    .. lower.Entries.Select(entry =>
+                        upper.Find(entry.Key.Value) is not { } other
+                            ? entry
+                            : KeyValuePair.Create(
+                                entry.Key,
+                                entry.Value is YamlMap one && other is YamlMap two
+                                    ? Merge(one, two, entry.Key.Value == Parts ? MergeDepth + 1 : depth - 1)
+                                    : other
+                            )
+                    ),
+                    .. upper.Entries.Where(entry => lower.Find(entry.Key.Value) is null),
+                ],
+            };
 }

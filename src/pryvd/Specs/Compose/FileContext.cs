@@ -7,7 +7,10 @@ namespace Pryvd.Specs.Compose;
 internal sealed record FileContext(string Folder, Func<string, string?> ValueOf, Func<string, string?> PublicValueOf)
 {
     /// <summary>Converts a path to be relative to the project folder.</summary>
-    public string Resolve(string path) => Folder.Length == 0 || path.Length == 0 || path[0] is '/' or '~' || path.Contains(':', StringComparison.Ordinal) ? path : Join(Folder, path);
+    public string Resolve(string path) =>
+        Folder.Length == 0 || path.Length == 0 || path[0] is '/' or '~' || path.Contains(':', StringComparison.Ordinal)
+            ? path
+            : Join(Folder, path);
 
     /// <summary>
     /// Joins and normalizes two paths. A result within the project folder keeps a leading ./ if the input has one.
@@ -65,10 +68,11 @@ internal static class ProjectPath
         }
     }
 
-    public static bool IsBelow(string path, string folder) => folder switch
-    {
-        "." => path.StartsWith("./", StringComparison.Ordinal),
-        "/" => path.Length > 1 && path[0] == '/',
-        _ => path.StartsWith(folder + "/", StringComparison.Ordinal),
-    };
+    public static bool IsBelow(string path, string folder) =>
+        folder switch
+        {
+            "." => path.StartsWith("./", StringComparison.Ordinal),
+            "/" => path.Length > 1 && path[0] == '/',
+            _ => path.StartsWith(folder + "/", StringComparison.Ordinal),
+        };
 }

@@ -17,7 +17,10 @@ internal static partial class HostReferences
     public static string Replace(string setting, string value, Func<string, int?, string?> replacement)
     {
         var pattern = HostSettingName().IsMatch(setting) && !value.Contains("://", StringComparison.Ordinal) ? List() : Address();
-        return pattern.Replace(value, match => (replacement(match.Groups["host"].Value, Port(match.Groups["port"].Value)) ?? match.Groups["host"].Value) + value[(match.Groups["host"].Index + match.Groups["host"].Length)..(match.Index + match.Length)]);
+        return pattern.Replace(value, match =>
+            (replacement(match.Groups["host"].Value, Port(match.Groups["port"].Value)) ?? match.Groups["host"].Value)
+            + value[(match.Groups["host"].Index + match.Groups["host"].Length)..(match.Index + match.Length)]
+        );
     }
 
     /// <summary>Returns each host in a value, with its port if one is given.</summary>
@@ -33,24 +36,41 @@ internal static partial class HostReferences
     }
 
     /// <summary>Expands host ranges that a program would expand itself: minio{1...4} means minio1 to minio4.</summary>
-    public static IEnumerable<string> ExpandRanges(string value) => Range().Matches(value).SelectMany(match =>
-    {
-        var (first, last) = (Number("first"), Number("last"));
-        return Enumerable.Range(first, Math.Clamp(last - first + 1, 0, MaxHostsPerRange)).Select(i => string.Create(CultureInfo.InvariantCulture, $"{match.Groups["before"].Value}{i}{match.Groups["after"].Value}"));
+    public static IEnumerable<string> ExpandRanges(string value) =>
+        Range()
+            .Matches(value)
+            .SelectMany(match =>
+            {
+                var (first, last) = (Number("first"), Number("last"));
+                return Enumerable
+                    .Range(first, Math.Clamp(last - first + 1, 0, MaxHostsPerRange))
+                    .Select(i =>
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"{match.Groups["before"].Value}{i}{match.Groups["after"].Value}"
+                        )
+                    );
 
-        int Number(string group) => int.Parse(match.Groups[group].Value, NumberStyles.None, CultureInfo.InvariantCulture);
-    });
+                int Number(string group) => int.Parse(match.Groups[group].Value, NumberStyles.None, CultureInfo.InvariantCulture);
+            });
 
-    private static int? Port(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= 65_535 ? port : null;
+    private static int? Port(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= 65_535
+            ? port
+            : null;
 
     // In a URL, a user and password may precede the host. In other text, only NAME:PORT and embedded settings such as host=NAME
     // or "rpc.address: NAME" are reliable.
     [GeneratedRegex(
         @"(?<=://(?:[^/\s]*@)?(?:[^/?#\s""'@,]+,)*)(?![^/\s]*@)(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?|(?<=(?:host|server|address|endpoint)[""']?[ \t]*[:=][ \t]*[""']?)(?<host>(?>[A-Za-z][\w.-]*))(?!://)(?::(?<port>\d{1,5}))?|(?<![\w./:-])(?<host>[A-Za-z][\w.-]*):(?<port>\d{2,5})(?![\w:.@])",
-        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
     private static partial Regex Address();
 
-    [GeneratedRegex(@"(?<=://)(?<before>[\w.-]*)\{(?<first>\d{1,4})\.\.\.(?<last>\d{1,4})\}(?<after>[\w.-]*)", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"(?<=://)(?<before>[\w.-]*)\{(?<first>\d{1,4})\.\.\.(?<last>\d{1,4})\}(?<after>[\w.-]*)",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex Range();
 
     [GeneratedRegex(@"(?<=^|[,;\s])(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?(?=$|[,;\s])", RegexOptions.CultureInvariant)]

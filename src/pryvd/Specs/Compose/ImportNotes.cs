@@ -29,16 +29,26 @@ internal sealed class ImportNotes(string file, Func<string, string?> advice)
 
     /// <summary>Returns the notes, sorted by file and line.</summary>
     public IReadOnlyList<ImportNote> All() =>
-    [
-        .. _notes.Distinct().OrderBy(note => note.File != file).ThenBy(note => note.File, StringComparer.Ordinal).ThenBy(note => note.Line)
-            .GroupBy(note => (note.File, note.Key, note.Advice))
-            .Select(same => same.First() with { Advice = same.Key.Advice + Also([.. same.Skip(1).Select(note => note.Line)]) }),
-    ];
+        [
+            .. _notes
+                .Distinct()
+                .OrderBy(note => note.File != file)
+                .ThenBy(note => note.File, StringComparer.Ordinal)
+                .ThenBy(note => note.Line)
+                .GroupBy(note => (note.File, note.Key, note.Advice))
+                .Select(same =>
+                    same.First() with
+                    {
+                        Advice = same.Key.Advice + Also([.. same.Skip(1).Select(note => note.Line)]),
+                    }
+                ),
+        ];
 
-    private static string Also(IReadOnlyList<int> lines) => lines.Count switch
-    {
-        0 => "",
-        1 => $" (also line {lines[0]})",
-        _ => $" (also lines {string.Join(", ", lines)})",
-    };
+    private static string Also(IReadOnlyList<int> lines) =>
+        lines.Count switch
+        {
+            0 => "",
+            1 => $" (also line {lines[0]})",
+            _ => $" (also lines {string.Join(", ", lines)})",
+        };
 }

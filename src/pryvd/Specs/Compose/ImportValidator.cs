@@ -14,6 +14,8 @@ internal static class ImportValidator
     {
         var images = SpecFiles.Contents(yaml).ToDictionary(image => image.Name, _ => AnyImage, StringComparer.Ordinal);
         var file = new SpecFile(name, yaml, images);
-        return SpecFiles.Read([templates is null ? file : file with { Templates = templates }]).Faults.Select(fault => $"the cluster would refuse this component: {fault.Message}");
+        return SpecFiles
+            .Read([templates is null ? file : file with { Templates = templates }])
+            .Faults.Select(fault => $"the cluster would refuse this component: {fault.Message}");
     }
 }

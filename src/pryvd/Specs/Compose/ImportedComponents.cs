@@ -4,13 +4,24 @@ namespace Pryvd.Specs.Compose;
 /// <param name="Components">The components in start order. Empty if there is an error.</param>
 /// <param name="Notes">The settings that have no equivalent, with advice.</param>
 /// <param name="Fault">The reason why the file cannot be read, or null.</param>
-public sealed record ImportedComponents(IReadOnlyList<ImportedComponent> Components, IReadOnlyList<ImportNote> Notes, SpecFault? Fault)
+public sealed record ImportedComponents(
+    IReadOnlyList<ImportedComponent> Components,
+    IReadOnlyList<ImportNote> Notes,
+    SpecFault? Fault
+)
 {
     private const int MaxComponents = 1_000;
 
     /// <summary>Returns an error if a file has more components than a cluster can have, otherwise null.</summary>
-    internal static SpecFault? ValidateCount(string file, int components) => components <= MaxComponents ? null
-        : new SpecFault(file, 1, 1, $"this would create {components} components, but a cluster can have at most {MaxComponents}; split the file, and omit what is not needed");
+    internal static SpecFault? ValidateCount(string file, int components) =>
+        components <= MaxComponents
+            ? null
+            : new SpecFault(
+                file,
+                1,
+                1,
+                $"this would create {components} components, but a cluster can have at most {MaxComponents}; split the file, and omit what is not needed"
+            );
 
     /// <summary>The secrets that the components reference but do not contain.</summary>
     public IReadOnlyList<ImportedSecret> Secrets { get; init; } = [];

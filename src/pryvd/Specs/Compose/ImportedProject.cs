@@ -8,7 +8,13 @@ namespace Pryvd.Specs.Compose;
 /// <param name="Notes">The differences from compose, with advice.</param>
 /// <param name="Fault">The reason why the file cannot be read, or null.</param>
 public sealed record ImportedProject(
-    string Name, string Yaml, IReadOnlyList<ImportedFolder> Folders, IReadOnlyDictionary<string, string> Secrets, IReadOnlyList<ImportNote> Notes, SpecFault? Fault)
+    string Name,
+    string Yaml,
+    IReadOnlyList<ImportedFolder> Folders,
+    IReadOnlyDictionary<string, string> Secrets,
+    IReadOnlyList<ImportNote> Notes,
+    SpecFault? Fault
+)
 {
     /// <summary>Variables that the project references but that have neither a value nor a default.</summary>
     public IReadOnlyCollection<string> Unset { get; init; } = [];

@@ -10,7 +10,12 @@ namespace Pryvd.Specs.Compose;
 /// <param name="onUnset">Returns the text to use for a variable that has neither a value nor a default.</param>
 /// <param name="budget">The expansion limit, shared by all related texts.</param>
 /// <param name="onRequiredUnset">Returns the text to use for an unset required variable; null to treat it like any other.</param>
-internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, string> onUnset, ExpansionBudget budget, Func<string, string>? onRequiredUnset = null)
+internal sealed class Interpolation(
+    Func<string, string?> valueOf,
+    Func<string, string> onUnset,
+    ExpansionBudget budget,
+    Func<string, string>? onRequiredUnset = null
+)
 {
     private const int MaxDefaultDepth = 32;
 
@@ -24,7 +29,9 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
         while (text.IndexOf('$', at) is >= 0 and var dollar)
         {
             var (length, value) = Expression(text.AsSpan(dollar + 1), ends.GetValueOrDefault(dollar + 1) - dollar - 1, depth);
-            filled.Append(text, at, dollar - at).Append(budget.TryConsume(value.Length) ? value : text.AsSpan(dollar, length + 1));
+            filled
+                .Append(text, at, dollar - at)
+                .Append(budget.TryConsume(value.Length) ? value : text.AsSpan(dollar, length + 1));
             at = dollar + 1 + length;
         }
 
@@ -36,13 +43,14 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
     /// literal.
     /// </summary>
     /// <param name="end">Position of the matching closing brace; less than 1 if there is none.</param>
-    private (int Length, string Value) Expression(ReadOnlySpan<char> rest, int end, int depth) => rest switch
-    {
-        ['$', ..] => (1, "$"),
-        ['{', ..] when end > 0 => (end + 1, Braced(rest[1..end].ToString(), depth)),
-        _ when NameLength(rest) is > 0 and var length => (length, ValueOf(rest[..length].ToString())),
-        _ => (0, "$"),
-    };
+    private (int Length, string Value) Expression(ReadOnlySpan<char> rest, int end, int depth) =>
+        rest switch
+        {
+            ['$', ..] => (1, "$"),
+            ['{', ..] when end > 0 => (end + 1, Braced(rest[1..end].ToString(), depth)),
+            _ when NameLength(rest) is > 0 and var length => (length, ValueOf(rest[..length].ToString())),
+            _ => (0, "$"),
+        };
 
     private string Braced(string expression, int depth)
     {
@@ -70,7 +78,10 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
     private static int NameLength(ReadOnlySpan<char> text)
     {
         var length = 0;
-        while (length < text.Length && (text[length] == '_' || char.IsAsciiLetter(text[length]) || (length > 0 && char.IsAsciiDigit(text[length]))))
+        while (
+            length < text.Length
+            && (text[length] == '_' || char.IsAsciiLetter(text[length]) || (length > 0 && char.IsAsciiDigit(text[length])))
+        )
         {
             length++;
         }

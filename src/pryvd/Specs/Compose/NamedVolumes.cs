@@ -10,7 +10,12 @@ internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator i
     /// <summary>Completes a service's volume with the top-level definition of its name.</summary>
     public ServiceVolume Resolve(ServiceVolume volume)
     {
-        if (volume.IsPath || volume.IsTmpfs || volume.Source.Length == 0 || volumes.Child(volume.Source) is not { Exists: true } definition)
+        if (
+            volume.IsPath
+            || volume.IsTmpfs
+            || volume.Source.Length == 0
+            || volumes.Child(volume.Source) is not { Exists: true } definition
+        )
         {
             return volume;
         }
@@ -28,20 +33,38 @@ internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator i
 
         if (folder is not null)
         {
-            return volume with { Source = volume.Subpath.Length > 0 ? $"{folder}/{volume.Subpath}" : folder, IsPath = true, IsExternal = true };
+            return volume with
+            {
+                Source = volume.Subpath.Length > 0 ? $"{folder}/{volume.Subpath}" : folder,
+                IsPath = true,
+                IsExternal = true,
+            };
         }
 
         if (driver == "local" && options.Text("device") is { } device)
         {
-            string?[] fields = [device, volume.Target, options.Text("type") ?? "none", options.Take("o") is { } mountOptions ? interpolator.ForArgument(mountOptions) : null];
+            string?[] fields =
+            [
+                device,
+                volume.Target,
+                options.Text("type") ?? "none",
+                options.Take("o") is { } mountOptions ? interpolator.ForArgument(mountOptions) : null,
+            ];
             return volume with { Share = string.Join(' ', fields.OfType<string>().Select(FstabEntry.Escape)) };
         }
 
         if (driver != "local")
         {
-            volumes.AddNote(volumes.PositionOf(volume.Source), volume.Source, $"in compose the driver {Model.Clip.To(driver, 64)} provides this volume; in pryvd it is a folder of the home, which starts without the volume's data");
+            volumes.AddNote(
+                volumes.PositionOf(volume.Source),
+                volume.Source,
+                $"in compose the driver {Model.Clip.To(driver, 64)} provides this volume; in pryvd it is a folder of the home, which starts without the volume's data"
+            );
         }
 
-        return volume with { IsExternal = definition.IsTrue("external") || definition.Peek("external") is YamlMap };
+        return volume with
+        {
+            IsExternal = definition.IsTrue("external") || definition.Peek("external") is YamlMap,
+        };
     }
 }

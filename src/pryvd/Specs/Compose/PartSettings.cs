@@ -15,18 +15,32 @@ namespace Pryvd.Specs.Compose;
 /// <param name="isLabelled">Whether a service reads container labels from the engine.</param>
 /// <param name="usesHostNetwork">Whether the container uses the node's network, whose settings the engine cannot change.</param>
 /// <param name="environment">Provides the files that settings reference.</param>
-internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, IReadOnlyList<string>> volumeSettings, bool isLabelled, bool usesHostNetwork, ComposeEnvironment environment)
+internal sealed class PartSettings(
+    Service service,
+    IReadOnlyDictionary<string, IReadOnlyList<string>> volumeSettings,
+    bool isLabelled,
+    bool usesHostNetwork,
+    ComposeEnvironment environment
+)
 {
     /// <summary>
     /// The capabilities that the GPU driver can provide to a container. The driver reads them from an environment variable.
     /// </summary>
     private static readonly string[] DriverCapabilities = ["compat32", "compute", "display", "graphics", "utility", "video"];
 
-    private static readonly Dictionary<string, string> Separators = new(StringComparer.Ordinal) { ["extra_hosts"] = ":", ["sysctls"] = "=", ["ulimits"] = "=" };
+    private static readonly Dictionary<string, string> Separators = new(StringComparer.Ordinal)
+    {
+        ["extra_hosts"] = ":",
+        ["sysctls"] = "=",
+        ["ulimits"] = "=",
+    };
 
     public void Write(ComponentFileWriter component)
     {
-        var settings = ContainerSettings.All.Select(setting => (Setting: setting, Texts: ValidValues(setting))).Where(item => item.Texts.Count > 0).ToList();
+        var settings = ContainerSettings
+            .All.Select(setting => (Setting: setting, Texts: ValidValues(setting)))
+            .Where(item => item.Texts.Count > 0)
+            .ToList();
         if (settings.Count > 0)
         {
             component.Group("container", () => settings.ForEach(item => Write(component, item.Setting, item.Texts)));
@@ -54,8 +68,18 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
     /// </summary>
     public static IEnumerable<(string Name, string Value)> Variables(Service service)
     {
-        var requested = RequestedGpus(service).OfType<YamlMap>().SelectMany(device => service.Keys.Wrap(device).Strings("capabilities")).Where(DriverCapabilities.Contains).Distinct().ToList();
-        return requested.Count == 0 || requested.All(name => name is "compute" or "utility") || service.Environment.Any(variable => variable.Name == "NVIDIA_DRIVER_CAPABILITIES") ? [] : [("NVIDIA_DRIVER_CAPABILITIES", string.Join(',', requested))];
+        var requested = RequestedGpus(service)
+            .OfType<YamlMap>()
+            .SelectMany(device => service.Keys.Wrap(device).Strings("capabilities"))
+            .Where(DriverCapabilities.Contains)
+            .Distinct()
+            .ToList();
+        return
+            requested.Count == 0
+            || requested.All(name => name is "compute" or "utility")
+            || service.Environment.Any(variable => variable.Name == "NVIDIA_DRIVER_CAPABILITIES")
+            ? []
+            : [("NVIDIA_DRIVER_CAPABILITIES", string.Join(',', requested))];
     }
 
     private IReadOnlyList<string> ValidValues(ContainerSetting setting)
@@ -71,9 +95,16 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
         }
 
         var values = ValuesOf(setting.Name).Where(text => text.Length > 0).ToList();
-        if (usesHostNetwork && setting.Name == "sysctls" && values.RemoveAll(text => text.StartsWith("net.", StringComparison.Ordinal)) > 0)
+        if (
+            usesHostNetwork
+            && setting.Name == "sysctls"
+            && values.RemoveAll(text => text.StartsWith("net.", StringComparison.Ordinal)) > 0
+        )
         {
-            service.Keys.AddNote(setting.Name, "network sysctls belong to the node, because the container uses its network; set them on the node, in /etc/sysctl.d");
+            service.Keys.AddNote(
+                setting.Name,
+                "network sysctls belong to the node, because the container uses its network; set them on the node, in /etc/sysctl.d"
+            );
         }
 
         foreach (var invalid in values.Where(text => !setting.Matches(text)))
@@ -81,22 +112,46 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
             service.Keys.AddNote(setting.Name, $"'{Model.Clip.To(invalid, 64)}' is left out; it must be {setting.Expected}");
         }
 
-        return [.. values.Where(setting.Matches).GroupBy(text => text.Split('=')[0]).Select(same => setting.Name is "labels" or "sysctls" ? same.TakeLast(1) : same.Distinct()).SelectMany(same => same)];
+        return
+        [
+            .. values
+                .Where(setting.Matches)
+                .GroupBy(text => text.Split('=')[0])
+                .Select(same => setting.Name is "labels" or "sysctls" ? same.TakeLast(1) : same.Distinct())
+                .SelectMany(same => same),
+        ];
     }
 
-    private IEnumerable<string> ValuesOf(string name) => name switch
-    {
-        _ when volumeSettings.TryGetValue(name, out var values) => values,
-        "labels" => isLabelled ? Labels() : [],
-        "gpus" => Gpus(),
-        "tmpfs" => [.. service.Keys.Strings(name), .. service.Volumes.Where(volume => volume.IsTmpfs).Select(volume => volume.Options.Length > 0 ? $"{volume.Target}:{volume.Options}" : volume.Target)],
-        "devices" => service.Keys.Items(name).Select(item => item is YamlMap map ? Device(service.Keys.Wrap(map)) : service.Keys.Fill(item)),
-        "security_opt" => service.Keys.Strings(name).Select(SecurityOption).OfType<string>(),
-        "memswap_limit" => service.Keys.Amount(name, text => text == "-1" ? text : ComposeUnits.Bytes(text)?.ToString(CultureInfo.InvariantCulture), "a size") is { } limit and not "0" ? [limit] : [],
-        "cpu_shares" => service.Keys.Strings(name).Where(text => text != "0"),
-        _ when Separators.TryGetValue(name, out var separator) => Pairs(name, separator),
-        _ => service.Keys.Strings(name),
-    };
+    private IEnumerable<string> ValuesOf(string name) =>
+        name switch
+        {
+            _ when volumeSettings.TryGetValue(name, out var values) => values,
+            "labels" => isLabelled ? Labels() : [],
+            "gpus" => Gpus(),
+            "tmpfs" =>
+            [
+                .. service.Keys.Strings(name),
+                .. service
+                    .Volumes.Where(volume => volume.IsTmpfs)
+                    .Select(volume => volume.Options.Length > 0 ? $"{volume.Target}:{volume.Options}" : volume.Target),
+            ],
+            "devices" => service
+                .Keys.Items(name)
+                .Select(item => item is YamlMap map ? Device(service.Keys.Wrap(map)) : service.Keys.Fill(item)),
+            "security_opt" => service.Keys.Strings(name).Select(SecurityOption).OfType<string>(),
+            "memswap_limit" => service.Keys.Amount(
+                name,
+                text => text == "-1" ? text : ComposeUnits.Bytes(text)?.ToString(CultureInfo.InvariantCulture),
+                "a size"
+            )
+                is { } limit
+                    and not "0"
+                ? [limit]
+                : [],
+            "cpu_shares" => service.Keys.Strings(name).Where(text => text != "0"),
+            _ when Separators.TryGetValue(name, out var separator) => Pairs(name, separator),
+            _ => service.Keys.Strings(name),
+        };
 
     /// <summary>Inlines a seccomp profile: it is a file next to the compose file, but engines expect its content.</summary>
     private string? SecurityOption(string option)
@@ -107,30 +162,48 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
             return option;
         }
 
-        if (environment.ReadConfigFile(path) is { } text && YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap profile])
+        if (
+            environment.ReadConfigFile(path) is { } text
+            && YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap profile]
+        )
         {
             return $"seccomp={Json(profile)}";
         }
 
-        service.Keys.AddNote("security_opt", $"the profile {Model.Clip.To(path, 128)} cannot be read and was left out; put it at that path, and import again");
+        service.Keys.AddNote(
+            "security_opt",
+            $"the profile {Model.Clip.To(path, 128)} cannot be read and was left out; put it at that path, and import again"
+        );
         return null;
     }
 
     /// <summary>Formats a node as JSON without whitespace.</summary>
-    private static string Json(YamlNode node) => node switch
-    {
-        YamlMap map => $"{{{string.Join(',', map.Entries.Select(entry => $"{Quoted(entry.Key.Value)}:{Json(entry.Value)}"))}}}",
-        YamlList list => $"[{string.Join(',', list.Items.Select(Json))}]",
-        YamlText { IsPlain: true } text => text.Value,
-        YamlText text => Quoted(text.Value),
-        _ => "null",
-    };
+    private static string Json(YamlNode node) =>
+        node switch
+        {
+            YamlMap map =>
+                $"{{{string.Join(',', map.Entries.Select(entry => $"{Quoted(entry.Key.Value)}:{Json(entry.Value)}"))}}}",
+            YamlList list => $"[{string.Join(',', list.Items.Select(Json))}]",
+            YamlText { IsPlain: true } text => text.Value,
+            YamlText text => Quoted(text.Value),
+            _ => "null",
+        };
 
-    private static string Quoted(string text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+    private static string Quoted(string text) =>
+        $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 
-    private IEnumerable<string> Pairs(string name, string separator) => service.Keys.Take(name) is YamlMap map
-        ? map.Entries.Select(entry => entry.Key.Value + separator + (entry.Value is YamlMap limit ? Limit(service.Keys.Wrap(limit)) : service.Keys.Fill(ComposeSection.Scalar(entry.Value))))
-        : service.Keys.Strings(name);
+    private IEnumerable<string> Pairs(string name, string separator) =>
+        service.Keys.Take(name) is YamlMap map
+            ? map.Entries.Select(entry =>
+                entry.Key.Value
+                + separator
+                + (
+                    entry.Value is YamlMap limit
+                        ? Limit(service.Keys.Wrap(limit))
+                        : service.Keys.Fill(ComposeSection.Scalar(entry.Value))
+                )
+            )
+            : service.Keys.Strings(name);
 
     /// <summary>
     /// Returns the labels with secrets replaced, because programs read secrets from labels too. Only labels that reference a
@@ -139,23 +212,47 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
     private IEnumerable<string> Labels()
     {
         var labels = service.Keys.Take("labels") is YamlMap map
-            ? map.Entries.Select(entry => (Name: entry.Key.Value, Value: service.Keys.FillWithoutSecrets(ComposeSection.Scalar(entry.Value))))
-            : service.Keys.Items("labels").Select(item => service.Keys.FillWithoutSecrets(item).Split('=', 2)).Select(pair => (Name: pair[0], Value: pair.ElementAtOrDefault(1) ?? ""));
-        return labels.Select(label => $"{label.Name}={service.Keys.Seal(label.Name, label.Value)}").Select(label => ComposeInterpolator.HasVariable(label) ? ComposeInterpolator.ForComponent(label) : label);
+            ? map.Entries.Select(entry =>
+                (Name: entry.Key.Value, Value: service.Keys.FillWithoutSecrets(ComposeSection.Scalar(entry.Value)))
+            )
+            : service
+                .Keys.Items("labels")
+                .Select(item => service.Keys.FillWithoutSecrets(item).Split('=', 2))
+                .Select(pair => (Name: pair[0], Value: pair.ElementAtOrDefault(1) ?? ""));
+        return labels
+            .Select(label => $"{label.Name}={service.Keys.Seal(label.Name, label.Value)}")
+            .Select(label => ComposeInterpolator.HasVariable(label) ? ComposeInterpolator.ForComponent(label) : label);
     }
 
-    private static string Limit(ComposeSection limit) => $"{limit.Text("soft") ?? limit.Text("hard")}:{limit.Text("hard") ?? limit.Text("soft")}";
+    private static string Limit(ComposeSection limit) =>
+        $"{limit.Text("soft") ?? limit.Text("hard")}:{limit.Text("hard") ?? limit.Text("soft")}";
 
-    private static string Device(ComposeSection device) => string.Join(':', new[] { device.Text("source"), device.Text("target"), device.Text("permissions") }.OfType<string>());
+    private static string Device(ComposeSection device) =>
+        string.Join(':', new[] { device.Text("source"), device.Text("target"), device.Text("permissions") }.OfType<string>());
 
     /// <summary>Returns the GPUs requested under <c>gpus</c> or as device reservations.</summary>
     private static IEnumerable<YamlNode> RequestedGpus(Service service) =>
-        service.Keys.Items("gpus").Concat(service.Keys.Child("deploy").Child("resources").Child("reservations").Items("devices").Where(device => device is YamlMap map && service.Keys.Wrap(map).Strings("capabilities").Contains("gpu")));
+        service
+            .Keys.Items("gpus")
+            .Concat(
+                service
+                    .Keys.Child("deploy")
+                    .Child("resources")
+                    .Child("reservations")
+                    .Items("devices")
+                    .Where(device => device is YamlMap map && service.Keys.Wrap(map).Strings("capabilities").Contains("gpu"))
+            );
 
     private IEnumerable<string> Gpus()
     {
-        var requested = RequestedGpus(service).Select(item => item is YamlMap map ? Gpu(service.Keys.Wrap(map)) : service.Keys.Fill(item)).ToList();
-        var named = requested.Where(text => text.Contains('=', StringComparison.Ordinal)).SelectMany(text => text.Split('=')[1].Split(',')).Distinct().ToList();
+        var requested = RequestedGpus(service)
+            .Select(item => item is YamlMap map ? Gpu(service.Keys.Wrap(map)) : service.Keys.Fill(item))
+            .ToList();
+        var named = requested
+            .Where(text => text.Contains('=', StringComparison.Ordinal))
+            .SelectMany(text => text.Split('=')[1].Split(','))
+            .Distinct()
+            .ToList();
         if (requested.Count == 0)
         {
             return [];

@@ -26,20 +26,28 @@ internal sealed class PartVolumes
     }
 
     /// <summary>The container settings derived from the volumes, by name.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<string>> Settings => new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal)
-    {
-        [ContainerSettings.Machine] = _hostMounts, [ContainerSettings.Shares] = _shares, [ContainerSettings.ReadOnlyData] = _readOnly,
-    };
+    public IReadOnlyDictionary<string, IReadOnlyList<string>> Settings =>
+        new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal)
+        {
+            [ContainerSettings.Machine] = _hostMounts,
+            [ContainerSettings.Shares] = _shares,
+            [ContainerSettings.ReadOnlyData] = _readOnly,
+        };
 
     private int RemainingFileCount => SpecLimits.Files - _namedFileCount - _files.Count;
 
     /// <summary>Whether a volume is the socket of a container engine.</summary>
-    public static bool IsEngineSocket(ServiceVolume volume) => volume.Source.EndsWith("docker.sock", StringComparison.Ordinal) || volume.Source.EndsWith("podman.sock", StringComparison.Ordinal);
+    public static bool IsEngineSocket(ServiceVolume volume) =>
+        volume.Source.EndsWith("docker.sock", StringComparison.Ordinal)
+        || volume.Source.EndsWith("podman.sock", StringComparison.Ordinal);
 
     /// <summary>Formats a host mount in component file syntax.</summary>
     public static string FormatHostMount(ServiceVolume volume, ComposeEnvironment environment)
     {
-        var options = string.Join(',', new[] { volume.IsReadOnly ? "ro" : "", volume.Propagation }.Where(option => option.Length > 0));
+        var options = string.Join(
+            ',',
+            new[] { volume.IsReadOnly ? "ro" : "", volume.Propagation }.Where(option => option.Length > 0)
+        );
         return $"{environment.Absolute(volume.Source)}:{volume.Target}{(options.Length > 0 ? $":{options}" : "")}";
     }
 
@@ -61,7 +69,11 @@ internal sealed class PartVolumes
         if (volume.Share.Length > 0)
         {
             _shares.Add(ComposeInterpolator.ForComponent(volume.Share));
-            _service.Keys.AddNote(volume.At, "volumes", $"the engine mounts {volume.Source} for each container, as in compose; its data does not move with the instance and is not backed up");
+            _service.Keys.AddNote(
+                volume.At,
+                "volumes",
+                $"the engine mounts {volume.Source} for each container, as in compose; its data does not move with the instance and is not backed up"
+            );
         }
         else if (folders.IsHostMount(volume))
         {
@@ -87,7 +99,11 @@ internal sealed class PartVolumes
         }
         else if (volume.IsFile)
         {
-            _service.Keys.AddNote(volume.At, "volumes", $"{volume.Source} was not imported because it is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)");
+            _service.Keys.AddNote(
+                volume.At,
+                "volumes",
+                $"{volume.Source} was not imported because it is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)"
+            );
         }
         else if (TryMount(folders.Add(_service, volume), volume) && known is null)
         {
@@ -111,11 +127,24 @@ internal sealed class PartVolumes
 
         // If another service writes the folder, that service gets the note.
         var needsNoNote = isPopulated || (!volume.IsExternal && (!volume.IsPath || volume.IsReadOnly || files.IsEmpty(volume)));
-        var known = needsNoNote || volume.IsFile || !ProjectFolders.IsConfigLocation(volume) ? null : files.ReadVolume(volume, RemainingFileCount);
+        var known =
+            needsNoNote || volume.IsFile || !ProjectFolders.IsConfigLocation(volume)
+                ? null
+                : files.ReadVolume(volume, RemainingFileCount);
         _files.AddRange(known ?? []);
-        if (isPopulated && !folders.IsTakenOver && volume is { IsPath: true, IsFile: false } && ProjectFolders.IsConfigLocation(volume) && !files.IsEmpty(volume))
+        if (
+            isPopulated
+            && !folders.IsTakenOver
+            && volume is { IsPath: true, IsFile: false }
+            && ProjectFolders.IsConfigLocation(volume)
+            && !files.IsEmpty(volume)
+        )
         {
-            _service.Keys.AddNote(volume.At, "volumes", $"the component already has its own copy of {volume.Source}, which its program may have changed; copy any new files into its home manually");
+            _service.Keys.AddNote(
+                volume.At,
+                "volumes",
+                $"the component already has its own copy of {volume.Source}, which its program may have changed; copy any new files into its home manually"
+            );
         }
 
         if (!needsNoNote && known is null)
@@ -129,7 +158,11 @@ internal sealed class PartVolumes
     {
         if (_data.Exists(known => known.Key == folder))
         {
-            _service.Keys.AddNote(volume.At, "volumes", $"'{volume.Source}' is mounted twice in the container, but pryvd mounts a folder only once; {volume.Target} was left out");
+            _service.Keys.AddNote(
+                volume.At,
+                "volumes",
+                $"'{volume.Source}' is mounted twice in the container, but pryvd mounts a folder only once; {volume.Target} was left out"
+            );
             return false;
         }
 

@@ -45,7 +45,11 @@ internal static partial class PlainScalar
             return text[0] == '-' ? "-Inf" : "+Inf";
         }
 
-        if (FloatPattern().IsMatch(plain) && double.Parse(plain, CultureInfo.InvariantCulture) is var fraction && double.IsFinite(fraction))
+        if (
+            FloatPattern().IsMatch(plain)
+            && double.Parse(plain, CultureInfo.InvariantCulture) is var fraction
+            && double.IsFinite(fraction)
+        )
         {
             return FormatFloat(fraction);
         }
@@ -65,7 +69,9 @@ internal static partial class PlainScalar
             "octal" => 8,
             _ => 10,
         };
-        var value = integer.Groups[group].Value.Aggregate(BigInteger.Zero, (sum, digit) => (sum * radix) + Convert.ToInt32($"{digit}", 16));
+        var value = integer
+            .Groups[group]
+            .Value.Aggregate(BigInteger.Zero, (sum, digit) => (sum * radix) + Convert.ToInt32($"{digit}", 16));
         var max = integer.Groups["sign"].Length > 0 ? long.MaxValue : ulong.MaxValue;
         if (value > max)
         {
@@ -91,11 +97,15 @@ internal static partial class PlainScalar
 
         var (mantissa, exponent) = (shortest.Split('E')[0], int.Parse(shortest.Split('E')[1], CultureInfo.InvariantCulture));
         var count = mantissa.Count(char.IsAsciiDigit);
-        return exponent is <= SmallExponent or >= LargeExponent ? string.Create(CultureInfo.InvariantCulture, $"{mantissa}e{(exponent < 0 ? '-' : '+')}{Math.Abs(exponent):00}")
+        return exponent is <= SmallExponent or >= LargeExponent
+            ? string.Create(CultureInfo.InvariantCulture, $"{mantissa}e{(exponent < 0 ? '-' : '+')}{Math.Abs(exponent):00}")
             : number.ToString($"F{Math.Max(0, count - 1 - exponent)}", CultureInfo.InvariantCulture);
     }
 
-    [GeneratedRegex(@"^(?<sign>[-+]?)(?:0[xX](?<hex>[0-9a-fA-F]+)|0[bB](?<bits>[01]+)|0[oO]?(?<octal>[0-7]+)|(?<digits>0|[1-9][0-9]*))\z", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^(?<sign>[-+]?)(?:0[xX](?<hex>[0-9a-fA-F]+)|0[bB](?<bits>[01]+)|0[oO]?(?<octal>[0-7]+)|(?<digits>0|[1-9][0-9]*))\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex IntegerPattern();
 
     [GeneratedRegex(@"^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?\z", RegexOptions.CultureInvariant)]

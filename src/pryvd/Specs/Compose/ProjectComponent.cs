@@ -7,7 +7,13 @@ namespace Pryvd.Specs.Compose;
 /// <param name="document">The compose file.</param>
 /// <param name="services">The services that become parts.</param>
 /// <param name="files">The files to embed in the component.</param>
-internal sealed class ProjectComponent(string name, ComposeSection document, IReadOnlyList<Service> services, ProjectFiles files, ComposeEnvironment environment)
+internal sealed class ProjectComponent(
+    string name,
+    ComposeSection document,
+    IReadOnlyList<Service> services,
+    ProjectFiles files,
+    ComposeEnvironment environment
+)
 {
     private readonly ProjectFolders _folders = new(name, document.Child("volumes"), services, environment);
 
@@ -20,10 +26,26 @@ internal sealed class ProjectComponent(string name, ComposeSection document, IRe
         component.Add("component", name);
         component.Add("home", "move");
         new ProjectPorts(services).Write(component);
-        var (others, networks) = (new ServiceGraph(services), new ProjectNetworks(document.Child("networks"), [.. services.Where(service => ServicePart.NetworkOf(service, services).Length == 0)]));
-        component.Group("parts", () => services.ToList().ForEach(service => component.Group(
-            YamlQuoting.Format(service.Name),
-            () => new ServicePart(service, services, others, component, environment).Write(name, new PartVolumes(service, _folders, files, environment), networks.AddressOf(service)))));
+        var (others, networks) = (
+            new ServiceGraph(services),
+            new ProjectNetworks(
+                document.Child("networks"),
+                [.. services.Where(service => ServicePart.NetworkOf(service, services).Length == 0)]
+            )
+        );
+        component.Group("parts", () =>
+            services
+                .ToList()
+                .ForEach(service =>
+                    component.Group(YamlQuoting.Format(service.Name), () =>
+                        new ServicePart(service, services, others, component, environment).Write(
+                            name,
+                            new PartVolumes(service, _folders, files, environment),
+                            networks.AddressOf(service)
+                        )
+                    )
+                )
+        );
         document.Take("version");
         networks.AddNotes(document);
         document.NoteUnusedKeys();

@@ -15,8 +15,20 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
     private const int MaxExtendsDepth = 32;
     private const int MaxIncludes = 256;
 
-    private static readonly string[] DefaultFileNames = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
-    private static readonly string[] DefaultOverrideNames = ["compose.override.yml", "compose.override.yaml", "docker-compose.override.yml", "docker-compose.override.yaml"];
+    private static readonly string[] DefaultFileNames =
+    [
+        "compose.yaml",
+        "compose.yml",
+        "docker-compose.yml",
+        "docker-compose.yaml",
+    ];
+    private static readonly string[] DefaultOverrideNames =
+    [
+        "compose.override.yml",
+        "compose.override.yaml",
+        "docker-compose.override.yml",
+        "docker-compose.override.yaml",
+    ];
 
     /// <summary>The sections that an included file contributes to the including file.</summary>
     private static readonly string[] Resources = [Services, "volumes", "networks", "secrets", "configs"];
@@ -35,7 +47,11 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
     public (YamlMap? Document, SpecFault? Fault) Read(string file, string yaml)
     {
         var first = Documents(file, yaml, null);
-        var all = Combine([first, .. OverrideFilesOf(file).Select(other => DocumentsAt(other, default, interpolator.Main))], interpolator.Main, []);
+        var all = Combine(
+            [first, .. OverrideFilesOf(file).Select(other => DocumentsAt(other, default, interpolator.Main))],
+            interpolator.Main,
+            []
+        );
         return _fault is null ? ((YamlMap)ComposeMerger.RemoveMergeTags(all), null) : (null, _fault);
     }
 
@@ -53,9 +69,16 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
             return [];
         }
 
-        var requested = (interpolator.ValueOf("COMPOSE_FILE") ?? "").Split(interpolator.ValueOf("COMPOSE_PATH_SEPARATOR") is { Length: > 0 } separator ? separator : ":", StringSplitOptions.RemoveEmptyEntries)
-            .Select(path => path.StartsWith("./", StringComparison.Ordinal) ? path[2..] : path).ToList();
-        return requested.IndexOf(name) is >= 0 and var at ? requested.Skip(at + 1) : DefaultOverrideNames.Where(other => environment.IsFile(other) == true).Take(1);
+        var requested = (interpolator.ValueOf("COMPOSE_FILE") ?? "")
+            .Split(
+                interpolator.ValueOf("COMPOSE_PATH_SEPARATOR") is { Length: > 0 } separator ? separator : ":",
+                StringSplitOptions.RemoveEmptyEntries
+            )
+            .Select(path => path.StartsWith("./", StringComparison.Ordinal) ? path[2..] : path)
+            .ToList();
+        return requested.IndexOf(name) is >= 0 and var at
+            ? requested.Skip(at + 1)
+            : DefaultOverrideNames.Where(other => environment.IsFile(other) == true).Take(1);
     }
 
     /// <summary>Merges a set of files, after resolving the includes and extends of each.</summary>
@@ -79,7 +102,9 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
         foreach (var item in requested)
         {
             var map = item as YamlMap;
-            var paths = StringsOf(map is null ? item : map.Find("path")).Select(path => TrimDotSlash(source.Resolve(path))).ToList();
+            var paths = StringsOf(map is null ? item : map.Find("path"))
+                .Select(path => TrimDotSlash(source.Resolve(path)))
+                .ToList();
             if (paths.Count == 0)
             {
                 continue;
@@ -87,14 +112,33 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
 
             if (chain.Contains(paths[0], StringComparer.Ordinal) || ++_included > MaxIncludes)
             {
-                Fail(item.At, chain.Contains(paths[0], StringComparer.Ordinal) ? $"{Model.Clip.To(paths[0], 128)} includes itself, directly or indirectly; remove it here" : $"more than {MaxIncludes} files are included; combine some of them");
+                Fail(
+                    item.At,
+                    chain.Contains(paths[0], StringComparer.Ordinal)
+                        ? $"{Model.Clip.To(paths[0], 128)} includes itself, directly or indirectly; remove it here"
+                        : $"more than {MaxIncludes} files are included; combine some of them"
+                );
                 return document;
             }
 
-            var folder = map?.Find("project_directory") is { } specified ? source.Resolve(interpolator.Interpolate(specified)) : FolderOf(paths[0]);
-            var inner = interpolator.CreateContext(source, folder, map?.Find("env_file") is { } files ? [.. StringsOf(files).Select(path => source.Resolve(path))] : [FileContext.Join(folder, ComposeInterpolator.DefaultFile)]);
+            var folder = map?.Find("project_directory") is { } specified
+                ? source.Resolve(interpolator.Interpolate(specified))
+                : FolderOf(paths[0]);
+            var inner = interpolator.CreateContext(
+                source,
+                folder,
+                map?.Find("env_file") is { } files
+                    ? [.. StringsOf(files).Select(path => source.Resolve(path))]
+                    : [FileContext.Join(folder, ComposeInterpolator.DefaultFile)]
+            );
             var included = Combine([.. paths.Select(path => DocumentsAt(path, item.At, inner))], inner, [.. chain, paths[0]]);
-            document = ComposeMerger.MergeDocuments(included with { Entries = [.. included.Entries.Where(entry => Resources.Contains(entry.Key.Value, StringComparer.Ordinal))] }, document);
+            document = ComposeMerger.MergeDocuments(
+                included with
+                {
+                    Entries = [.. included.Entries.Where(entry => Resources.Contains(entry.Key.Value, StringComparer.Ordinal))],
+                },
+                document
+            );
         }
 
         return document;
@@ -111,16 +155,38 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
         return items.Select(interpolator.Interpolate).Where(text => text.Length > 0);
     }
 
-    private YamlMap WithExtended(YamlMap document, FileContext source) => document.Find(Services) is not YamlMap services ? document : document with
-    {
-        Entries =
-        [
-            .. document.Entries.Select(entry => entry.Key.Value != Services ? entry : KeyValuePair.Create(entry.Key, (YamlNode)(services with
+    private YamlMap WithExtended(YamlMap document, FileContext source) =>
+        document.Find(Services) is not YamlMap services
+            ? document
+            : document with
             {
-                Entries = [.. services.Entries.Select(service => service.Value is YamlMap map ? KeyValuePair.Create(service.Key, (YamlNode)Extended(map, services, source, [map])) : service)],
-            }))),
-        ],
-    };
+                Entries =
+                [
+                    .. document.Entries.Select(entry =>
+                        entry.Key.Value != Services
+                            ? entry
+                            : KeyValuePair.Create(
+                                entry.Key,
+                                (YamlNode)(
+                                    services with
+                                    {
+                                        Entries =
+                                        [
+                                            .. services.Entries.Select(service =>
+                                                service.Value is YamlMap map
+                                                    ? KeyValuePair.Create(
+                                                        service.Key,
+                                                        (YamlNode)Extended(map, services, source, [map])
+                                                    )
+                                                    : service
+                                            ),
+                                        ],
+                                    }
+                                )
+                            )
+                    ),
+                ],
+            };
 
     /// <summary>
     /// Resolves a service's 'extends'. An 'extends' that cannot be resolved stays in the map and gets a note later.
@@ -131,7 +197,9 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
     private YamlMap Extended(YamlMap service, YamlMap beside, FileContext source, IReadOnlyList<YamlMap> chain)
     {
         var extendsNode = service.Find(Extends);
-        var (path, name) = extendsNode is YamlMap map ? (interpolator.Interpolate(map.Find("file")), interpolator.Interpolate(map.Find("service"))) : ("", interpolator.Interpolate(extendsNode));
+        var (path, name) = extendsNode is YamlMap map
+            ? (interpolator.Interpolate(map.Find("file")), interpolator.Interpolate(map.Find("service")))
+            : ("", interpolator.Interpolate(extendsNode));
         if (name.Length == 0 || chain.Count > MaxExtendsDepth)
         {
             return service;
@@ -142,7 +210,11 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
         if (file.Length > 0)
         {
             inner = interpolator.CreateContext(source, FolderOf(file), []);
-            others = environment.File(file) is null ? null : DocumentsAt(file, extendsNode!.At, inner).Aggregate(new YamlMap(default, []), ComposeMerger.MergeDocuments).Find(Services) as YamlMap;
+            others = environment.File(file) is null
+                ? null
+                : DocumentsAt(file, extendsNode!.At, inner)
+                    .Aggregate(new YamlMap(default, []), ComposeMerger.MergeDocuments)
+                    .Find(Services) as YamlMap;
         }
 
         if (others?.Find(name) is not YamlMap other || chain.Contains(other))
@@ -151,7 +223,10 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
         }
 
         var own = service with { Entries = [.. service.Entries.Where(entry => entry.Key.Value != Extends)] };
-        return ComposeMerger.MergeServices((YamlMap)ComposeMerger.RemoveMergeTags(Extended(other, others, inner, [.. chain, other])), own);
+        return ComposeMerger.MergeServices(
+            (YamlMap)ComposeMerger.RemoveMergeTags(Extended(other, others, inner, [.. chain, other])),
+            own
+        );
     }
 
     private IReadOnlyList<YamlMap> DocumentsAt(string path, SourcePosition named, FileContext source)
@@ -163,7 +238,10 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
 
         if (environment.File(path) is not { } text)
         {
-            Fail(named, $"{Model.Clip.To(path, 128)} is part of this project but cannot be read; put it at that path, or remove the reference");
+            Fail(
+                named,
+                $"{Model.Clip.To(path, 128)} is part of this project but cannot be read; put it at that path, or remove the reference"
+            );
             return [];
         }
 
@@ -179,7 +257,8 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
         return [.. documents.OfType<YamlMap>()];
     }
 
-    private void Fail(SourcePosition at, string reason) => _fault ??= new SpecFault(at.File ?? interpolator.File, Math.Max(1, at.Line), Math.Max(1, at.Column), reason);
+    private void Fail(SourcePosition at, string reason) =>
+        _fault ??= new SpecFault(at.File ?? interpolator.File, Math.Max(1, at.Line), Math.Max(1, at.Column), reason);
 
     private static string TrimDotSlash(string path) => path.StartsWith("./", StringComparison.Ordinal) ? path[2..] : path;
 

@@ -30,9 +30,11 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     public IReadOnlyDictionary<string, string> ExternalFiles => _externalFiles;
 
     /// <summary>Whether a volume has no data that the import would miss. A single file is imported if it is text.</summary>
-    public bool IsEmpty(ServiceVolume volume) => volume.IsFile
-        ? environment.IsFile(volume.Source) != true || (environment.ReadConfigFile(volume.Source) is not null && !_skipped.Contains(volume.Source))
-        : environment.FilesIn(volume.Source).Count == 0;
+    public bool IsEmpty(ServiceVolume volume) =>
+        volume.IsFile
+            ? environment.IsFile(volume.Source) != true
+                || (environment.ReadConfigFile(volume.Source) is not null && !_skipped.Contains(volume.Source))
+            : environment.FilesIn(volume.Source).Count == 0;
 
     /// <summary>
     /// Returns the files of a host folder or host file, with their paths in the container. Returns null if they are not all text,
@@ -43,13 +45,32 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     {
         var paths = volume.IsFile ? [volume.Source] : environment.FilesIn(volume.Source);
         var contents = paths.Select(path => (Path: path, Text: environment.ReadConfigFile(path))).ToList();
-        if (paths.Count > maxFiles || contents.Exists(file => file.Text is null) || !TryReserve(contents.Select(file => file.Text!)))
+        if (
+            paths.Count > maxFiles
+            || contents.Exists(file => file.Text is null)
+            || !TryReserve(contents.Select(file => file.Text!))
+        )
         {
             return null;
         }
 
-        return [.. contents.Select(file => WithText(
-            new File(RelativePathOf(file.Path), "", "", IsPath: false, volume.IsFile ? volume.Target : volume.Target + file.Path[volume.Source.TrimEnd('/').Length..], environment.ModeOf(file.Path)), file.Path, file.Text!))];
+        return
+        [
+            .. contents.Select(file =>
+                WithText(
+                    new File(
+                        RelativePathOf(file.Path),
+                        "",
+                        "",
+                        IsPath: false,
+                        volume.IsFile ? volume.Target : volume.Target + file.Path[volume.Source.TrimEnd('/').Length..],
+                        environment.ModeOf(file.Path)
+                    ),
+                    file.Path,
+                    file.Text!
+                )
+            ),
+        ];
     }
 
     /// <summary>
@@ -79,7 +100,11 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     /// </summary>
     private bool TryReserve(IEnumerable<string> contents)
     {
-        var bytes = _bytes + contents.Where(text => !PrivateKey().IsMatch(text)).Sum(text => JsonEncodedText.Encode(text).EncodedUtf8Bytes.Length);
+        var bytes =
+            _bytes
+            + contents
+                .Where(text => !PrivateKey().IsMatch(text))
+                .Sum(text => JsonEncodedText.Encode(text).EncodedUtf8Bytes.Length);
         _bytes = bytes <= MaxBytes ? bytes : _bytes;
         return bytes <= MaxBytes;
     }
@@ -90,13 +115,23 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     {
         if (PrivateKey().IsMatch(text))
         {
-            return file with { Key = "template", Content = SecretReference((path.Length > 0 ? RelativePathOf(path) : file.RelativePath).Replace('/', '.'), text), IsPath = false };
+            return file with
+            {
+                Key = "template",
+                Content = SecretReference((path.Length > 0 ? RelativePathOf(path) : file.RelativePath).Replace('/', '.'), text),
+                IsPath = false,
+            };
         }
 
         var open = document.ReplaceSecrets(text);
         if (!Compose.ComposeInterpolator.HasVariable(open))
         {
-            return file with { Key = "text", Content = path.Length > 0 ? AddExternalFile(path, text) : text, IsPath = path.Length > 0 };
+            return file with
+            {
+                Key = "text",
+                Content = path.Length > 0 ? AddExternalFile(path, text) : text,
+                IsPath = path.Length > 0,
+            };
         }
 
         document.SecretsIn(open).ToList().ForEach(secret => _secretValues[secret.Key] = secret.Value);
@@ -121,8 +156,13 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     /// last one wins.
     /// </summary>
     public IEnumerable<File> ConfigsAndSecretsOf(Service service) =>
-        service.Keys.Items("configs").Select(item => ImportConfigOrSecret(service, item, _configs, "/")).Concat(service.Keys.Items("secrets").Select(item => ImportConfigOrSecret(service, item, _secrets, "/run/secrets/"))).OfType<File>()
-            .GroupBy(file => file.Mount, StringComparer.Ordinal).Select(same => same.Last());
+        service
+            .Keys.Items("configs")
+            .Select(item => ImportConfigOrSecret(service, item, _configs, "/"))
+            .Concat(service.Keys.Items("secrets").Select(item => ImportConfigOrSecret(service, item, _secrets, "/run/secrets/")))
+            .OfType<File>()
+            .GroupBy(file => file.Mount, StringComparer.Ordinal)
+            .Select(same => same.Last());
 
     private File? ImportConfigOrSecret(Service service, YamlNode item, ComposeSection all, string folder)
     {
@@ -157,17 +197,26 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
                 return WithText(file, path, text);
             }
 
-            service.Keys.AddNote(item.At, name, "was not imported because its file is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)");
+            service.Keys.AddNote(
+                item.At,
+                name,
+                "was not imported because its file is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)"
+            );
             return null;
         }
 
         // The cluster stores secrets, and each node that needs one decrypts it.
         var variable = definition.Text("environment") ?? name;
-        var value = definition.Text("content") ?? (definition.Path("file") is { } secret ? environment.ReadConfigFile(secret) : document.Variable(variable));
+        var value = definition.Text("content")
+            ?? (definition.Path("file") is { } secret ? environment.ReadConfigFile(secret) : document.Variable(variable));
         var reference = SecretReference(variable, value);
         if (value is null)
         {
-            service.Keys.AddNote(item.At, name, $"is missing, not text, or too large; store it in the cluster with 'pryvd var set {document.Scope}--secret --string {document.KeyForMissingValue(variable)}=@FILE'");
+            service.Keys.AddNote(
+                item.At,
+                name,
+                $"is missing, not text, or too large; store it in the cluster with 'pryvd var set {document.Scope}--secret --string {document.KeyForMissingValue(variable)}=@FILE'"
+            );
         }
 
         return new File(relativePath, "template", reference, IsPath: false, mount, mode);
@@ -176,7 +225,10 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     /// <summary>
     /// Returns inline content. Content with a private key is treated as one secret, even if it contains other secrets.
     /// </summary>
-    private static string InlineContent(ComposeSection definition, YamlNode content) => definition.Fill(content) is var expanded && PrivateKey().IsMatch(expanded) ? expanded : definition.FillWithoutSecrets(content);
+    private static string InlineContent(ComposeSection definition, YamlNode content) =>
+        definition.Fill(content) is var expanded && PrivateKey().IsMatch(expanded)
+            ? expanded
+            : definition.FillWithoutSecrets(content);
 
     private string AddExternalFile(string path, string text)
     {
@@ -186,13 +238,24 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     }
 
     /// <summary>Returns a short, recognizable path within the part's files folder.</summary>
-    private string RelativePathOf(string path) => string.Join('/', environment.NormalizePath(path).Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part is not ("." or "..")).Select(part => InvalidCharacters().Replace(part, "-")));
+    private string RelativePathOf(string path) =>
+        string.Join(
+            '/',
+            environment
+                .NormalizePath(path)
+                .Split('/', StringSplitOptions.RemoveEmptyEntries)
+                .Where(part => part is not ("." or ".."))
+                .Select(part => InvalidCharacters().Replace(part, "-"))
+        );
 
     [GeneratedRegex("[^A-Za-z0-9._-]+", RegexOptions.CultureInvariant)]
     private static partial Regex InvalidCharacters();
 
     // Matches keys in PEM files and in Traefik's acme.json.
-    [GeneratedRegex(@"-----BEGIN [A-Z ]*PRIVATE KEY-----|""(PrivateKey|key)"": ?""[A-Za-z0-9+/=]{64}", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"-----BEGIN [A-Z ]*PRIVATE KEY-----|""(PrivateKey|key)"": ?""[A-Za-z0-9+/=]{64}",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex PrivateKey();
 
     /// <summary>A file of a part.</summary>
@@ -205,21 +268,22 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
         /// <summary>Whether the program writes to the file.</summary>
         public bool IsWritten { get; init; }
 
-        public void Write(ComponentFileWriter component) => component.Item(() =>
-        {
-            component.Add("path", RelativePath);
-            if (IsPath)
+        public void Write(ComponentFileWriter component) =>
+            component.Item(() =>
             {
-                component.Add(Key, [("file", Content)]);
-            }
-            else
-            {
-                component.Add(Key, Content);
-            }
+                component.Add("path", RelativePath);
+                if (IsPath)
+                {
+                    component.Add(Key, [("file", Content)]);
+                }
+                else
+                {
+                    component.Add(Key, Content);
+                }
 
-            component.Add("mount", Mount.Length > 0 ? Mount : null);
-            component.AddUnquoted("mode", Mode);
-            component.AddUnquoted("written", IsWritten ? "true" : null);
-        });
+                component.Add("mount", Mount.Length > 0 ? Mount : null);
+                component.AddUnquoted("mode", Mode);
+                component.AddUnquoted("written", IsWritten ? "true" : null);
+            });
     }
 }

@@ -10,9 +10,25 @@ namespace Pryvd.Specs.Compose;
 /// </summary>
 /// <param name="project">The project name, which engines use as the prefix of volume names.</param>
 /// <param name="volumes">The compose file's top-level 'volumes' section.</param>
-internal sealed partial class ProjectFolders(string project, ComposeSection volumes, IReadOnlyList<Service> services, ComposeEnvironment environment)
+internal sealed partial class ProjectFolders(
+    string project,
+    ComposeSection volumes,
+    IReadOnlyList<Service> services,
+    ComposeEnvironment environment
+)
 {
-    private static readonly string[] WritableExtensions = [".json", ".db", ".sqlite", ".sqlite3", ".log", ".lock", ".state", ".pid", ".dat"];
+    private static readonly string[] WritableExtensions =
+    [
+        ".json",
+        ".db",
+        ".sqlite",
+        ".sqlite3",
+        ".log",
+        ".lock",
+        ".state",
+        ".pid",
+        ".dat",
+    ];
 
     /// <summary>Leaves space for a numeric suffix.</summary>
     private const int MaxNameLength = Model.Names.MaxName - 4;
@@ -20,35 +36,78 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
     private readonly ExistingFolders _existing = new(environment.Versions);
     private readonly List<ImportedFolder> _all = [];
     private readonly IReadOnlyList<(Service Service, ServiceVolume Volume)> _mounts =
-        [.. services.SelectMany(service => service.Volumes.Where(volume => !volume.IsTmpfs && volume.Share.Length == 0).Select(volume => (service, volume)))];
+    [
+        .. services.SelectMany(service =>
+            service.Volumes.Where(volume => !volume.IsTmpfs && volume.Share.Length == 0).Select(volume => (service, volume))
+        ),
+    ];
 
     public IReadOnlyList<ImportedFolder> All => _all;
 
     /// <summary>The host folders and files that a service writes.</summary>
-    private PathSet Written => field ??= new PathSet(_mounts.Where(mount => mount.Volume.IsPath && (!mount.Volume.IsConfiguration || IsWrittenFile(mount.Volume))).Select(mount => mount.Volume.Source));
+    private PathSet Written =>
+        field ??= new PathSet(
+            _mounts
+                .Where(mount => mount.Volume.IsPath && (!mount.Volume.IsConfiguration || IsWrittenFile(mount.Volume)))
+                .Select(mount => mount.Volume.Source)
+        );
 
     /// <summary>
     /// Host paths with mount propagation. Later mounts on the host are visible only through the host's own folder.
     /// </summary>
-    private PathSet Propagated => field ??= new PathSet(_mounts.Where(mount => mount.Volume is { IsPath: true, Propagation.Length: > 0 }).Select(mount => mount.Volume.Source));
+    private PathSet Propagated =>
+        field ??= new PathSet(
+            _mounts.Where(mount => mount.Volume is { IsPath: true, Propagation.Length: > 0 }).Select(mount => mount.Volume.Source)
+        );
 
-    private IReadOnlyList<DataMount> Folders => field ??= [.. _mounts.Where(mount => !IsHostMount(mount.Volume) && !IsConfiguration(mount.Volume)).Select(mount => new DataMount(IdOf(mount.Service, mount.Volume), mount.Service, mount.Volume))];
+    private IReadOnlyList<DataMount> Folders =>
+        field ??= [
+            .. _mounts
+                .Where(mount => !IsHostMount(mount.Volume) && !IsConfiguration(mount.Volume))
+                .Select(mount => new DataMount(IdOf(mount.Service, mount.Volume), mount.Service, mount.Volume)),
+        ];
 
-    private ILookup<string, DataMount> MountsById => field ??= Folders.ToLookup(dataMount => dataMount.Id, StringComparer.Ordinal);
+    private ILookup<string, DataMount> MountsById =>
+        field ??= Folders.ToLookup(dataMount => dataMount.Id, StringComparer.Ordinal);
 
-    private Dictionary<(Service Service, string Target), DataMount> MountsByTarget => field ??= Folders.DistinctBy(dataMount => (dataMount.Service, dataMount.Volume.Target)).ToDictionary(dataMount => (dataMount.Service, dataMount.Volume.Target));
+    private Dictionary<(Service Service, string Target), DataMount> MountsByTarget =>
+        field ??= Folders
+            .DistinctBy(dataMount => (dataMount.Service, dataMount.Volume.Target))
+            .ToDictionary(dataMount => (dataMount.Service, dataMount.Volume.Target));
 
     /// <summary>
     /// Folder names by volume id. Names that already exist in the cluster are added first, so that no other volume gets them.
     /// </summary>
-    private Dictionary<string, string> NamesById => field ??= _mounts.Where(mount => !IsHostMount(mount.Volume)).Select(mount => (Id: IdOf(mount.Service, mount.Volume), Name: _existing.NameOf(mount.Service, mount.Volume, PathOf(mount.Service, mount.Volume))))
-        .Where(known => known.Name is not null).DistinctBy(known => known.Id).DistinctBy(known => known.Name).ToDictionary(known => known.Id, known => known.Name!, StringComparer.Ordinal);
+    private Dictionary<string, string> NamesById =>
+        field ??= _mounts
+            .Where(mount => !IsHostMount(mount.Volume))
+            .Select(mount =>
+                (
+                    Id: IdOf(mount.Service, mount.Volume),
+                    Name: _existing.NameOf(mount.Service, mount.Volume, PathOf(mount.Service, mount.Volume))
+                )
+            )
+            .Where(known => known.Name is not null)
+            .DistinctBy(known => known.Id)
+            .DistinctBy(known => known.Name)
+            .ToDictionary(known => known.Id, known => known.Name!, StringComparer.Ordinal);
 
     /// <summary>Adds a volume and returns the name of its folder.</summary>
     public string Add(Service service, ServiceVolume volume)
     {
         var name = NameOf(IdOf(service, volume), service, volume, []);
-        _all.Add(new ImportedFolder(service.Name, volume.Target, volume.IsPath || volume.Source.Length == 0 ? volume.Source : EngineVolumeName(volume.Source), volume.IsPath, name) { IsFile = volume.IsFile });
+        _all.Add(
+            new ImportedFolder(
+                service.Name,
+                volume.Target,
+                volume.IsPath || volume.Source.Length == 0 ? volume.Source : EngineVolumeName(volume.Source),
+                volume.IsPath,
+                name
+            )
+            {
+                IsFile = volume.IsFile,
+            }
+        );
         return name;
     }
 
@@ -56,33 +115,48 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
     /// Whether the volume is configuration shipped with the compose file, rather than data that another service writes. A
     /// writable mount of the project folder itself is ignored, because it contains everything next to the compose file.
     /// </summary>
-    public bool IsConfiguration(ServiceVolume volume) => volume.IsConfiguration
+    public bool IsConfiguration(ServiceVolume volume) =>
+        volume.IsConfiguration
         && !Written.Overlaps(volume.Source, above => above != "." && !ProjectPath.IsBelow(environment.Folder, above));
 
     /// <summary>Whether the volume stays a host mount: system paths, and read-only folders outside the project.</summary>
-    public bool IsHostMount(ServiceVolume volume) => volume.IsPath
-        && (Propagated.Overlaps(volume.Source, _ => true)
-            || (volume.Source.StartsWith('/') && (SystemPaths().IsMatch(volume.Source) || (!volume.IsFile && IsConfiguration(volume)))));
+    public bool IsHostMount(ServiceVolume volume) =>
+        volume.IsPath
+        && (
+            Propagated.Overlaps(volume.Source, _ => true)
+            || (
+                volume.Source.StartsWith('/')
+                && (SystemPaths().IsMatch(volume.Source) || (!volume.IsFile && IsConfiguration(volume)))
+            )
+        );
 
     /// <summary>Whether the caller copies the project's data.</summary>
     public bool IsTakenOver => environment.IsTakenOver;
 
     /// <summary>Whether the folder already has its data or the caller copies it, so that no files need to be imported.</summary>
     /// <param name="name">The folder name.</param>
-    public bool IsPopulated(Service service, ServiceVolume volume, string name) => environment.IsTakenOver || _existing.IsPopulated(service, volume, name);
+    public bool IsPopulated(Service service, ServiceVolume volume, string name) =>
+        environment.IsTakenOver || _existing.IsPopulated(service, volume, name);
 
     /// <summary>Whether the volume is mounted at a path where programs only read provided files, such as /etc.</summary>
     public static bool IsConfigLocation(ServiceVolume volume) => ConfigLocations().IsMatch(volume.Target + "/");
 
     /// <summary>Derives a folder name from a path.</summary>
-    public static string NameOf(string path) => path.Replace('/', '-') is { Length: > MaxNameLength } name ? name[^MaxNameLength..].TrimStart('.', '-') : path.Replace('/', '-');
+    public static string NameOf(string path) =>
+        path.Replace('/', '-') is { Length: > MaxNameLength } name
+            ? name[^MaxNameLength..].TrimStart('.', '-')
+            : path.Replace('/', '-');
 
     /// <summary>Adds a note that the folder's data must be copied, unless the caller copies it.</summary>
     public void NoteDataNotCopied(Service service, ServiceVolume volume)
     {
         if (!environment.IsTakenOver)
         {
-            service.Keys.AddNote(volume.At, "volumes", $"the data in {volume.Source} is not copied automatically; docs/import.md explains how to copy it");
+            service.Keys.AddNote(
+                volume.At,
+                "volumes",
+                $"the data in {volume.Source} is not copied automatically; docs/import.md explains how to copy it"
+            );
         }
     }
 
@@ -90,8 +164,14 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
     /// Guesses from its type, permissions and location whether a file is written. Most single files that are mounted writable are
     /// only read.
     /// </summary>
-    private bool IsWrittenFile(ServiceVolume volume) => volume is { IsFile: true, IsReadOnly: false } && !SystemPaths().IsMatch(volume.Source)
-        && (!IsConfigLocation(volume) || Array.Exists(WritableExtensions, ending => volume.Source.EndsWith(ending, StringComparison.OrdinalIgnoreCase)) || environment.ReadConfigFile(volume.Source) is "");
+    private bool IsWrittenFile(ServiceVolume volume) =>
+        volume is { IsFile: true, IsReadOnly: false }
+        && !SystemPaths().IsMatch(volume.Source)
+        && (
+            !IsConfigLocation(volume)
+            || Array.Exists(WritableExtensions, ending => volume.Source.EndsWith(ending, StringComparison.OrdinalIgnoreCase))
+            || environment.ReadConfigFile(volume.Source) is ""
+        );
 
     private static string IdOf(Service service, ServiceVolume volume)
     {
@@ -106,7 +186,9 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
     /// <summary>Returns or assigns the folder name of a volume.</summary>
     /// <param name="chain">The ids being resolved, to detect cycles.</param>
     private string NameOf(string id, Service service, ServiceVolume volume, IReadOnlyList<string> chain) =>
-        NamesById.TryGetValue(id, out var known) ? known : NamesById[id] = NestedName(id, chain) ?? NewName(PathOf(service, volume));
+        NamesById.TryGetValue(id, out var known)
+            ? known
+            : NamesById[id] = NestedName(id, chain) ?? NewName(PathOf(service, volume));
 
     /// <summary>
     /// Returns the volume's path within another folder that contains it, on the host or in a container. Returns null if the
@@ -121,17 +203,32 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
                 return NameOf(outer.Id, outer.Service, outer.Volume, [.. chain, id]) + id[outer.Id.TrimEnd('/').Length..];
             }
 
-            if (id.IndexOf('/', StringComparison.Ordinal) is > 0 and var end && !id.Contains(':', StringComparison.Ordinal) && id[0] != '.')
+            if (
+                id.IndexOf('/', StringComparison.Ordinal) is > 0 and var end
+                && !id.Contains(':', StringComparison.Ordinal)
+                && id[0] != '.'
+            )
             {
                 // A subpath of a volume that no service mounts in full.
-                return (NamesById.TryGetValue(id[..end], out var volume) ? volume : NamesById[id[..end]] = NewName(Sanitize(id[..end]))) + id[end..];
+                return (
+                        NamesById.TryGetValue(id[..end], out var volume)
+                            ? volume
+                            : NamesById[id[..end]] = NewName(Sanitize(id[..end]))
+                    ) + id[end..];
             }
 
             foreach (var (_, service, mount) in MountsById[id])
             {
-                if (ProjectPath.Ancestors(mount.Target).Select(target => MountsByTarget.GetValueOrDefault((service, target))).FirstOrDefault(other => other is not null && !chain.Contains(other.Id)) is { } above)
+                if (
+                    ProjectPath
+                        .Ancestors(mount.Target)
+                        .Select(target => MountsByTarget.GetValueOrDefault((service, target)))
+                        .FirstOrDefault(other => other is not null && !chain.Contains(other.Id)) is
+                    { } above
+                )
                 {
-                    return NameOf(above.Id, above.Service, above.Volume, [.. chain, id]) + mount.Target[above.Volume.Target.TrimEnd('/').Length..];
+                    return NameOf(above.Id, above.Service, above.Volume, [.. chain, id])
+                        + mount.Target[above.Volume.Target.TrimEnd('/').Length..];
                 }
             }
         }
@@ -143,7 +240,9 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
     private string EngineVolumeName(string volume)
     {
         var definition = volumes.Child(volume);
-        return definition.Text("name") ?? definition.Child("external").Text("name") ?? (definition.IsTrue("external") ? volume : $"{project}_{volume}");
+        return definition.Text("name")
+            ?? definition.Child("external").Text("name")
+            ?? (definition.IsTrue("external") ? volume : $"{project}_{volume}");
     }
 
     /// <summary>
@@ -151,11 +250,20 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
     /// the project, and one service's leftover data is never mistaken for another's.
     /// </summary>
     private static string PathOf(Service service, ServiceVolume volume) =>
-        Sanitize(volume.Source.Length == 0 || volume.Source.Contains(':', StringComparison.Ordinal) ? $"{service.Name}-{volume.Target.Split('/')[^1]}" : IdOf(service, volume));
+        Sanitize(
+            volume.Source.Length == 0 || volume.Source.Contains(':', StringComparison.Ordinal)
+                ? $"{service.Name}-{volume.Target.Split('/')[^1]}"
+                : IdOf(service, volume)
+        );
 
     private static string Sanitize(string path)
     {
-        var clean = string.Join('/', path.Split('/', '\\').Select(part => InvalidCharacters().Replace(part, "-").TrimStart('.', '-')).Where(part => part.Length > 0));
+        var clean = string.Join(
+            '/',
+            path.Split('/', '\\')
+                .Select(part => InvalidCharacters().Replace(part, "-").TrimStart('.', '-'))
+                .Where(part => part.Length > 0)
+        );
         if (clean.Length == 0)
         {
             return "data";
@@ -164,8 +272,11 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
         return clean == SpecRules.PrivateFolders ? $"data-{clean}" : clean;
     }
 
-    private string NewName(string path) => Enumerable.Range(1, NamesById.Count + 1).Select(i => i == 1 ? NameOf(path) : string.Create(CultureInfo.InvariantCulture, $"{NameOf(path)}-{i}"))
-        .First(candidate => !NamesById.ContainsValue(candidate));
+    private string NewName(string path) =>
+        Enumerable
+            .Range(1, NamesById.Count + 1)
+            .Select(i => i == 1 ? NameOf(path) : string.Create(CultureInfo.InvariantCulture, $"{NameOf(path)}-{i}"))
+            .First(candidate => !NamesById.ContainsValue(candidate));
 
     [GeneratedRegex("[^A-Za-z0-9._-]+", RegexOptions.CultureInvariant)]
     private static partial Regex InvalidCharacters();
@@ -175,7 +286,10 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
     private static partial Regex ConfigLocations();
 
     // Paths that belong to the machine rather than to an application.
-    [GeneratedRegex(@"^/((etc|dev|proc|sys|run|boot|lib|usr|var/(run|log|lib/(docker|containers)))(/.*)?)?\z|\.sock\z", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^/((etc|dev|proc|sys|run|boot|lib|usr|var/(run|log|lib/(docker|containers)))(/.*)?)?\z|\.sock\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex SystemPaths();
 
     private sealed record DataMount(string Id, Service Service, ServiceVolume Volume);
@@ -194,6 +308,9 @@ internal sealed partial class ProjectFolders(string project, ComposeSection volu
 
         /// <summary>Whether a path is in the set, or is an ancestor or descendant of a path in the set.</summary>
         /// <param name="counts">Decides whether a folder in the set also matches its descendants.</param>
-        public bool Overlaps(string path, Func<string, bool> counts) => _paths.Contains(path) || _above.Contains(path) || ProjectPath.Ancestors(path).Any(above => _paths.Contains(above) && counts(above));
+        public bool Overlaps(string path, Func<string, bool> counts) =>
+            _paths.Contains(path)
+            || _above.Contains(path)
+            || ProjectPath.Ancestors(path).Any(above => _paths.Contains(above) && counts(above));
     }
 }

@@ -7,7 +7,11 @@ namespace Pryvd.Specs.Compose;
 /// <param name="InternalNetworks">Names of the internal networks, which have no outside access.</param>
 /// <param name="Middlewares">The kind of each Traefik middleware, by name.</param>
 /// <param name="IsExposedByDefault">Whether Traefik also exposes services that do not opt in.</param>
-internal sealed partial record ProjectInfo(IReadOnlySet<string> InternalNetworks, IReadOnlyDictionary<string, string> Middlewares, bool IsExposedByDefault)
+internal sealed partial record ProjectInfo(
+    IReadOnlySet<string> InternalNetworks,
+    IReadOnlyDictionary<string, string> Middlewares,
+    bool IsExposedByDefault
+)
 {
     private const string DefaultNetwork = "default";
 
@@ -24,30 +28,64 @@ internal sealed partial record ProjectInfo(IReadOnlySet<string> InternalNetworks
     public required IReadOnlyDictionary<string, ComposeSection> Services { get; init; }
 
     /// <summary>Whether the service is a reverse proxy that mounts the Docker socket.</summary>
-    public static bool IsProxy(ComposeSection service) => service.Peek("volumes") is YamlList volumes && volumes.Items.Any(item => (item as YamlText ?? (item as YamlMap)?.Find("source")) is YamlText { Value: var text } && text.Contains("docker.sock", StringComparison.Ordinal))
+    public static bool IsProxy(ComposeSection service) =>
+        service.Peek("volumes") is YamlList volumes
+        && volumes.Items.Any(item =>
+            (item as YamlText ?? (item as YamlMap)?.Find("source")) is YamlText { Value: var text }
+            && text.Contains("docker.sock", StringComparison.Ordinal)
+        )
         && Proxy().IsMatch(((service.Peek("image") ?? service.Peek("build")) as YamlText)?.Value ?? "");
 
     /// <summary>Collects the information from a project.</summary>
     /// <param name="yaml">The text of all files of the project.</param>
     /// <param name="services">The services, by name.</param>
-    public static ProjectInfo Create(string yaml, ComposeSection document, IReadOnlyDictionary<string, ComposeSection> services, ComposeInterpolator interpolator) => new(
-        ((document.Peek("networks") as YamlMap)?.Entries ?? []).Where(network => network.Value is YamlMap map && map.Find("internal") is { } closed && IsTrue(document.Fill(closed)))
-            .Select(network => network.Key.Value).ToHashSet(StringComparer.Ordinal),
-        services.Values.SelectMany(service => service.Labels()).Select(label => Middleware().Match(label)).Where(match => match.Success)
-            .DistinctBy(match => match.Groups["name"].Value).ToDictionary(match => match.Groups["name"].Value, match => match.Groups["kind"].Value.ToLowerInvariant(), StringComparer.Ordinal),
-        !NotExposedByDefault().IsMatch(yaml))
-    {
-        Volumes = new NamedVolumes(document.Child("volumes"), interpolator),
-        Services = services,
-    };
+    public static ProjectInfo Create(
+        string yaml,
+        ComposeSection document,
+        IReadOnlyDictionary<string, ComposeSection> services,
+        ComposeInterpolator interpolator
+    ) =>
+        new(
+            ((document.Peek("networks") as YamlMap)?.Entries ?? [])
+                .Where(network =>
+                    network.Value is YamlMap map && map.Find("internal") is { } closed && IsTrue(document.Fill(closed))
+                )
+                .Select(network => network.Key.Value)
+                .ToHashSet(StringComparer.Ordinal),
+            services
+                .Values.SelectMany(service => service.Labels())
+                .Select(label => Middleware().Match(label))
+                .Where(match => match.Success)
+                .DistinctBy(match => match.Groups["name"].Value)
+                .ToDictionary(
+                    match => match.Groups["name"].Value,
+                    match => match.Groups["kind"].Value.ToLowerInvariant(),
+                    StringComparer.Ordinal
+                ),
+            !NotExposedByDefault().IsMatch(yaml)
+        )
+        {
+            Volumes = new NamedVolumes(document.Child("volumes"), interpolator),
+            Services = services,
+        };
 
     /// <summary>Describes for the user how a service was isolated from the network; empty if it was not.</summary>
     public string IsolationOf(ComposeSection service)
     {
-        if (service.Peek("network_mode") is { } modeNode && service.Fill(modeNode) is var mode && (mode == "none" || mode.StartsWith("service:", StringComparison.Ordinal) || mode.StartsWith("container:", StringComparison.Ordinal)))
+        if (
+            service.Peek("network_mode") is { } modeNode
+            && service.Fill(modeNode) is var mode
+            && (
+                mode == "none"
+                || mode.StartsWith("service:", StringComparison.Ordinal)
+                || mode.StartsWith("container:", StringComparison.Ordinal)
+            )
+        )
         {
             service.Take("network_mode");
-            return mode == "none" ? "had no network" : $"reached others only through '{mode[(mode.IndexOf(':', StringComparison.Ordinal) + 1)..]}'";
+            return mode == "none"
+                ? "had no network"
+                : $"reached others only through '{mode[(mode.IndexOf(':', StringComparison.Ordinal) + 1)..]}'";
         }
 
         var networks = service.Peek("networks") switch
@@ -67,7 +105,10 @@ internal sealed partial record ProjectInfo(IReadOnlySet<string> InternalNetworks
 
     private static bool IsTrue(string text) => text.Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    [GeneratedRegex(@"\.http\.middlewares\.(?<name>[^.=]+)\.(?<kind>[A-Za-z]+)", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"\.http\.middlewares\.(?<name>[^.=]+)\.(?<kind>[A-Za-z]+)",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
     private static partial Regex Middleware();
 
     [GeneratedRegex("proxy|traefik|caddy", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]

@@ -14,11 +14,23 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
     private static readonly string[] AddressKeys = ["ipv4_address", "ipv6_address", "mac_address", "link_local_ips"];
 
     private IReadOnlyList<(Service Service, string Network, string Address)> Fixed =>
-        field ??= [.. members.SelectMany(service => SettingsOf(service).Select(network => (service, network.Name, network.Settings.Text("ipv4_address") ?? ""))).Where(item => item.Item3.Length > 0)];
+        field ??= [
+            .. members
+                .SelectMany(service =>
+                    SettingsOf(service).Select(network => (service, network.Name, network.Settings.Text("ipv4_address") ?? ""))
+                )
+                .Where(item => item.Item3.Length > 0),
+        ];
 
     /// <summary>The network with the most fixed addresses, and its range; null if there is none.</summary>
-    private (string Name, string Range)? Main => Fixed.GroupBy(item => item.Network).OrderByDescending(same => same.Count()).Select(same => (same.Key, Range: RangeOf(same.Key, same.First().Address)))
-        .Where(same => same.Range is not null).Select(same => ((string, string)?)(same.Key, same.Range!)).FirstOrDefault();
+    private (string Name, string Range)? Main =>
+        Fixed
+            .GroupBy(item => item.Network)
+            .OrderByDescending(same => same.Count())
+            .Select(same => (same.Key, Range: RangeOf(same.Key, same.First().Address)))
+            .Where(same => same.Range is not null)
+            .Select(same => ((string, string)?)(same.Key, same.Range!))
+            .FirstOrDefault();
 
     /// <summary>Returns a service's fixed address in component file syntax, or null if the node assigns the address.</summary>
     public string? AddressOf(Service service)
@@ -33,14 +45,25 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             }
             else
             {
-                service.Keys.AddNote("networks", $"{Model.Clip.To(address, 64)} is left out: all parts share one network, {(Main is { } range ? $"with the addresses of '{range.Name}'" : "and the file does not give its range ('subnet')")}; use the service name '{service.Name}' where other services use this address");
+                service.Keys.AddNote(
+                    "networks",
+                    $"{Model.Clip.To(address, 64)} is left out: all parts share one network, {(Main is { } range ? $"with the addresses of '{range.Name}'" : "and the file does not give its range ('subnet')")}; use the service name '{service.Name}' where other services use this address"
+                );
             }
         }
 
         foreach (var (network, settings) in SettingsOf(service))
         {
-            AddressKeys.Skip(1).Where(key => settings.Peek(key) is not null).ToList()
-                .ForEach(key => service.Keys.AddNote("networks", $"{key} of '{service.Name}' in '{network}' is left out; the engine assigns one"));
+            AddressKeys
+                .Skip(1)
+                .Where(key => settings.Peek(key) is not null)
+                .ToList()
+                .ForEach(key =>
+                    service.Keys.AddNote(
+                        "networks",
+                        $"{key} of '{service.Name}' in '{network}' is left out; the engine assigns one"
+                    )
+                );
         }
 
         return own;
@@ -50,16 +73,33 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
     public void AddNotes(ComposeSection document)
     {
         var known = members.Select(service => (service.Name, Networks: NamesOf(service))).ToList();
-        var apart = known.SelectMany((one, i) => known.Skip(i + 1).Where(other => !one.Networks.Intersect(other.Networks).Any()).Select(other => $"{one.Name} and {other.Name}")).FirstOrDefault();
+        var apart = known
+            .SelectMany(
+                (one, i) =>
+                    known
+                        .Skip(i + 1)
+                        .Where(other => !one.Networks.Intersect(other.Networks).Any())
+                        .Select(other => $"{one.Name} and {other.Name}")
+            )
+            .FirstOrDefault();
         if (apart is not null)
         {
-            document.AddNote("networks", $"all parts share one network, so services without a common network in compose, such as {apart}, can reach each other in pryvd");
+            document.AddNote(
+                "networks",
+                $"all parts share one network, so services without a common network in compose, such as {apart}, can reach each other in pryvd"
+            );
         }
 
-        var internalOnly = known.Where(member => member.Networks.All(network => networks.Child(network).IsTrue("internal"))).Select(member => member.Name).ToList();
+        var internalOnly = known
+            .Where(member => member.Networks.All(network => networks.Child(network).IsTrue("internal")))
+            .Select(member => member.Name)
+            .ToList();
         if (internalOnly.Count > 0)
         {
-            document.AddNote("networks", $"{string.Join(", ", internalOnly)} cannot be reached from outside in pryvd either, but can make outgoing connections, which 'internal: true' forbids in compose");
+            document.AddNote(
+                "networks",
+                $"{string.Join(", ", internalOnly)} cannot be reached from outside in pryvd either, but can make outgoing connections, which 'internal: true' forbids in compose"
+            );
         }
 
         foreach (var name in known.SelectMany(member => member.Networks).Distinct(StringComparer.Ordinal))
@@ -68,11 +108,13 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             var reason = "";
             if (definition.IsTrue("external") || definition.Peek("external") is YamlMap)
             {
-                reason = "is shared with other projects: in pryvd their containers and these parts cannot find each other by name; publish the ports that they use";
+                reason =
+                    "is shared with other projects: in pryvd their containers and these parts cannot find each other by name; publish the ports that they use";
             }
             else if (definition.Text("driver") is "macvlan" or "ipvlan")
             {
-                reason = "gives containers addresses in the machine's network; in pryvd their published ports are open at the addresses of the node";
+                reason =
+                    "gives containers addresses in the machine's network; in pryvd their published ports are open at the addresses of the node";
             }
             else if (definition.IsTrue("enable_ipv6"))
             {
@@ -80,7 +122,8 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             }
             else if (definition.Child("driver_opts").Text("com.docker.network.driver.mtu") is { } mtu)
             {
-                reason = $"has an MTU of {Model.Clip.To(mtu, 16)}, but the network of the parts uses the engine's MTU; set it there ('mtu' in /etc/docker/daemon.json)";
+                reason =
+                    $"has an MTU of {Model.Clip.To(mtu, 16)}, but the network of the parts uses the engine's MTU; set it there ('mtu' in /etc/docker/daemon.json)";
             }
 
             if (reason.Length > 0)
@@ -91,16 +134,27 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
     }
 
     /// <summary>Returns the network's subnet that contains an address, or null if the file does not give one.</summary>
-    private string? RangeOf(string network, string address) => networks.Child(network).Child("ipam").Items("config").OfType<YamlMap>().Select(config => PartAddress.NormalizeRange(networks.Wrap(config).Text("subnet") ?? ""))
-        .FirstOrDefault(range => range is not null && PartAddress.Parse($"{address}/{range.Split('/')[1]}")?.Network == range);
+    private string? RangeOf(string network, string address) =>
+        networks
+            .Child(network)
+            .Child("ipam")
+            .Items("config")
+            .OfType<YamlMap>()
+            .Select(config => PartAddress.NormalizeRange(networks.Wrap(config).Text("subnet") ?? ""))
+            .FirstOrDefault(range =>
+                range is not null && PartAddress.Parse($"{address}/{range.Split('/')[1]}")?.Network == range
+            );
 
     private static IEnumerable<(string Name, ComposeSection Settings)> SettingsOf(Service service) =>
-        ((service.Keys.Peek("networks") as YamlMap)?.Entries ?? []).Where(entry => entry.Value is YamlMap).Select(entry => (entry.Key.Value, service.Keys.Wrap((YamlMap)entry.Value)));
+        ((service.Keys.Peek("networks") as YamlMap)?.Entries ?? [])
+            .Where(entry => entry.Value is YamlMap)
+            .Select(entry => (entry.Key.Value, service.Keys.Wrap((YamlMap)entry.Value)));
 
-    private static IReadOnlyList<string> NamesOf(Service service) => service.Keys.Peek("networks") switch
-    {
-        YamlMap { Entries.Count: > 0 } map => [.. map.Entries.Select(entry => entry.Key.Value)],
-        YamlList { Items.Count: > 0 } list => [.. list.Items.Select(service.Keys.Fill)],
-        _ => ["default"],
-    };
+    private static IReadOnlyList<string> NamesOf(Service service) =>
+        service.Keys.Peek("networks") switch
+        {
+            YamlMap { Entries.Count: > 0 } map => [.. map.Entries.Select(entry => entry.Key.Value)],
+            YamlList { Items.Count: > 0 } list => [.. list.Items.Select(service.Keys.Fill)],
+            _ => ["default"],
+        };
 }

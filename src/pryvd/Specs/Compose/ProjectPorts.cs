@@ -21,7 +21,11 @@ internal sealed class ProjectPorts
         foreach (var service in services)
         {
             var usesHostNetwork = ServicePart.NetworkOf(service, services) == "node";
-            var published = service.Ports.Where(port => port.Published is not null && !usesHostNetwork).GroupBy(port => (port.Number, port.Published, port.IsEphemeral)).Select(same => Narrow(service, [.. same])).ToList();
+            var published = service
+                .Ports.Where(port => port.Published is not null && !usesHostNetwork)
+                .GroupBy(port => (port.Number, port.Published, port.IsEphemeral))
+                .Select(same => Narrow(service, [.. same]))
+                .ToList();
             published.ForEach(same => Add(service, same, published.Count > 1));
             Route(service, usesHostNetwork);
         }
@@ -46,10 +50,19 @@ internal sealed class ProjectPorts
     /// </summary>
     private static IReadOnlyList<ServicePort> Narrow(Service service, IReadOnlyList<ServicePort> same)
     {
-        var byProtocol = same.GroupBy(port => port.Protocol).Select(ports => (Ports: ports.ToList(), Addresses: AddressOf([.. ports]))).ToList();
+        var byProtocol = same.GroupBy(port => port.Protocol)
+            .Select(ports => (Ports: ports.ToList(), Addresses: AddressOf([.. ports])))
+            .ToList();
         foreach (var (ports, _) in byProtocol.Where(other => other.Addresses != byProtocol[0].Addresses))
         {
-            service.Keys.AddNote(ports[0].At, "ports", string.Create(CultureInfo.InvariantCulture, $"{ports[0].Published}/{ports[0].Protocol} is left out: it is bound to different addresses than {byProtocol[0].Ports[0].Protocol}, and in pryvd a port has only one set of addresses"));
+            service.Keys.AddNote(
+                ports[0].At,
+                "ports",
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{ports[0].Published}/{ports[0].Protocol} is left out: it is bound to different addresses than {byProtocol[0].Ports[0].Protocol}, and in pryvd a port has only one set of addresses"
+                )
+            );
         }
 
         return [.. byProtocol.Where(other => other.Addresses == byProtocol[0].Addresses).SelectMany(other => other.Ports)];
@@ -57,18 +70,47 @@ internal sealed class ProjectPorts
 
     /// <summary>Returns the comma-separated bind addresses; empty for all addresses of the node.</summary>
     private static string AddressOf(IReadOnlyList<ServicePort> ports) =>
-        ports.Any(port => port.Address.Length == 0) ? "" : string.Join(',', ports.Select(port => port.Address == "localhost" ? Loopback : port.Address).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal));
+        ports.Any(port => port.Address.Length == 0)
+            ? ""
+            : string.Join(
+                ',',
+                ports
+                    .Select(port => port.Address == "localhost" ? Loopback : port.Address)
+                    .Distinct(StringComparer.Ordinal)
+                    .Order(StringComparer.Ordinal)
+            );
 
     private void Add(Service service, IReadOnlyList<ServicePort> same, bool isOneOfSeveral)
     {
         var port = same[0];
-        if (!port.IsEphemeral && _published.Find(open => open.Port.Published == port.Published && !open.Port.IsEphemeral) is { } taken)
+        if (
+            !port.IsEphemeral
+            && _published.Find(open => open.Port.Published == port.Published && !open.Port.IsEphemeral) is { } taken
+        )
         {
-            service.Keys.AddNote(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"host port {port.Published} is published for both port {port.Number} of '{service.Name}' and port {taken.Port.Number} of '{taken.Service.Name}'; a host port can have only one target, even with different addresses or protocols, so this mapping was skipped"));
+            service.Keys.AddNote(
+                port.At,
+                "ports",
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"host port {port.Published} is published for both port {port.Number} of '{service.Name}' and port {taken.Port.Number} of '{taken.Service.Name}'; a host port can have only one target, even with different addresses or protocols, so this mapping was skipped"
+                )
+            );
             return;
         }
 
-        _published.Add(new NodePortMapping(NameFor(service, port, isOneOfSeveral), service, port, ProtocolOf(same), same.All(item => item.Address is Loopback or "localhost" or "::1")) { Address = AddressOf(same) });
+        _published.Add(
+            new NodePortMapping(
+                NameFor(service, port, isOneOfSeveral),
+                service,
+                port,
+                ProtocolOf(same),
+                same.All(item => item.Address is Loopback or "localhost" or "::1")
+            )
+            {
+                Address = AddressOf(same),
+            }
+        );
     }
 
     private void Route(Service service, bool usesHostNetwork)
@@ -83,14 +125,24 @@ internal sealed class ProjectPorts
         if (target is null)
         {
             var port = ServicePort.Inferred(number.Value, service.Key.At);
-            target = new NodePortMapping(NameFor(service, port, _published.Exists(open => open.Service == service)), service, port, "tcp", IsLocal: false, usesHostNetwork);
+            target = new NodePortMapping(
+                NameFor(service, port, _published.Exists(open => open.Service == service)),
+                service,
+                port,
+                "tcp",
+                IsLocal: false,
+                usesHostNetwork
+            );
             _published.Add(target);
         }
 
-        _routes.AddRange(service.Routes.Hosts.Where(host => !_routes.Exists(route => route.Host == host)).Select(host => (host, target.Name)));
+        _routes.AddRange(
+            service.Routes.Hosts.Where(host => !_routes.Exists(route => route.Host == host)).Select(host => (host, target.Name))
+        );
     }
 
-    private static string ProtocolOf(IEnumerable<ServicePort> same) => same.Select(port => port.Protocol).Distinct().ToList() is [var one] ? one : "both";
+    private static string ProtocolOf(IEnumerable<ServicePort> same) =>
+        same.Select(port => port.Protocol).Distinct().ToList() is [var one] ? one : "both";
 
     /// <summary>Returns a unique port name. A part's only port is named after the part.</summary>
     private string NameFor(Service service, ServicePort port, bool isOneOfSeveral)
@@ -104,14 +156,23 @@ internal sealed class ProjectPorts
         }
 
         var name = port.IsNamed ? port.Name : usual;
-        return Enumerable.Range(1, _services.Count + _published.Count + 1).Select(i => i == 1 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{i}"))
+        return Enumerable
+            .Range(1, _services.Count + _published.Count + 1)
+            .Select(i => i == 1 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{i}"))
             .First(candidate => !_published.Exists(open => Variable(open.Name) == Variable(candidate)));
     }
 
     /// <summary>Converts a port name to its variable name, which must be unique too.</summary>
     private static string Variable(string name) => name.ToUpperInvariant().Replace('-', '_');
 
-    private sealed record NodePortMapping(string Name, Service Service, ServicePort Port, string Protocol, bool IsLocal, bool UsesHostNetwork = false)
+    private sealed record NodePortMapping(
+        string Name,
+        Service Service,
+        ServicePort Port,
+        string Protocol,
+        bool IsLocal,
+        bool UsesHostNetwork = false
+    )
     {
         /// <summary>Comma-separated bind addresses; empty for all.</summary>
         public string Address { get; init; } = "";

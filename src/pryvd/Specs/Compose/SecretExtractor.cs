@@ -24,8 +24,13 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     private readonly Dictionary<string, (string Value, string Command)> _known = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Name, string Value), string> _keys = [];
     private readonly Dictionary<string, string> _byValue = new(StringComparer.Ordinal);
-    private readonly ILookup<string, string> _storedKeysByValue = environment.StoredVariables.OrderBy(item => item.Key.Length).ThenBy(item => item.Key, StringComparer.Ordinal).ToLookup(item => item.Value, item => item.Key, StringComparer.Ordinal);
-    private readonly IReadOnlyList<string> _currentKeys = environment.Versions is [var current, ..] ? [.. ClusterVariables.KeysOf(current).Concat(TemplateVariables.RequiredBy(current)).Order(StringComparer.Ordinal)] : [];
+    private readonly ILookup<string, string> _storedKeysByValue = environment
+        .StoredVariables.OrderBy(item => item.Key.Length)
+        .ThenBy(item => item.Key, StringComparer.Ordinal)
+        .ToLookup(item => item.Value, item => item.Key, StringComparer.Ordinal);
+    private readonly IReadOnlyList<string> _currentKeys = environment.Versions is [var current, ..]
+        ? [.. ClusterVariables.KeysOf(current).Concat(TemplateVariables.RequiredBy(current)).Order(StringComparer.Ordinal)]
+        : [];
     private readonly Dictionary<string, string> _missingValueKeys = new(StringComparer.Ordinal);
     private readonly HashSet<string> _taken = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
@@ -50,14 +55,18 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
             return Extract(name, value, command);
         }
 
-        return SecretScanner.Replace(UrlPassword().Replace(value, password => Extract($"{name}_PASSWORD", password.Value, null)), (setting, secret) => Reference($"{name}_{setting}", secret));
+        return SecretScanner.Replace(
+            UrlPassword().Replace(value, password => Extract($"{name}_PASSWORD", password.Value, null)),
+            (setting, secret) => Reference($"{name}_{setting}", secret)
+        );
     }
 
     /// <summary>Replaces the secrets in a command or configuration text with cluster variables.</summary>
     public string ReplaceSecrets(string text) => SecretScanner.Replace(ReplaceKnownSecrets(text), Reference);
 
     /// <inheritdoc cref="ComposeInterpolator.SealOptionValue"/>
-    public string SealOptionValue(string option, string word) => SecretScanner.IsSecretArgument(option, word) ? Reference(option.TrimStart('-'), word) : word;
+    public string SealOptionValue(string option, string word) =>
+        SecretScanner.IsSecretArgument(option, word) ? Reference(option.TrimStart('-'), word) : word;
 
     /// <summary>
     /// Records a value that is not secret, such as a user name. Example passwords often equal such a value, so finding it in a
@@ -65,12 +74,18 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     /// </summary>
     public void AddPublicValue(string word) => _publicValues.Add(word);
 
-    private string Reference(string name, string value) => _byValue.TryGetValue(value, out var key) ? ComposeInterpolator.Variable(ClusterVariables.Prefix + key) : Extract(name, value, null);
+    private string Reference(string name, string value) =>
+        _byValue.TryGetValue(value, out var key)
+            ? ComposeInterpolator.Variable(ClusterVariables.Prefix + key)
+            : Extract(name, value, null);
 
     /// <summary>
     /// Replaces a secret with a cluster variable. A value that already references a variable is left unchanged.
     /// </summary>
-    private string Extract(string name, string value, string? command) => ComposeInterpolator.HasVariable(value) ? value : ComposeInterpolator.Variable(ClusterVariables.Prefix + KeyOf(name, value, command));
+    private string Extract(string name, string value, string? command) =>
+        ComposeInterpolator.HasVariable(value)
+            ? value
+            : ComposeInterpolator.Variable(ClusterVariables.Prefix + KeyOf(name, value, command));
 
     /// <summary>Returns the name of the cluster variable for a secret.</summary>
     /// <param name="command">See <see cref="Seal"/>.</param>
@@ -79,9 +94,16 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
         var baseName = Sanitize(name);
         if (!_keys.TryGetValue((baseName, value), out var key))
         {
-            key = _storedKeysByValue[value].FirstOrDefault(known => IsVariantOf(known, baseName) && !_missingValueKeys.ContainsValue(known)) ?? AllocateKey(baseName, isNew: true);
+            key = _storedKeysByValue[value]
+                .FirstOrDefault(known => IsVariantOf(known, baseName) && !_missingValueKeys.ContainsValue(known))
+                ?? AllocateKey(baseName, isNew: true);
             _taken.Add(key);
-            _known[key] = (value, command is null ? $"'pryvd var set --secret --string {key}=@FILE', with a file that has only the value" : $"'{command} | pryvd var set --secret --string {key}=-'");
+            _known[key] = (
+                value,
+                command is null
+                    ? $"'pryvd var set --secret --string {key}=@FILE', with a file that has only the value"
+                    : $"'{command} | pryvd var set --secret --string {key}=-'"
+            );
             _keys[(baseName, value)] = key;
             _byValue.TryAdd(value, key);
         }
@@ -98,7 +120,9 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
         if (!_missingValueKeys.TryGetValue(name, out var key))
         {
             var baseName = Sanitize(name);
-            key = _missingValueKeys[name] = _currentKeys.FirstOrDefault(known => IsVariantOf(known, baseName) && !_taken.Contains(known)) ?? AllocateKey(baseName, isNew: false);
+            key = _missingValueKeys[name] = _currentKeys.FirstOrDefault(known =>
+                IsVariantOf(known, baseName) && !_taken.Contains(known)
+            ) ?? AllocateKey(baseName, isNew: false);
             _taken.Add(key);
         }
 
@@ -106,7 +130,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     }
 
     /// <summary>Whether the key is the base name, with or without a numeric suffix.</summary>
-    private static bool IsVariantOf(string key, string baseName) => key.StartsWith(baseName, StringComparison.Ordinal) && NumericSuffix().IsMatch(key[baseName.Length..]);
+    private static bool IsVariantOf(string key, string baseName) =>
+        key.StartsWith(baseName, StringComparison.Ordinal) && NumericSuffix().IsMatch(key[baseName.Length..]);
 
     private static string Sanitize(string name) => InvalidCharacters().Replace(Model.Clip.To(name, MaxNameLength), "_");
 
@@ -130,9 +155,21 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     /// <summary>Replaces the already known secrets wherever they appear in a text.</summary>
     public string ReplaceKnownSecrets(string text)
     {
-        foreach (var (key, (value, _)) in _known.Where(secret => secret.Value.Value.Length > 0 && text.Contains(secret.Value.Value, StringComparison.Ordinal)).OrderByDescending(secret => secret.Value.Value.Length))
+        foreach (
+            var (key, (value, _)) in _known
+                .Where(secret => secret.Value.Value.Length > 0 && text.Contains(secret.Value.Value, StringComparison.Ordinal))
+                .OrderByDescending(secret => secret.Value.Value.Length)
+        )
         {
-            text = Regex.Replace(text, $"{ComposeInterpolator.AnyVariable}|{PatternFor(value)}", match => ComposeInterpolator.HasVariable(match.Value) ? match.Value : ComposeInterpolator.Variable(ClusterVariables.Prefix + key), RegexOptions.CultureInvariant);
+            text = Regex.Replace(
+                text,
+                $"{ComposeInterpolator.AnyVariable}|{PatternFor(value)}",
+                match =>
+                    ComposeInterpolator.HasVariable(match.Value)
+                        ? match.Value
+                        : ComposeInterpolator.Variable(ClusterVariables.Prefix + key),
+                RegexOptions.CultureInvariant
+            );
         }
 
         return text;
@@ -159,11 +196,14 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
 
     /// <summary>Returns the secrets that a component file references, with their values.</summary>
     public IReadOnlyDictionary<string, string> ReferencedIn(string component) =>
-        _known.Where(secret => component.Contains($"${{{ClusterVariables.Prefix}{secret.Key}}}", StringComparison.Ordinal)).ToDictionary(secret => secret.Key, secret => secret.Value.Value, StringComparer.Ordinal);
+        _known
+            .Where(secret => component.Contains($"${{{ClusterVariables.Prefix}{secret.Key}}}", StringComparison.Ordinal))
+            .ToDictionary(secret => secret.Key, secret => secret.Value.Value, StringComparer.Ordinal);
 
     /// <summary>Returns the command that stores all secrets of a file in the cluster, each scoped to its component.</summary>
     /// <param name="files">The file paths. A name with spaces, such as "standard input", is not a path and becomes "-".</param>
-    public static string Command(params IReadOnlyList<string> files) => $"'pryvd component import {string.Join(' ', files.Select(file => file.Contains(' ', StringComparison.Ordinal) ? "-" : file))} --secrets | pryvd var import -'";
+    public static string Command(params IReadOnlyList<string> files) =>
+        $"'pryvd component import {string.Join(' ', files.Select(file => file.Contains(' ', StringComparison.Ordinal) ? "-" : file))} --secrets | pryvd var import -'";
 
     /// <summary>Adds a note on how to set each secret that a text references.</summary>
     /// <param name="text">Text from a component.</param>
@@ -171,9 +211,16 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     /// <param name="how">The instructions to give; null to use each secret's own command.</param>
     public void AddNotes(string text, Action<string, string> addNote, string? how = null)
     {
-        foreach (var (key, (_, command)) in _known.Where(secret => text.Contains(ComposeInterpolator.Variable(ClusterVariables.Prefix + secret.Key), StringComparison.Ordinal)))
+        foreach (
+            var (key, (_, command)) in _known.Where(secret =>
+                text.Contains(ComposeInterpolator.Variable(ClusterVariables.Prefix + secret.Key), StringComparison.Ordinal)
+            )
+        )
         {
-            addNote(key, $"looks like a secret, so it was left out of the file; {how ?? $"set it in the cluster with {command}"}");
+            addNote(
+                key,
+                $"looks like a secret, so it was left out of the file; {how ?? $"set it in the cluster with {command}"}"
+            );
         }
     }
 

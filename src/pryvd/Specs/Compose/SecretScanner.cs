@@ -21,28 +21,51 @@ internal static partial class SecretScanner
     {
         foreach (var pattern in (Regex[])[Line(), Assigned(), Option()])
         {
-            text = pattern.Replace(text, match => IsSecret(match.Groups["name"].Value, match.Groups["value"].Value) ? With(match, match.Groups["name"].Value) : match.Value);
+            text = pattern.Replace(text, match =>
+                IsSecret(match.Groups["name"].Value, match.Groups["value"].Value)
+                    ? With(match, match.Groups["name"].Value)
+                    : match.Value
+            );
         }
 
-        return Address().Replace(text, match => Reference().IsMatch(match.Value) ? match.Value : replacement($"{match.Groups["name"].Value}_PASSWORD", match.Value));
+        return Address()
+            .Replace(text, match =>
+                Reference().IsMatch(match.Value)
+                    ? match.Value
+                    : replacement($"{match.Groups["name"].Value}_PASSWORD", match.Value)
+            );
 
         string With(Match match, string name)
         {
             var value = match.Groups["value"];
-            return match.Value[..(value.Index - match.Index)] + replacement(name, value.Value) + match.Value[(value.Index - match.Index + value.Length)..];
+            return match.Value[..(value.Index - match.Index)]
+                + replacement(name, value.Value)
+                + match.Value[(value.Index - match.Index + value.Length)..];
         }
     }
 
     /// <summary>Whether an argument is the secret value of the preceding option.</summary>
-    public static bool IsSecretArgument(string option, string argument) => argument.Length > 0 && option.StartsWith('-') && IsSecret(option.TrimStart('-'), argument);
+    public static bool IsSecretArgument(string option, string argument) =>
+        argument.Length > 0 && option.StartsWith('-') && IsSecret(option.TrimStart('-'), argument);
 
     /// <summary>
     /// Within a text, the name must also end like a secret: <c>password_encryption</c> and <c>partition-key</c> are not secrets.
     /// </summary>
-    private static bool IsSecret(string name, string value) => SecretNames.LooksSecret(name) && SecretNameSuffix().IsMatch(name) && !Reference().IsMatch(value) && !NonSecretValue().IsMatch(value);
+    private static bool IsSecret(string name, string value) =>
+        SecretNames.LooksSecret(name)
+        && SecretNameSuffix().IsMatch(name)
+        && !Reference().IsMatch(value)
+        && !NonSecretValue().IsMatch(value);
 
     // A setting on its own line, as in YAML, TOML, INI and Redis configuration files.
-    [GeneratedRegex(@"^[ \t]*(?:- )?[""']?(?:" + Name + @"[""']?[ \t]*[:=][ \t]*|(?<name>requirepass|masterauth)[ \t]+)" + Quoted + @"(?<value>[^\s""'\ue000]+?)),?[ \t\r]*(?:[ \t][#;].*)?$", RegexOptions.CultureInvariant | RegexOptions.Multiline)]
+    [GeneratedRegex(
+        @"^[ \t]*(?:- )?[""']?(?:"
+            + Name
+            + @"[""']?[ \t]*[:=][ \t]*|(?<name>requirepass|masterauth)[ \t]+)"
+            + Quoted
+            + @"(?<value>[^\s""'\ue000]+?)),?[ \t\r]*(?:[ \t][#;].*)?$",
+        RegexOptions.CultureInvariant | RegexOptions.Multiline
+    )]
     private static partial Regex Line();
 
     // NAME=VALUE, "name": "VALUE" and ['name'] = "VALUE".
@@ -55,7 +78,10 @@ internal static partial class SecretScanner
     [GeneratedRegex(@"(?<=://[^/\s:@]*:)[^/\s@""'<>\ue000\ue001]+(?=@(?<name>[\w.-]*))", RegexOptions.CultureInvariant)]
     private static partial Regex Address();
 
-    [GeneratedRegex("(PASSWORD|PASSWD|PASSPHRASE|SECRET|REQUIREPASS|MASTERAUTH|TOKEN|(^|[_.-])(PASS|PW|PWD)|(API|SECRET|ACCESS|PRIVATE|ENCRYPTION|SIGNING|MASTER|SHARED)[_.-]?KEY)$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        "(PASSWORD|PASSWD|PASSPHRASE|SECRET|REQUIREPASS|MASTERAUTH|TOKEN|(^|[_.-])(PASS|PW|PWD)|(API|SECRET|ACCESS|PRIVATE|ENCRYPTION|SIGNING|MASTER|SHARED)[_.-]?KEY)$",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
     private static partial Regex SecretNameSuffix();
 
     // A reference to a shell or template variable, or to something else in the text.
@@ -63,6 +89,9 @@ internal static partial class SecretScanner
     private static partial Regex Reference();
 
     // Booleans, numbers, paths, other options and YAML syntax.
-    [GeneratedRegex(@"^(?:[-\[(*&!|>~@].*|(?:/[\w.-]+)+/?|true|false|yes|no|on|off|none|null|nil|required|optional|string|[0-9]{1,5})$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"^(?:[-\[(*&!|>~@].*|(?:/[\w.-]+)+/?|true|false|yes|no|on|off|none|null|nil|required|optional|string|[0-9]{1,5})$",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
     private static partial Regex NonSecretValue();
 }

@@ -1,6 +1,6 @@
-using Pryvd.Model.Schema;
 using System.Globalization;
 using Pryvd.Model.Components;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
@@ -20,7 +20,10 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         var program = new CommonSettingsWriter(service, _component, environment);
         if (service.DependsOn.Count > 0)
         {
-            service.Keys.AddNote("depends_on", "components start at the same time, and one that fails without its dependency is restarted; to start them in order, apply the files one at a time");
+            service.Keys.AddNote(
+                "depends_on",
+                "components start at the same time, and one that fails without its dependency is restarted; to start them in order, apply the files one at a time"
+            );
         }
 
         _component.Add("component", service.Name);
@@ -30,10 +33,21 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         Environment();
         Run();
         Ports();
-        program.Restart(_restart, _deploy, ServiceHealth.Write(service, argument => ConvertArgument("healthcheck", argument), _component), "as in compose; remove this to restart an instance that fails its checks");
+        program.Restart(
+            _restart,
+            _deploy,
+            ServiceHealth.Write(service, argument => ConvertArgument("healthcheck", argument), _component),
+            "as in compose; remove this to restart an instance that fails its checks"
+        );
         ServiceResources.Write(service, _deploy, _component);
         ServiceResources.Constraints(_deploy, _component);
-        new PartSettings(service, ServiceData.Write(service, others, _component, environment), isLabelled: false, usesHostNetwork: true, environment).Write(_component);
+        new PartSettings(
+            service,
+            ServiceData.Write(service, others, _component, environment),
+            isLabelled: false,
+            usesHostNetwork: true,
+            environment
+        ).Write(_component);
         program.Stop();
         program.User();
         program.Logs();
@@ -45,15 +59,29 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
     private void Count()
     {
         var profiles = service.Keys.Strings("profiles");
-        var count = _deploy.Text("mode") is "global" or "global-job" ? SpecFields.EachNode : _deploy.Text("replicas") ?? service.Keys.Text("scale");
+        var count = _deploy.Text("mode") is "global" or "global-job"
+            ? SpecFields.EachNode
+            : _deploy.Text("replicas") ?? service.Keys.Text("scale");
         if (project.IsolationOf(service.Keys) is { Length: > 0 } isolation)
         {
-            _component.Add("count", 0, $"it {isolation} in compose, but would use its node's network in pryvd; 'count: {count ?? "1"}' starts it anyway");
-            service.Keys.AddNote(service.Key.At, service.Name, $"it {isolation} in compose. In pryvd containers have full access to their node's network, so it is not started: 'count' is 0. Keep it in compose, or start it once a firewall isolates it");
+            _component.Add(
+                "count",
+                0,
+                $"it {isolation} in compose, but would use its node's network in pryvd; 'count: {count ?? "1"}' starts it anyway"
+            );
+            service.Keys.AddNote(
+                service.Key.At,
+                service.Name,
+                $"it {isolation} in compose. In pryvd containers have full access to their node's network, so it is not started: 'count' is 0. Keep it in compose, or start it once a firewall isolates it"
+            );
         }
         else if (profiles.Count > 0)
         {
-            _component.Add("count", 0, $"belongs to a profile ({string.Join(", ", profiles)}); 'count: {count ?? "1"}' starts it");
+            _component.Add(
+                "count",
+                0,
+                $"belongs to a profile ({string.Join(", ", profiles)}); 'count: {count ?? "1"}' starts it"
+            );
         }
         else
         {
@@ -65,9 +93,15 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
     private void NoteBuildCommand()
     {
         var build = service.Keys.Child("build");
-        var options = string.Concat(new[] { ("dockerfile", "-f"), ("target", "--target") }.Select(option => build.Text(option.Item1) is { } value ? $"{option.Item2} {value} " : ""));
+        var options = string.Concat(
+            new[] { ("dockerfile", "-f"), ("target", "--target") }.Select(option =>
+                build.Text(option.Item1) is { } value ? $"{option.Item2} {value} " : ""
+            )
+        );
         service.Keys.AddNote(
-            "build", $"build the image and put it beside the component file: 'docker build -t {service.Name} {options}{build.Text("context") ?? service.Keys.Text("build") ?? "."} && docker save -o {service.Name}.tar {service.Name}'");
+            "build",
+            $"build the image and put it beside the component file: 'docker build -t {service.Name} {options}{build.Text("context") ?? service.Keys.Text("build") ?? "."} && docker save -o {service.Name}.tar {service.Name}'"
+        );
     }
 
     private void Command()
@@ -84,7 +118,9 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
     }
 
     private string ConvertArgument(string key, string argument) =>
-        ComposeInterpolator.ForComponent(others.ReplaceHosts(service, argument, name => NoteAddress(name, null, service.Keys.PositionOf(key).Line)));
+        ComposeInterpolator.ForComponent(
+            others.ReplaceHosts(service, argument, name => NoteAddress(name, null, service.Keys.PositionOf(key).Line))
+        );
 
     private void Environment()
     {
@@ -93,7 +129,10 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         {
             var names = string.Join(", ", unnamed);
             _component.Comment($"needs the address of {names}, and no setting here gives it");
-            service.Keys.AddNote(service.DependsOn.Count > 0 ? "depends_on" : "command", $"no setting gives the address of {names}, and service names do not resolve in pryvd; set the addresses in the program's own configuration, or add the names to /etc/hosts on the nodes");
+            service.Keys.AddNote(
+                service.DependsOn.Count > 0 ? "depends_on" : "command",
+                $"no setting gives the address of {names}, and service names do not resolve in pryvd; set the addresses in the program's own configuration, or add the names to /etc/hosts on the nodes"
+            );
         }
 
         if (service.Environment.Count == 0)
@@ -108,18 +147,30 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
                 if (!SpecRules.IsVariableName(variable.Name))
                 {
                     _component.Comment($"{variable.Name}: {variable.Value}");
-                    service.Keys.AddNote(variable, "variable names in pryvd may contain only letters, digits and _; set it in the program's own configuration, or with ENV in your own image");
+                    service.Keys.AddNote(
+                        variable,
+                        "variable names in pryvd may contain only letters, digits and _; set it in the program's own configuration, or with ENV in your own image"
+                    );
                     continue;
                 }
 
-                _component.Add(variable.Name, ComposeInterpolator.ForComponent(others.ReplaceHosts(service, variable.Name, variable.Value, name => NoteAddress(name, variable.File, variable.Line))));
+                _component.Add(
+                    variable.Name,
+                    ComposeInterpolator.ForComponent(
+                        others.ReplaceHosts(service, variable.Name, variable.Value, name =>
+                            NoteAddress(name, variable.File, variable.Line)
+                        )
+                    )
+                );
             }
         });
     }
 
-    private void NoteAddress(string other, string? file, int line) => service.Keys.AddNote(
-        new ServiceVariable(ServiceGraph.AddressOf(other), "", file, line),
-        $"'{other}' does not resolve in pryvd; set its address with 'pryvd var set {ServiceGraph.AddressOf(other)}=ADDRESS': {Loopback} if everything runs on one node, otherwise the address of its node");
+    private void NoteAddress(string other, string? file, int line) =>
+        service.Keys.AddNote(
+            new ServiceVariable(ServiceGraph.AddressOf(other), "", file, line),
+            $"'{other}' does not resolve in pryvd; set its address with 'pryvd var set {ServiceGraph.AddressOf(other)}=ADDRESS': {Loopback} if everything runs on one node, otherwise the address of its node"
+        );
 
     private void Run()
     {
@@ -129,7 +180,11 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         }
         else if (!_restart.IsExplicit)
         {
-            service.Keys.AddNote(service.Key.At, "restart", "compose would not restart it when it exits, but pryvd does, because it looks like a server; use 'run: once' to leave it stopped");
+            service.Keys.AddNote(
+                service.Key.At,
+                "restart",
+                "compose would not restart it when it exits, but pryvd does, because it looks like a server; use 'run: once' to leave it stopped"
+            );
         }
     }
 
@@ -138,19 +193,39 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         var ports = others.PortsOf(service);
         if (ports.Count > 0)
         {
-            _component.Group("ports", () => ports.ToList().ForEach(port => _component.Add(
-                port.Name, port.Number, port.Published is { } outside && outside != port.Number ? $"{outside} in compose" : "")));
+            _component.Group("ports", () =>
+                ports
+                    .ToList()
+                    .ForEach(port =>
+                        _component.Add(
+                            port.Name,
+                            port.Number,
+                            port.Published is { } outside && outside != port.Number ? $"{outside} in compose" : ""
+                        )
+                    )
+            );
         }
 
         ports.ToList().ForEach(NotePort);
         foreach (var port in service.Ports.Where(port => !port.IsTcp))
         {
-            service.Keys.AddNote(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node without an entry, so keep other users of that port off the node"));
+            service.Keys.AddNote(
+                port.At,
+                "ports",
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node without an entry, so keep other users of that port off the node"
+                )
+            );
         }
 
         if (ports.Count == 0 && others.IsReached(service))
         {
-            service.Keys.AddNote(service.Key.At, "ports", $"'{service.Name}' was closed to other machines in compose, but its port is open in pryvd; {HowToClosePort}. Also list the port under 'ports'");
+            service.Keys.AddNote(
+                service.Key.At,
+                "ports",
+                $"'{service.Name}' was closed to other machines in compose, but its port is open in pryvd; {HowToClosePort}. Also list the port under 'ports'"
+            );
         }
 
         service.Routes.Write(ports, _component);
@@ -160,22 +235,41 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
     {
         if (port.Number == SshPort)
         {
-            service.Keys.AddNote(port.At, "ports", $"most nodes use port {SshPort} for their SSH server, so the program cannot listen on it; give it another port in its settings");
+            service.Keys.AddNote(
+                port.At,
+                "ports",
+                $"most nodes use port {SshPort} for their SSH server, so the program cannot listen on it; give it another port in its settings"
+            );
         }
 
         if (port.Published is { } outside && outside != port.Number)
         {
-            service.Keys.AddNote(port.At, "ports", $"the program listens directly on its node, so it is reached at port {port.Number}, not {outside}; to change that, change the port in the program's settings");
+            service.Keys.AddNote(
+                port.At,
+                "ports",
+                $"the program listens directly on its node, so it is reached at port {port.Number}, not {outside}; to change that, change the port in the program's settings"
+            );
         }
 
         if (port.Published is null || port.IsLocal)
         {
-            service.Keys.AddNote(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"port {port.Number} of '{service.Name}' was closed to other machines in compose, but is open in pryvd; {HowToClosePort}"));
+            service.Keys.AddNote(
+                port.At,
+                "ports",
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"port {port.Number} of '{service.Name}' was closed to other machines in compose, but is open in pryvd; {HowToClosePort}"
+                )
+            );
         }
 
         if (others.EarlierServiceOnPort(port.Number, service) is { } other)
         {
-            service.Keys.AddNote(port.At, "ports", $"'{other}' listens on {port.Number} too, so the two never run on the same node; give one another port in its settings");
+            service.Keys.AddNote(
+                port.At,
+                "ports",
+                $"'{other}' listens on {port.Number} too, so the two never run on the same node; give one another port in its settings"
+            );
         }
     }
 }

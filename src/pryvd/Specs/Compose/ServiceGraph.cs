@@ -15,15 +15,38 @@ internal sealed class ServiceGraph
     public ServiceGraph(IReadOnlyList<Service> services)
     {
         _services = services;
-        foreach (var (host, service) in services.Select(service => (service.Name, service)).Concat(services.SelectMany(service => service.HostNames.Select(host => (host, service)))))
+        foreach (
+            var (host, service) in services
+                .Select(service => (service.Name, service))
+                .Concat(services.SelectMany(service => service.HostNames.Select(host => (host, service))))
+        )
         {
             _byHost.TryAdd(host, service);
         }
 
-        var used = services.SelectMany(service => Settings(service).SelectMany(setting => HostReferences.Find(setting.Name, setting.Value).Select(found => (found.Host, Port: found.Port ?? CompanionPort(service, setting.Name))))).Distinct()
-            .Where(found => found.Port is not null).ToLookup(found => _byHost.GetValueOrDefault(found.Host), found => found.Port!.Value);
-        _ports = services.ToDictionary(service => service, service => (IReadOnlyList<ServicePort>)
-            [.. service.Ports.Where(port => port.IsTcp).Concat(used[service].Select(port => ServicePort.Inferred(port, service.Key.At))).DistinctBy(port => port.Number)]);
+        var used = services
+            .SelectMany(service =>
+                Settings(service)
+                    .SelectMany(setting =>
+                        HostReferences
+                            .Find(setting.Name, setting.Value)
+                            .Select(found => (found.Host, Port: found.Port ?? CompanionPort(service, setting.Name)))
+                    )
+            )
+            .Distinct()
+            .Where(found => found.Port is not null)
+            .ToLookup(found => _byHost.GetValueOrDefault(found.Host), found => found.Port!.Value);
+        _ports = services.ToDictionary(
+            service => service,
+            service =>
+                (IReadOnlyList<ServicePort>)
+                    [
+                        .. service
+                            .Ports.Where(port => port.IsTcp)
+                            .Concat(used[service].Select(port => ServicePort.Inferred(port, service.Key.At)))
+                            .DistinctBy(port => port.Number),
+                    ]
+        );
     }
 
     /// <summary>
@@ -32,21 +55,22 @@ internal sealed class ServiceGraph
     /// <param name="service">The service that has the setting. Its own address is always available.</param>
     /// <param name="setting">Name of the variable or option.</param>
     /// <param name="needed">Called with the name of each other service that is referenced.</param>
-    public string ReplaceHosts(Service service, string setting, string value, Action<string> needed) => HostReferences.Replace(setting, value, (host, _) =>
-    {
-        if (_byHost.GetValueOrDefault(host) is not { } named)
+    public string ReplaceHosts(Service service, string setting, string value, Action<string> needed) =>
+        HostReferences.Replace(setting, value, (host, _) =>
         {
-            return null;
-        }
+            if (_byHost.GetValueOrDefault(host) is not { } named)
+            {
+                return null;
+            }
 
-        if (named == service)
-        {
-            return ComposeInterpolator.Variable(InstanceVariables.Address);
-        }
+            if (named == service)
+            {
+                return ComposeInterpolator.Variable(InstanceVariables.Address);
+            }
 
-        needed(named.Name);
-        return ComposeInterpolator.Variable(ClusterVariables.Prefix + AddressOf(named.Name));
-    });
+            needed(named.Name);
+            return ComposeInterpolator.Variable(ClusterVariables.Prefix + AddressOf(named.Name));
+        });
 
     /// <summary>
     /// Replaces service host names in a command argument. An argument such as --db-host=db is treated as a named setting.
@@ -64,22 +88,44 @@ internal sealed class ServiceGraph
     public IReadOnlyList<ServicePort> PortsOf(Service service) => _ports[service];
 
     /// <summary>Returns the first earlier service that listens on the port, or null.</summary>
-    public string? EarlierServiceOnPort(int port, Service service) => _services.TakeWhile(other => other != service).FirstOrDefault(other => PortsOf(other).Any(known => known.Number == port))?.Name;
+    public string? EarlierServiceOnPort(int port, Service service) =>
+        _services
+            .TakeWhile(other => other != service)
+            .FirstOrDefault(other => PortsOf(other).Any(known => known.Number == port))
+            ?.Name;
 
     /// <summary>Returns another service that mounts the same folder, or null.</summary>
-    public string? OtherServiceWithVolume(ServiceVolume volume, Service service) => volume.Source.Length == 0 ? null
-        : _services.FirstOrDefault(other => other != service && other.Volumes.Any(known => known.Source == volume.Source && !known.IsConfiguration))?.Name;
+    public string? OtherServiceWithVolume(ServiceVolume volume, Service service) =>
+        volume.Source.Length == 0
+            ? null
+            : _services
+                .FirstOrDefault(other =>
+                    other != service && other.Volumes.Any(known => known.Source == volume.Source && !known.IsConfiguration)
+                )
+                ?.Name;
 
     /// <summary>Whether another service waits for this service to complete.</summary>
     public bool IsAwaited(Service service) => _services.Any(other => other.DependsOn.Contains((service.Name, Completed)));
 
     /// <summary>Whether the service appears to be a long-running server rather than a one-off task.</summary>
-    public bool IsServer(Service service) => !IsAwaited(service)
-        && (PortsOf(service).Count > 0 || service.Routes.Hosts.Count > 0 || service.Keys.Peek("healthcheck") is not null || _services.Any(other => other != service && ReferencedBy(other).Contains(service)));
+    public bool IsServer(Service service) =>
+        !IsAwaited(service)
+        && (
+            PortsOf(service).Count > 0
+            || service.Routes.Hosts.Count > 0
+            || service.Keys.Peek("healthcheck") is not null
+            || _services.Any(other => other != service && ReferencedBy(other).Contains(service))
+        );
 
     /// <summary>Whether other services connect to this service while it runs.</summary>
-    public bool IsReached(Service service) => _services.Any(other => other != service
-        && (other.DependsOn.Any(needed => needed.Service == service.Name && needed.Condition != Completed) || ReferencedBy(other).Contains(service)));
+    public bool IsReached(Service service) =>
+        _services.Any(other =>
+            other != service
+            && (
+                other.DependsOn.Any(needed => needed.Service == service.Name && needed.Condition != Completed)
+                || ReferencedBy(other).Contains(service)
+            )
+        );
 
     /// <summary>Returns the services, each after its dependencies.</summary>
     public IReadOnlyList<Service> InDependencyOrder()
@@ -104,25 +150,45 @@ internal sealed class ServiceGraph
     /// generates it. One-off tasks are excluded.
     /// </summary>
     public IReadOnlyList<string> ImplicitlyUsedBy(Service service) =>
-    [
-        .. service.DependsOn.Where(needed => needed.Condition != Completed).Select(needed => needed.Service)
-            .Except(ReferencedBy(service).Select(named => named.Name), StringComparer.Ordinal)
-            .Union(Settings(service).SelectMany(setting => HostReferences.ExpandRanges(setting.Value)).Select(host => _byHost.GetValueOrDefault(host)?.Name).OfType<string>(), StringComparer.Ordinal),
-    ];
+        [
+            .. service
+                .DependsOn.Where(needed => needed.Condition != Completed)
+                .Select(needed => needed.Service)
+                .Except(ReferencedBy(service).Select(named => named.Name), StringComparer.Ordinal)
+                .Union(
+                    Settings(service)
+                        .SelectMany(setting => HostReferences.ExpandRanges(setting.Value))
+                        .Select(host => _byHost.GetValueOrDefault(host)?.Name)
+                        .OfType<string>(),
+                    StringComparer.Ordinal
+                ),
+        ];
 
     private IEnumerable<Service> ReferencedBy(Service service) =>
-        Settings(service).SelectMany(setting => HostReferences.Find(setting.Name, setting.Value)).Select(found => _byHost.GetValueOrDefault(found.Host)).OfType<Service>();
+        Settings(service)
+            .SelectMany(setting => HostReferences.Find(setting.Name, setting.Value))
+            .Select(found => _byHost.GetValueOrDefault(found.Host))
+            .OfType<Service>();
 
     /// <summary>Returns the port from the matching variable, such as DB_PORT for DB_HOST.</summary>
     private static int? CompanionPort(Service service, string setting) =>
         setting.IndexOf("HOST", StringComparison.Ordinal) is >= 0 and var at
-        && int.TryParse(service.Environment.FirstOrDefault(variable => variable.Name == $"{setting[..at]}PORT")?.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-        && port is > 0 and <= 65_535 ? port : null;
+        && int.TryParse(
+            service.Environment.FirstOrDefault(variable => variable.Name == $"{setting[..at]}PORT")?.Value,
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out var port
+        )
+        && port is > 0 and <= 65_535
+            ? port
+            : null;
 
     private static IEnumerable<(string Name, string Value)> Settings(Service service) =>
         service.Environment.Select(variable => (variable.Name, variable.Value)).Concat(service.Arguments.Select(ArgumentOf));
 
     /// <summary>Splits an argument such as --db-host=db into name and value. Other arguments get an empty name.</summary>
     private static (string Name, string Value) ArgumentOf(string argument) =>
-        argument.StartsWith('-') && argument.IndexOf('=', StringComparison.Ordinal) is > 0 and var sign ? (argument[..sign], argument[(sign + 1)..]) : ("", argument);
+        argument.StartsWith('-') && argument.IndexOf('=', StringComparison.Ordinal) is > 0 and var sign
+            ? (argument[..sign], argument[(sign + 1)..])
+            : ("", argument);
 }

@@ -28,13 +28,13 @@ internal static class ServiceHealth
         }
 
         component.Group("checks", () => component.Item(() =>
-        {
-            component.Add("command", [.. command.Select(convertArgument)]);
-            component.Add("every", Time(health, "interval", MinMs, SpecLimits.WeekMs) ?? DefaultDuration);
-            component.Add("timeout", Time(health, "timeout", MinMs, SpecLimits.DayMs) ?? DefaultDuration);
-            component.Add("failures", health.Text("retries") is { } retries and not "0" ? retries : null);
-            component.Add("startup", Time(health, "start_period", 0, SpecLimits.WeekMs));
-        }));
+            {
+                component.Add("command", [.. command.Select(convertArgument)]);
+                component.Add("every", Time(health, "interval", MinMs, SpecLimits.WeekMs) ?? DefaultDuration);
+                component.Add("timeout", Time(health, "timeout", MinMs, SpecLimits.DayMs) ?? DefaultDuration);
+                component.Add("failures", health.Text("retries") is { } retries and not "0" ? retries : null);
+                component.Add("startup", Time(health, "start_period", 0, SpecLimits.WeekMs));
+            }));
         health.NoteUnusedKeys("healthcheck.");
         return true;
     }
@@ -50,7 +50,10 @@ internal static class ServiceHealth
         var time = health.Amount(key, text => ComposeUnits.ClampTime(text, minMs, maxMs), "a time");
         if (time is not null && time != ComposeUnits.Time(health.Text(key)!))
         {
-            health.AddNote(key, $"was changed to {time}, because it must be between {minMs} ms and {maxMs / SpecLimits.HourMs} hours");
+            health.AddNote(
+                key,
+                $"was changed to {time}, because it must be between {minMs} ms and {maxMs / SpecLimits.HourMs} hours"
+            );
         }
 
         return time;

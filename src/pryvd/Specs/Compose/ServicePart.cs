@@ -7,7 +7,13 @@ namespace Pryvd.Specs.Compose;
 /// <param name="all">All services that become parts.</param>
 /// <param name="others">The relationships between the services.</param>
 /// <param name="component">The writer that receives the part.</param>
-internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, ServiceGraph others, ComponentFileWriter component, ComposeEnvironment environment)
+internal sealed class ServicePart(
+    Service service,
+    IReadOnlyList<Service> all,
+    ServiceGraph others,
+    ComponentFileWriter component,
+    ComposeEnvironment environment
+)
 {
     private readonly ComposeSection _deploy = service.Keys.Child("deploy");
 
@@ -19,7 +25,12 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, S
     {
         var program = new CommonSettingsWriter(service, component, environment);
         var restart = ServiceRestart.Create(service, others);
-        program.Image($"{project}-{service.Name}", () => service.Keys.AddNote("build", "build the image first, with 'docker compose build' on the node where you apply the component"));
+        program.Image($"{project}-{service.Name}", () =>
+            service.Keys.AddNote(
+                "build",
+                "build the image first, with 'docker compose build' on the node where you apply the component"
+            )
+        );
         if (service.Entrypoint is { } entrypoint)
         {
             component.Add("entrypoint", [.. entrypoint.Select(ComposeInterpolator.ForComponent)]);
@@ -34,7 +45,13 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, S
         program.Restart(restart, _deploy, ServiceHealth.Write(service, ComposeInterpolator.ForComponent, component));
         ServiceResources.Write(service, _deploy, component);
         volumes.Write(component);
-        new PartSettings(service, volumes.Settings, all.Any(other => other.Volumes.Any(PartVolumes.IsEngineSocket)), NetworkOf(service, all) == PartNetwork.Node, environment).Write(component);
+        new PartSettings(
+            service,
+            volumes.Settings,
+            all.Any(other => other.Volumes.Any(PartVolumes.IsEngineSocket)),
+            NetworkOf(service, all) == PartNetwork.Node,
+            environment
+        ).Write(component);
         program.Stop();
         program.User();
         program.Logs();
@@ -52,7 +69,10 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, S
             "host" => PartNetwork.Node,
             "none" => PartNetwork.None,
             _ when mode.StartsWith("service:", StringComparison.Ordinal) => other,
-            _ when mode.StartsWith("container:", StringComparison.Ordinal) => all.FirstOrDefault(known => known.HostNames.Contains(other))?.Name ?? other,
+            _ when mode.StartsWith("container:", StringComparison.Ordinal) => all.FirstOrDefault(known =>
+                known.HostNames.Contains(other)
+            )?.Name
+                ?? other,
             _ => "",
         };
     }
@@ -66,9 +86,19 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, S
         }
 
         // If several services have the same name, compose resolves it to one of them at random.
-        var links = all.SelectMany(other => other.Keys.Strings("links")).Select(link => link.Split(':')).Where(link => link.Length > 1 && link[0] == service.Name).Select(link => link[1]);
-        var names = service.HostNames.Concat(links).Distinct(StringComparer.Ordinal)
-            .Where(name => SpecRules.IsComponentName(name) && !all.Any(other => other.Name == name) && !all.TakeWhile(other => other != service).Any(earlier => earlier.HostNames.Contains(name))).ToList();
+        var links = all.SelectMany(other => other.Keys.Strings("links"))
+            .Select(link => link.Split(':'))
+            .Where(link => link.Length > 1 && link[0] == service.Name)
+            .Select(link => link[1]);
+        var names = service
+            .HostNames.Concat(links)
+            .Distinct(StringComparer.Ordinal)
+            .Where(name =>
+                SpecRules.IsComponentName(name)
+                && !all.Any(other => other.Name == name)
+                && !all.TakeWhile(other => other != service).Any(earlier => earlier.HostNames.Contains(name))
+            )
+            .ToList();
         if (names.Count > 0)
         {
             component.Add("names", names);
@@ -85,10 +115,15 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, S
 
     private void Environment()
     {
-        var variables = service.Environment.Select(variable => (variable.Name, variable.Value)).Concat(PartSettings.Variables(service)).ToList();
+        var variables = service
+            .Environment.Select(variable => (variable.Name, variable.Value))
+            .Concat(PartSettings.Variables(service))
+            .ToList();
         if (variables.Count > 0)
         {
-            component.Group("environment", () => variables.ForEach(variable => component.Add(variable.Name, ComposeInterpolator.ForComponent(variable.Value))));
+            component.Group("environment", () =>
+                variables.ForEach(variable => component.Add(variable.Name, ComposeInterpolator.ForComponent(variable.Value)))
+            );
         }
     }
 
@@ -100,29 +135,45 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, S
             component.Add("after", needed.Select(item => (item.Service, StageOf(item.Condition).Word())));
         }
 
-        foreach (var (name, _) in needed.Where(item => StageOf(item.Condition) == PartStage.Healthy && all.First(other => other.Name == item.Service).Keys.Child("healthcheck").Take("test") is null))
+        foreach (
+            var (name, _) in needed.Where(item =>
+                StageOf(item.Condition) == PartStage.Healthy
+                && all.First(other => other.Name == item.Service).Keys.Child("healthcheck").Take("test") is null
+            )
+        )
         {
-            service.Keys.AddNote("depends_on", $"waits only until '{name}' is running, because a health check defined in its image is not imported; write the check under 'checks' of that part");
+            service.Keys.AddNote(
+                "depends_on",
+                $"waits only until '{name}' is running, because a health check defined in its image is not imported; write the check under 'checks' of that part"
+            );
         }
     }
 
-    private static PartStage StageOf(string condition) => condition switch
-    {
-        "service_healthy" => PartStage.Healthy,
-        "service_completed_successfully" => PartStage.Done,
-        _ => PartStage.Running,
-    };
+    private static PartStage StageOf(string condition) =>
+        condition switch
+        {
+            "service_healthy" => PartStage.Healthy,
+            "service_completed_successfully" => PartStage.Done,
+            _ => PartStage.Running,
+        };
 
     private void Replicas()
     {
         var replicas = _deploy.Text("replicas") ?? service.Keys.Text("scale") ?? "1";
-        if (int.TryParse(replicas, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count is > 0 and <= SpecLimits.PartCount)
+        if (
+            int.TryParse(replicas, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+            && count is > 0 and <= SpecLimits.PartCount
+        )
         {
             component.AddUnquoted("count", count == 1 ? null : replicas);
         }
         else
         {
-            service.Keys.AddNote(service.Key.At, "scale", $"'{service.Name}' has {replicas} containers in compose, but gets one in pryvd; a part can have 1 to {SpecLimits.PartCount}");
+            service.Keys.AddNote(
+                service.Key.At,
+                "scale",
+                $"'{service.Name}' has {replicas} containers in compose, but gets one in pryvd; a part can have 1 to {SpecLimits.PartCount}"
+            );
         }
 
         _deploy.NoteUnusedKeys("deploy.");

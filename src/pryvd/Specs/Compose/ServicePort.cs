@@ -27,27 +27,53 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
     public bool IsLocal => Address is "localhost" or "::1" || Address.StartsWith("127.", StringComparison.Ordinal);
 
     public static IReadOnlyList<ServicePort> ReadAll(ComposeSection service, ComposeInterpolator interpolator) =>
-    [
-        .. service.Items("ports").SelectMany(item => item is YamlMap map ? ParseLongSyntax(service.Wrap(map), map) : ParseShortSyntax(service, interpolator.Interpolate(item), item.At, isPublished: true))
-            .Concat(service.Items("expose").SelectMany(item => ParseShortSyntax(service, interpolator.Interpolate(item), item.At, isPublished: false)))
-            .DistinctBy(port => (port.Number, port.Protocol, port.Published, port.Address))
-
-            // One port over the limit is enough to trigger the validation error.
-            .Take(SpecLimits.Ports + 1),
-    ];
+        [
+            .. service
+                .Items("ports")
+                .SelectMany(item =>
+                    item is YamlMap map
+                        ? ParseLongSyntax(service.Wrap(map), map)
+                        : ParseShortSyntax(service, interpolator.Interpolate(item), item.At, isPublished: true)
+                )
+                .Concat(
+                    service
+                        .Items("expose")
+                        .SelectMany(item =>
+                            ParseShortSyntax(service, interpolator.Interpolate(item), item.At, isPublished: false)
+                        )
+                )
+                .DistinctBy(port => (port.Number, port.Protocol, port.Published, port.Address))
+                // One port over the limit is enough to trigger the validation error.
+                .Take(SpecLimits.Ports + 1),
+        ];
 
     /// <summary>Creates a port that is not declared, but that other services use.</summary>
     public static ServicePort Inferred(int number, SourcePosition at) => new(NameOf(number), number, null, "", at);
 
     private static IEnumerable<ServicePort> ParseLongSyntax(ComposeSection port, YamlMap map)
     {
-        var ports = Read(port, port.Text("target") ?? "", port.Text("published") ?? "", port.Text("host_ip") ?? "", port.Text("protocol") ?? Tcp, map.At, isPublished: true);
+        var ports = Read(
+            port,
+            port.Text("target") ?? "",
+            port.Text("published") ?? "",
+            port.Text("host_ip") ?? "",
+            port.Text("protocol") ?? Tcp,
+            map.At,
+            isPublished: true
+        );
         var name = port.Text("name");
-        return name is { Length: <= 32 } && char.IsAsciiLetter(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c == '-') ? ports.Select(known => known with { Name = name, IsNamed = true }) : ports;
+        return name is { Length: <= 32 } && char.IsAsciiLetter(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c == '-')
+            ? ports.Select(known => known with { Name = name, IsNamed = true })
+            : ports;
     }
 
     /// <summary>Parses [[ADDRESS:]PUBLISHED:]PORT[/PROTOCOL], where ports may be ranges.</summary>
-    private static IEnumerable<ServicePort> ParseShortSyntax(ComposeSection service, string text, SourcePosition at, bool isPublished)
+    private static IEnumerable<ServicePort> ParseShortSyntax(
+        ComposeSection service,
+        string text,
+        SourcePosition at,
+        bool isPublished
+    )
     {
         var (ports, protocol) = SplitAtLast(text, '/') is ({ } before, var after) ? (before, after) : (text, Tcp);
         var (outside, own) = SplitAtLast(ports, ':');
@@ -55,7 +81,15 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
         return Read(service, own, published, address ?? "", protocol, at, isPublished);
     }
 
-    private static IEnumerable<ServicePort> Read(ComposeSection service, string own, string published, string address, string protocol, SourcePosition at, bool isPublished)
+    private static IEnumerable<ServicePort> Read(
+        ComposeSection service,
+        string own,
+        string published,
+        string address,
+        string protocol,
+        SourcePosition at,
+        bool isPublished
+    )
     {
         var numbers = Range(own);
         var outside = Range(published);
@@ -67,20 +101,28 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
 
         if (numbers.Count > SpecLimits.Ports)
         {
-            service.AddNote(at, "ports", $"'{own}' is {numbers.Count} ports, but a component can have at most {SpecLimits.Ports}; they were left out. List only the ports that clients use, or give the component the network of the node");
+            service.AddNote(
+                at,
+                "ports",
+                $"'{own}' is {numbers.Count} ports, but a component can have at most {SpecLimits.Ports}; they were left out. List only the ports that clients use, or give the component the network of the node"
+            );
             return [];
         }
 
         // If one port has a range of host ports, engines use the first free one.
-        return Enumerable.Range(numbers.First, numbers.Count).Select((number, i) =>
-        {
-            var hostPort = outside.Count > i ? outside.First + i : number;
-            return new ServicePort(NameOf(number), number, isPublished ? hostPort : null, address.Trim('[', ']'), at)
-            {
-                Protocol = protocol.ToLowerInvariant(),
-                IsEphemeral = isPublished && outside.Count <= i,
-            };
-        });
+        return Enumerable
+            .Range(numbers.First, numbers.Count)
+            .Select(
+                (number, i) =>
+                {
+                    var hostPort = outside.Count > i ? outside.First + i : number;
+                    return new ServicePort(NameOf(number), number, isPublished ? hostPort : null, address.Trim('[', ']'), at)
+                    {
+                        Protocol = protocol.ToLowerInvariant(),
+                        IsEphemeral = isPublished && outside.Count <= i,
+                    };
+                }
+            );
     }
 
     private static (string? Before, string After) SplitAtLast(string text, char separator) =>
@@ -89,14 +131,21 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
     /// <summary>Parses a port or port range. The count is 0 if the text is invalid.</summary>
     private static (int First, int Count) Range(string text)
     {
-        var ends = text.Split('-').Select(end => int.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= 65_535 ? port : 0).ToList();
+        var ends = text.Split('-')
+            .Select(end =>
+                int.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= 65_535
+                    ? port
+                    : 0
+            )
+            .ToList();
         return ends.Contains(0) || ends.Count > 2 || ends[^1] < ends[0] ? (0, 0) : (ends[0], ends[^1] - ends[0] + 1);
     }
 
-    private static string NameOf(int number) => number switch
-    {
-        80 => "http",
-        443 => "https",
-        _ => string.Create(CultureInfo.InvariantCulture, $"tcp-{number}"),
-    };
+    private static string NameOf(int number) =>
+        number switch
+        {
+            80 => "http",
+            443 => "https",
+            _ => string.Create(CultureInfo.InvariantCulture, $"tcp-{number}"),
+        };
 }

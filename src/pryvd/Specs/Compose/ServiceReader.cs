@@ -7,7 +7,13 @@ internal static class ServiceReader
 {
     private const string Started = "service_started";
 
-    public static Service Read(YamlText key, ComposeSection service, ComposeInterpolator interpolator, ComposeEnvironment composeEnvironment, ProjectInfo project)
+    public static Service Read(
+        YamlText key,
+        ComposeSection service,
+        ComposeInterpolator interpolator,
+        ComposeEnvironment composeEnvironment,
+        ProjectInfo project
+    )
     {
         var environment = ServiceVariable.ReadAll(service, interpolator, composeEnvironment);
         var (ports, routes) = (ServicePort.ReadAll(service, interpolator), ServiceRoutes.Read(service, environment, project));
@@ -16,7 +22,10 @@ internal static class ServiceReader
             Environment = environment,
             Entrypoint = service.Take("entrypoint") is null ? null : ReadArguments(service, "entrypoint"),
             Command = ReadArguments(service, "command"),
-            Ports = routes.Port is { } port && ports.All(known => known.Number != port) ? [.. ports, ServicePort.Inferred(port, key.At)] : ports,
+            Ports =
+                routes.Port is { } port && ports.All(known => known.Number != port)
+                    ? [.. ports, ServicePort.Inferred(port, key.At)]
+                    : ports,
             Routes = routes,
             Volumes = VolumesOf(key.Value, service, interpolator, composeEnvironment, project, []),
             DependsOn = DependsOn(service),
@@ -41,7 +50,10 @@ internal static class ServiceReader
 
         if (split.Remainder.Length > 0)
         {
-            service.AddNote(key, $"compose does not use a shell and drops '{Model.Clip.To(ComposeInterpolator.ForComponent(split.Remainder), 64)}', so the import drops it too; to run the whole line, write [sh, -c, '...']");
+            service.AddNote(
+                key,
+                $"compose does not use a shell and drops '{Model.Clip.To(ComposeInterpolator.ForComponent(split.Remainder), 64)}', so the import drops it too; to run the whole line, write [sh, -c, '...']"
+            );
         }
 
         return split.Arguments;
@@ -51,28 +63,80 @@ internal static class ServiceReader
     private static IReadOnlyList<(string Service, string Condition)> DependsOn(ComposeSection service)
     {
         var declared = service.Take("depends_on") is YamlMap map
-            ? map.Entries.Select(entry => (entry.Key.Value, (entry.Value as YamlMap)?.Find("condition") is { } condition ? service.Fill(condition) : Started))
+            ? map.Entries.Select(entry =>
+                (
+                    entry.Key.Value,
+                    (entry.Value as YamlMap)?.Find("condition") is { } condition ? service.Fill(condition) : Started
+                )
+            )
             : service.Strings("depends_on").Select(name => (name, Started));
-        var named = ((service.Peek("links") as YamlList)?.Items ?? []).Concat((service.Peek("volumes_from") as YamlList)?.Items ?? []).Select(service.Fill).Where(name => !IsContainerReference(name));
+        var named = ((service.Peek("links") as YamlList)?.Items ?? [])
+            .Concat((service.Peek("volumes_from") as YamlList)?.Items ?? [])
+            .Select(service.Fill)
+            .Where(name => !IsContainerReference(name));
         return [.. declared.Concat(named.Select(name => (name.Split(':')[0], Started))).DistinctBy(needed => needed.Item1)];
     }
 
     private static bool IsContainerReference(string name) => name.StartsWith("container:", StringComparison.Ordinal);
 
     /// <summary>Returns the service's own volumes and those that it inherits from other services.</summary>
-    private static IReadOnlyList<ServiceVolume> VolumesOf(string name, ComposeSection service, ComposeInterpolator interpolator, ComposeEnvironment composeEnvironment, ProjectInfo project, IReadOnlyList<string> chain)
+    private static IReadOnlyList<ServiceVolume> VolumesOf(
+        string name,
+        ComposeSection service,
+        ComposeInterpolator interpolator,
+        ComposeEnvironment composeEnvironment,
+        ProjectInfo project,
+        IReadOnlyList<string> chain
+    )
     {
-        var own = ServiceVolume.ReadAll(service, interpolator, composeEnvironment, project.Volumes).Select(volume => chain.Count > 0 && volume is { Source.Length: 0, IsTmpfs: false } ? volume with { Source = $"{name}:{volume.Target}" } : volume);
+        var own = ServiceVolume
+            .ReadAll(service, interpolator, composeEnvironment, project.Volumes)
+            .Select(volume =>
+                chain.Count > 0 && volume is { Source.Length: 0, IsTmpfs: false }
+                    ? volume with
+                    {
+                        Source = $"{name}:{volume.Target}",
+                    }
+                    : volume
+            );
         var others = service.Strings("volumes_from").Select(text => (Text: text, Words: text.Split(':'))).ToList();
-        others.Where(other => IsContainerReference(other.Text)).ToList().ForEach(other => service.AddNote("volumes_from", $"'{Model.Clip.To(other.Text, 64)}' is not part of this project, so its folders are missing; list them under 'data'"));
-        var inherited = others.Where(other => !IsContainerReference(other.Text) && !chain.Contains(other.Words[0], StringComparer.Ordinal) && project.Services.ContainsKey(other.Words[0]))
-            .SelectMany(other => VolumesOf(other.Words[0], project.Services[other.Words[0]], interpolator, composeEnvironment, project, [.. chain, name]).Select(volume => other.Words.Contains("ro") ? volume with { IsReadOnly = true } : volume));
+        others
+            .Where(other => IsContainerReference(other.Text))
+            .ToList()
+            .ForEach(other =>
+                service.AddNote(
+                    "volumes_from",
+                    $"'{Model.Clip.To(other.Text, 64)}' is not part of this project, so its folders are missing; list them under 'data'"
+                )
+            );
+        var inherited = others
+            .Where(other =>
+                !IsContainerReference(other.Text)
+                && !chain.Contains(other.Words[0], StringComparer.Ordinal)
+                && project.Services.ContainsKey(other.Words[0])
+            )
+            .SelectMany(other =>
+                VolumesOf(
+                        other.Words[0],
+                        project.Services[other.Words[0]],
+                        interpolator,
+                        composeEnvironment,
+                        project,
+                        [.. chain, name]
+                    )
+                    .Select(volume => other.Words.Contains("ro") ? volume with { IsReadOnly = true } : volume)
+            );
         return [.. inherited.Concat(own).GroupBy(volume => volume.Target, StringComparer.Ordinal).Select(same => same.Last())];
     }
 
     private static IReadOnlyList<string> HostNames(ComposeSection service, ComposeInterpolator interpolator) =>
-    [
-        .. new[] { "container_name", "hostname" }.Select(key => interpolator.Interpolate(service.Peek(key))).Where(name => name.Length > 0),
-        .. ((service.Peek("networks") as YamlMap)?.Entries ?? []).Select(network => (network.Value as YamlMap)?.Find("aliases")).OfType<YamlList>().SelectMany(list => list.Items.Select(interpolator.Interpolate)),
-    ];
+        [
+            .. new[] { "container_name", "hostname" }
+                .Select(key => interpolator.Interpolate(service.Peek(key)))
+                .Where(name => name.Length > 0),
+            .. ((service.Peek("networks") as YamlMap)?.Entries ?? [])
+                .Select(network => (network.Value as YamlMap)?.Find("aliases"))
+                .OfType<YamlList>()
+                .SelectMany(list => list.Items.Select(interpolator.Interpolate)),
+        ];
 }

@@ -14,7 +14,13 @@ internal static partial class ServiceResources
         var resources = deploy.Child("resources");
         var (limits, reserved) = (resources.Child("limits"), resources.Child("reservations"));
         Group(component, "resources", Cpu(reserved, "cpus"), Memory(reserved, "memory") ?? Memory(keys, "mem_reservation"), null);
-        Group(component, "limits", Cpu(limits, "cpus") ?? Cpu(keys, "cpus") ?? Quota(keys), Memory(limits, "memory") ?? Memory(keys, "mem_limit"), Tasks(limits.Text("pids") ?? keys.Text("pids_limit")));
+        Group(
+            component,
+            "limits",
+            Cpu(limits, "cpus") ?? Cpu(keys, "cpus") ?? Quota(keys),
+            Memory(limits, "memory") ?? Memory(keys, "mem_limit"),
+            Tasks(limits.Text("pids") ?? keys.Text("pids_limit"))
+        );
         limits.NoteUnusedKeys("deploy.resources.limits.");
         reserved.NoteUnusedKeys("deploy.resources.reservations.");
     }
@@ -38,10 +44,15 @@ internal static partial class ServiceResources
     private static string? Quota(ComposeSection keys)
     {
         var (quota, period) = (Number(keys, "cpu_quota"), Number(keys, "cpu_period"));
-        return quota > 0 ? ComposeUnits.Cpu((quota / (period > 0 ? period : DefaultCpuPeriodMicroseconds)).ToString("0.######", CultureInfo.InvariantCulture)) : null;
+        return quota > 0
+            ? ComposeUnits.Cpu(
+                (quota / (period > 0 ? period : DefaultCpuPeriodMicroseconds)).ToString("0.######", CultureInfo.InvariantCulture)
+            )
+            : null;
     }
 
-    private static decimal Number(ComposeSection keys, string key) => decimal.TryParse(keys.Text(key), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+    private static decimal Number(ComposeSection keys, string key) =>
+        decimal.TryParse(keys.Text(key), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     private static string? Memory(ComposeSection from, string key) => from.Amount(key, ComposeUnits.Size, "a size");
 
@@ -54,21 +65,35 @@ internal static partial class ServiceResources
         var known = placement.Strings("constraints").Select(text => (Text: text, Match: Constraint().Match(text))).ToList();
         if (known.Any(item => item.Match.Success))
         {
-            component.Group("constraints", () => known.Where(item => item.Match.Success).ToList().ForEach(item => component.Item(() =>
-            {
-                component.Add("tag", item.Match.Groups["tag"] is { Success: true } tag ? tag.Value : "node");
-                component.Add(item.Match.Groups["sign"].Value == "==" ? "is" : "not", item.Match.Groups["value"].Value);
-            })));
+            component.Group("constraints", () => known
+                    .Where(item => item.Match.Success)
+                    .ToList()
+                    .ForEach(item =>
+                        component.Item(() =>
+                        {
+                            component.Add("tag", item.Match.Groups["tag"] is { Success: true } tag ? tag.Value : "node");
+                            component.Add(
+                                item.Match.Groups["sign"].Value == "==" ? "is" : "not",
+                                item.Match.Groups["value"].Value
+                            );
+                        })
+                    ));
         }
 
         foreach (var (text, _) in known.Where(item => !item.Match.Success))
         {
-            placement.AddNote("constraints", $"'{Model.Clip.To(text, 64)}' has no equivalent; tag the nodes with 'pryvd node tag', and require that tag under 'constraints'");
+            placement.AddNote(
+                "constraints",
+                $"'{Model.Clip.To(text, 64)}' has no equivalent; tag the nodes with 'pryvd node tag', and require that tag under 'constraints'"
+            );
         }
 
         placement.NoteUnusedKeys("deploy.placement.");
     }
 
-    [GeneratedRegex(@"^\s*node\.(?:hostname|labels\.(?<tag>[\w.-]+))\s*(?<sign>==|!=)\s*(?<value>\S.*?)\s*\z", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^\s*node\.(?:hostname|labels\.(?<tag>[\w.-]+))\s*(?<sign>==|!=)\s*(?<value>\S.*?)\s*\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex Constraint();
 }

@@ -32,8 +32,16 @@ internal sealed record ServiceRestart(bool IsOnce, int? Retries, bool IsExplicit
     private static (string Name, int? Retries) Policy(ComposeSection service)
     {
         var deploy = service.Child("deploy").Child("restart_policy");
-        var fields = deploy.Exists ? [deploy.Text("condition") ?? "any", deploy.Text("max_attempts") ?? ""] : (service.Text("restart") ?? "").Split(':', 2);
+        var fields = deploy.Exists
+            ? [deploy.Text("condition") ?? "any", deploy.Text("max_attempts") ?? ""]
+            : (service.Text("restart") ?? "").Split(':', 2);
         service.Take("restart");
-        return (fields[0], int.TryParse(fields.ElementAtOrDefault(1), NumberStyles.None, CultureInfo.InvariantCulture, out var retries) && retries > 0 ? Math.Min(retries, MaxRetries) : null);
+        return (
+            fields[0],
+            int.TryParse(fields.ElementAtOrDefault(1), NumberStyles.None, CultureInfo.InvariantCulture, out var retries)
+            && retries > 0
+                ? Math.Min(retries, MaxRetries)
+                : null
+        );
     }
 }

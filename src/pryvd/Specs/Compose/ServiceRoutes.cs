@@ -23,11 +23,15 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
         var labels = service.Labels();
         var variables = environment.ToDictionary(variable => variable.Name, variable => variable.Value, StringComparer.Ordinal);
         var hosts = TraefikRoutes.Read(service, labels, project).Concat(FromVariables(service, environment, variables));
-        var port = labels.Select(label => PortLabel().Match(label)).FirstOrDefault(match => match.Success)?.Groups[1].Value ?? variables.GetValueOrDefault("VIRTUAL_PORT");
+        var port = labels.Select(label => PortLabel().Match(label)).FirstOrDefault(match => match.Success)?.Groups[1].Value
+            ?? variables.GetValueOrDefault("VIRTUAL_PORT");
         int? defaultPort = variables.ContainsKey("VIRTUAL_HOST") ? DefaultPort : null;
         return new ServiceRoutes(
             [.. hosts.Distinct()],
-            int.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= 65_535 ? number : defaultPort);
+            int.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= 65_535
+                ? number
+                : defaultPort
+        );
     }
 
     /// <summary>Writes the routes.</summary>
@@ -40,9 +44,16 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
         }
     }
 
-    private static IEnumerable<string> FromVariables(ComposeSection service, IReadOnlyList<ServiceVariable> environment, Dictionary<string, string> variables)
+    private static IEnumerable<string> FromVariables(
+        ComposeSection service,
+        IReadOnlyList<ServiceVariable> environment,
+        Dictionary<string, string> variables
+    )
     {
-        var names = (variables.GetValueOrDefault("VIRTUAL_HOST") ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var names = (variables.GetValueOrDefault("VIRTUAL_HOST") ?? "").Split(
+            ',',
+            StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
+        );
         if (names.Length == 0)
         {
             return [];
@@ -74,7 +85,8 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
 
     /// <summary>Returns the note for a service that gets no route.</summary>
     /// <param name="reason">The traffic that the service received in compose.</param>
-    public static string NoRouteAdvice(string reason) => $"it received {reason} in compose, but a route would let all clients in, so none was created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
+    public static string NoRouteAdvice(string reason) =>
+        $"it received {reason} in compose, but a route would let all clients in, so none was created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Host();

@@ -12,7 +12,11 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
     /// Returns all variables of a service: those from its env files, overridden by its own. A variable without a value takes the
     /// caller's value, and is omitted if there is none.
     /// </summary>
-    public static IReadOnlyList<ServiceVariable> ReadAll(ComposeSection service, ComposeInterpolator interpolator, ComposeEnvironment environment)
+    public static IReadOnlyList<ServiceVariable> ReadAll(
+        ComposeSection service,
+        ComposeInterpolator interpolator,
+        ComposeEnvironment environment
+    )
     {
         var own = FromEnvironmentKey(service, interpolator).ToList();
         var variables = new List<ServiceVariable>();
@@ -33,26 +37,67 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
     }
 
     /// <summary>Returns the env files of a service.</summary>
-    public static IEnumerable<(SourcePosition At, ComposeSection? Described, string Path)> EnvFilesOf(ComposeSection service, ComposeInterpolator interpolator) =>
-        service.Items("env_file").Select(item => (item.At, Described: item is YamlMap map ? service.Wrap(map) : null, Item: item))
-            .Select(item => (item.At, item.Described, Path: interpolator.PathOf(item.Described?.Text("path") ?? interpolator.Interpolate(item.Item), item.At))).DistinctBy(file => file.Path);
+    public static IEnumerable<(SourcePosition At, ComposeSection? Described, string Path)> EnvFilesOf(
+        ComposeSection service,
+        ComposeInterpolator interpolator
+    ) =>
+        service
+            .Items("env_file")
+            .Select(item => (item.At, Described: item is YamlMap map ? service.Wrap(map) : null, Item: item))
+            .Select(item =>
+                (
+                    item.At,
+                    item.Described,
+                    Path: interpolator.PathOf(item.Described?.Text("path") ?? interpolator.Interpolate(item.Item), item.At)
+                )
+            )
+            .DistinctBy(file => file.Path);
 
     private static IEnumerable<ServiceVariable> FromEnvironmentKey(ComposeSection service, ComposeInterpolator interpolator)
     {
         var pairs = service.Take("environment") switch
         {
-            YamlMap map => map.Entries.Select(entry => (Name: entry.Key.Value, Value: entry.Value is YamlText { IsNull: true } ? null : interpolator.ForInstance(ComposeSection.Scalar(entry.Value)), entry.Key.At)),
+            YamlMap map => map.Entries.Select(entry =>
+                (
+                    Name: entry.Key.Value,
+                    Value: entry.Value is YamlText { IsNull: true }
+                        ? null
+                        : interpolator.ForInstance(ComposeSection.Scalar(entry.Value)),
+                    entry.Key.At
+                )
+            ),
             YamlList list => list.Items.Select(item => Split(interpolator.ForInstance(item), item.At)),
             _ => [],
         };
 
         // A later compose file can remove a value: DEBUG after DEBUG=1.
-        return pairs.GroupBy(pair => pair.Name, StringComparer.Ordinal).Select(same => same.Last()).Select(pair => pair.Value is { } value ? new ServiceVariable(pair.Name, interpolator.Seal(pair.Name, value), pair.At.File, pair.At.Line) : CreateExternal(service, interpolator, pair.Name, interpolator.PublicValueOf(pair.Name, pair.At), pair.At.File, pair.At.Line))
+        return pairs
+            .GroupBy(pair => pair.Name, StringComparer.Ordinal)
+            .Select(same => same.Last())
+            .Select(pair =>
+                pair.Value is { } value
+                    ? new ServiceVariable(pair.Name, interpolator.Seal(pair.Name, value), pair.At.File, pair.At.Line)
+                    : CreateExternal(
+                        service,
+                        interpolator,
+                        pair.Name,
+                        interpolator.PublicValueOf(pair.Name, pair.At),
+                        pair.At.File,
+                        pair.At.Line
+                    )
+            )
             .OfType<ServiceVariable>();
     }
 
     /// <summary>Creates a variable whose value comes from outside the compose file, and adds notes for its secrets.</summary>
-    private static ServiceVariable? CreateExternal(ComposeSection service, ComposeInterpolator interpolator, string name, string? value, string? file, int line)
+    private static ServiceVariable? CreateExternal(
+        ComposeSection service,
+        ComposeInterpolator interpolator,
+        string name,
+        string? value,
+        string? file,
+        int line
+    )
     {
         if (value is null)
         {
@@ -65,13 +110,20 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
     }
 
     private static (string Name, string? Value, SourcePosition At) Split(string pair, SourcePosition at) =>
-        pair.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign ? (pair[..sign], pair[(sign + 1)..], at) : (pair, null, at);
+        pair.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign
+            ? (pair[..sign], pair[(sign + 1)..], at)
+            : (pair, null, at);
 
     /// <summary>
     /// Reads the env files. They may reference, in order of precedence, the caller's variables, the service's own, and those of
     /// earlier files.
     /// </summary>
-    private static IEnumerable<ServiceVariable> FromEnvFiles(ComposeSection service, ComposeInterpolator interpolator, ComposeEnvironment environment, IReadOnlyList<ServiceVariable> own)
+    private static IEnumerable<ServiceVariable> FromEnvFiles(
+        ComposeSection service,
+        ComposeInterpolator interpolator,
+        ComposeEnvironment environment,
+        IReadOnlyList<ServiceVariable> own
+    )
     {
         var before = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var (at, definition, path) in EnvFilesOf(service, interpolator))
@@ -80,18 +132,44 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             {
                 if (definition?.Text("required") != "false")
                 {
-                    service.AddNote(at, "env_file", $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; put it at that path, and import again");
+                    service.AddNote(
+                        at,
+                        "env_file",
+                        $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; put it at that path, and import again"
+                    );
                 }
 
                 continue;
             }
 
-            var variables = definition?.Text("format") == "raw"
-                ? EnvFile.ReadRaw(text).Select(variable => variable.Value is null ? variable : variable with { Value = interpolator.Seal(variable, path) }).ToList()
-                : EnvFile.Read(text, name => interpolator.Main.PublicValueOf(name) ?? own.LastOrDefault(variable => variable.Name == name)?.Value, variable => interpolator.Seal(variable, path), before);
+            var variables =
+                definition?.Text("format") == "raw"
+                    ? EnvFile
+                        .ReadRaw(text)
+                        .Select(variable =>
+                            variable.Value is null ? variable : variable with { Value = interpolator.Seal(variable, path) }
+                        )
+                        .ToList()
+                    : EnvFile.Read(
+                        text,
+                        name =>
+                            interpolator.Main.PublicValueOf(name) ?? own.LastOrDefault(variable => variable.Name == name)?.Value,
+                        variable => interpolator.Seal(variable, path),
+                        before
+                    );
             foreach (var variable in variables)
             {
-                if (CreateExternal(service, interpolator, variable.Name, variable.Value ?? interpolator.Main.PublicValueOf(variable.Name), path, variable.Line) is { } known)
+                if (
+                    CreateExternal(
+                        service,
+                        interpolator,
+                        variable.Name,
+                        variable.Value ?? interpolator.Main.PublicValueOf(variable.Name),
+                        path,
+                        variable.Line
+                    ) is
+                    { } known
+                )
                 {
                     before[known.Name] = known.Value;
                     yield return known;

@@ -44,36 +44,92 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
     public bool IsConfiguration => IsPath && (IsReadOnly || IsFile);
 
     /// <summary>Returns all volumes of a service. For the same container path, the last one wins.</summary>
-    public static IReadOnlyList<ServiceVolume> ReadAll(ComposeSection service, ComposeInterpolator interpolator, ComposeEnvironment environment, NamedVolumes named) =>
-    [
-        .. service.Items("volumes").Select(item => item is YamlMap map ? ParseLongSyntax(service.Wrap(map), map, interpolator) : ParseShortSyntax(interpolator.Interpolate(item), item.At, interpolator)).OfType<ServiceVolume>()
-            .Where(volume => volume.Source.Length + volume.Target.Length <= MaxPathLength)
-            .Select(named.Resolve)
-            .Select(volume => volume.IsPath ? volume with { Source = environment.NormalizePath(volume.Source.StartsWith("~/", StringComparison.Ordinal) && environment.Variable("HOME") is { } home ? home + volume.Source[1..] : volume.Source) } : volume)
-            .Select(volume => volume with { IsFile = volume.IsPath && (environment.IsFile(volume.Source) ?? (HasFileExtension(volume.Target) || volume.Source.EndsWith(".sock", StringComparison.Ordinal))) })
-            .GroupBy(volume => volume.Target, StringComparer.Ordinal).Select(same => same.Last()),
-    ];
+    public static IReadOnlyList<ServiceVolume> ReadAll(
+        ComposeSection service,
+        ComposeInterpolator interpolator,
+        ComposeEnvironment environment,
+        NamedVolumes named
+    ) =>
+        [
+            .. service
+                .Items("volumes")
+                .Select(item =>
+                    item is YamlMap map
+                        ? ParseLongSyntax(service.Wrap(map), map, interpolator)
+                        : ParseShortSyntax(interpolator.Interpolate(item), item.At, interpolator)
+                )
+                .OfType<ServiceVolume>()
+                .Where(volume => volume.Source.Length + volume.Target.Length <= MaxPathLength)
+                .Select(named.Resolve)
+                .Select(volume =>
+                    volume.IsPath
+                        ? volume with
+                        {
+                            Source = environment.NormalizePath(
+                                volume.Source.StartsWith("~/", StringComparison.Ordinal)
+                                && environment.Variable("HOME") is { } home
+                                    ? home + volume.Source[1..]
+                                    : volume.Source
+                            ),
+                        }
+                        : volume
+                )
+                .Select(volume =>
+                    volume with
+                    {
+                        IsFile =
+                            volume.IsPath
+                            && (
+                                environment.IsFile(volume.Source)
+                                ?? (HasFileExtension(volume.Target) || volume.Source.EndsWith(".sock", StringComparison.Ordinal))
+                            ),
+                    }
+                )
+                .GroupBy(volume => volume.Target, StringComparer.Ordinal)
+                .Select(same => same.Last()),
+        ];
 
     /// <summary>Whether the name has a file extension. The ".d" of folders such as conf.d does not count.</summary>
-    private static bool HasFileExtension(string path) => path[(path.LastIndexOf('/') + 1)..].TrimStart('.') is var name && name.Contains('.', StringComparison.Ordinal) && !name.EndsWith(".d", StringComparison.Ordinal);
+    private static bool HasFileExtension(string path) =>
+        path[(path.LastIndexOf('/') + 1)..].TrimStart('.') is var name
+        && name.Contains('.', StringComparison.Ordinal)
+        && !name.EndsWith(".d", StringComparison.Ordinal);
 
     private static ServiceVolume? ParseLongSyntax(ComposeSection volume, YamlMap map, ComposeInterpolator interpolator)
     {
         var (type, target) = (volume.Text("type"), volume.Text("target") ?? "/");
         if (type is not (null or "volume" or "bind" or Tmpfs))
         {
-            volume.AddNote(map.At, "volumes", $"volumes of type {Model.Clip.To(type, 32)} are not mounted; put their content into the image");
+            volume.AddNote(
+                map.At,
+                "volumes",
+                $"volumes of type {Model.Clip.To(type, 32)} are not mounted; put their content into the image"
+            );
             return null;
         }
 
         var (source, memory) = (volume.Text("source") ?? "", volume.Child(Tmpfs));
         var isPath = type == "bind" && source.Length > 0;
-        string?[] options = [memory.Amount("size", text => ComposeUnits.Bytes(text) is { } bytes ? $"size={bytes}" : null, "a size"), memory.Take("mode") is YamlText mode ? $"mode={ComposeUnits.Mode(mode, interpolator.Interpolate(mode))}" : null];
-        return new ServiceVolume(isPath ? interpolator.PathOf(source, map.At) : source, ProjectPath.Clean(target), isPath, volume.IsTrue("read_only"), map.At)
+        string?[] options =
+        [
+            memory.Amount("size", text => ComposeUnits.Bytes(text) is { } bytes ? $"size={bytes}" : null, "a size"),
+            memory.Take("mode") is YamlText mode ? $"mode={ComposeUnits.Mode(mode, interpolator.Interpolate(mode))}" : null,
+        ];
+        return new ServiceVolume(
+            isPath ? interpolator.PathOf(source, map.At) : source,
+            ProjectPath.Clean(target),
+            isPath,
+            volume.IsTrue("read_only"),
+            map.At
+        )
         {
             IsTmpfs = type == Tmpfs,
             Options = string.Join(',', options.OfType<string>()),
-            Propagation = volume.Child("bind").Text("propagation") is { } propagation && Propagations.Contains(propagation, StringComparer.Ordinal) ? propagation : "",
+            Propagation =
+                volume.Child("bind").Text("propagation") is { } propagation
+                && Propagations.Contains(propagation, StringComparer.Ordinal)
+                    ? propagation
+                    : "",
             Subpath = volume.Child("volume").Text("subpath")?.Trim('/') ?? "",
         };
     }
@@ -93,7 +149,13 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
 
         var isPath = fields.Length > 1 && (source is ['.' or '/' or '~', ..] || isWindows);
         var options = fields.Length > 2 ? fields[2].Split(',') : [];
-        return new ServiceVolume(isPath ? interpolator.PathOf(source, at) : source, ProjectPath.Clean((fields.Length == 1 ? fields[0] : fields[1]) is { Length: > 0 } target ? target : "/"), isPath, options.Contains("ro"), at)
+        return new ServiceVolume(
+            isPath ? interpolator.PathOf(source, at) : source,
+            ProjectPath.Clean((fields.Length == 1 ? fields[0] : fields[1]) is { Length: > 0 } target ? target : "/"),
+            isPath,
+            options.Contains("ro"),
+            at
+        )
         {
             Propagation = options.LastOrDefault(option => Propagations.Contains(option, StringComparer.Ordinal)) ?? "",
         };

@@ -6,16 +6,44 @@ namespace Pryvd.Specs.Compose;
 internal static partial class TraefikRoutes
 {
     // These middlewares only modify or count requests. Any other may restrict access.
-    private static readonly string[] NonRestrictingMiddlewares = ["buffering", "circuitbreaker", "compress", "contenttype", "errors", "headers", "inflightreq", "ratelimit", "redirectregex", "redirectscheme", "retry"];
+    private static readonly string[] NonRestrictingMiddlewares =
+    [
+        "buffering",
+        "circuitbreaker",
+        "compress",
+        "contenttype",
+        "errors",
+        "headers",
+        "inflightreq",
+        "ratelimit",
+        "redirectregex",
+        "redirectscheme",
+        "retry",
+    ];
 
     public static IReadOnlyList<string> Read(ComposeSection service, IReadOnlyList<string> labels, ProjectInfo project)
     {
-        var enabled = labels.Select(label => Enabled().Match(label)).LastOrDefault(match => match.Success)?.Groups[1].Value.ToLowerInvariant();
-        var routers = labels.Select(label => Router().Match(label)).Where(match => match.Success)
-            .GroupBy(match => match.Groups["name"].Value, match => (What: match.Groups["what"].Value.ToLowerInvariant(), Value: match.Groups["value"].Value), StringComparer.Ordinal)
-            .Select(router => router.DistinctBy(label => label.What).ToDictionary(label => label.What, label => label.Value, StringComparer.Ordinal))
+        var enabled = labels
+            .Select(label => Enabled().Match(label))
+            .LastOrDefault(match => match.Success)
+            ?.Groups[1]
+            .Value.ToLowerInvariant();
+        var routers = labels
+            .Select(label => Router().Match(label))
+            .Where(match => match.Success)
+            .GroupBy(
+                match => match.Groups["name"].Value,
+                match => (What: match.Groups["what"].Value.ToLowerInvariant(), Value: match.Groups["value"].Value),
+                StringComparer.Ordinal
+            )
+            .Select(router =>
+                router
+                    .DistinctBy(label => label.What)
+                    .ToDictionary(label => label.What, label => label.Value, StringComparer.Ordinal)
+            )
             .Select(router => (Rule: router.GetValueOrDefault("rule", ""), Reason: RestrictionOf(router, project)))
-            .Where(router => HostsOf(router.Rule).Count > 0).ToList();
+            .Where(router => HostsOf(router.Rule).Count > 0)
+            .ToList();
         if (routers.Count == 0)
         {
             return [];
@@ -23,7 +51,10 @@ internal static partial class TraefikRoutes
 
         if (enabled == "false" || (enabled is null && !project.IsExposedByDefault))
         {
-            service.AddNote("labels", $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: Traefik does not serve this service ('traefik.enable'), so no route was created");
+            service.AddNote(
+                "labels",
+                $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: Traefik does not serve this service ('traefik.enable'), so no route was created"
+            );
             return [];
         }
 
@@ -35,10 +66,19 @@ internal static partial class TraefikRoutes
         }
 
         var restrictedHosts = restricted.SelectMany(router => HostsOf(router.Rule)).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var routes = routers.SelectMany(router => HostsOf(router.Rule).Where(host => !restrictedHosts.Contains(host)).SelectMany(host => PathsOf(router.Rule).Select(path => host.ToLowerInvariant() + path))).ToList();
+        var routes = routers
+            .SelectMany(router =>
+                HostsOf(router.Rule)
+                    .Where(host => !restrictedHosts.Contains(host))
+                    .SelectMany(host => PathsOf(router.Rule).Select(path => host.ToLowerInvariant() + path))
+            )
+            .ToList();
         foreach (var route in routes.Where(route => route.Contains('/', StringComparison.Ordinal)))
         {
-            service.AddNote("labels", $"{route}: the route matches this path and its subpaths; Traefik's PathPrefix also matches {route}-1 and any other path with that prefix");
+            service.AddNote(
+                "labels",
+                $"{route}: the route matches this path and its subpaths; Traefik's PathPrefix also matches {route}-1 and any other path with that prefix"
+            );
         }
 
         return routes;
@@ -48,7 +88,14 @@ internal static partial class TraefikRoutes
     private static string RestrictionOf(Dictionary<string, string> router, ProjectInfo project)
     {
         var rule = router.GetValueOrDefault("rule", "");
-        var restrictions = Names(router, "middlewares").Where(name => !NonRestrictingMiddlewares.Contains(project.Middlewares.GetValueOrDefault(name.Replace("@docker", "", StringComparison.Ordinal), ""), StringComparer.Ordinal)).ToList();
+        var restrictions = Names(router, "middlewares")
+            .Where(name =>
+                !NonRestrictingMiddlewares.Contains(
+                    project.Middlewares.GetValueOrDefault(name.Replace("@docker", "", StringComparison.Ordinal), ""),
+                    StringComparer.Ordinal
+                )
+            )
+            .ToList();
         var privateEntryPoints = Names(router, "entrypoints").Where(name => !PublicEntryPoint().IsMatch(name)).ToList();
         if (!HostOnlyRule().IsMatch(rule) && !Paths().IsMatch(rule))
         {
@@ -71,15 +118,22 @@ internal static partial class TraefikRoutes
     private static string[] Names(Dictionary<string, string> router, string what) =>
         router.GetValueOrDefault(what, "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    private static List<string> HostsOf(string rule) => [.. Hosts().Matches(rule).SelectMany(hosts => Quoted().Matches(hosts.Value)).Select(name => name.Groups[1].Value)];
+    private static List<string> HostsOf(string rule) =>
+        [.. Hosts().Matches(rule).SelectMany(hosts => Quoted().Matches(hosts.Value)).Select(name => name.Groups[1].Value)];
 
     /// <summary>Returns the paths to which a rule is limited, or a single empty path if it matches all paths.</summary>
-    private static IEnumerable<string> PathsOf(string rule) => Paths().Match(rule) is { Success: true } match ? match.Groups["path"].Captures.Select(path => path.Value.TrimEnd('/')) : [""];
+    private static IEnumerable<string> PathsOf(string rule) =>
+        Paths().Match(rule) is { Success: true } match
+            ? match.Groups["path"].Captures.Select(path => path.Value.TrimEnd('/'))
+            : [""];
 
     [GeneratedRegex(@"^traefik\.enable=(\w+)", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Enabled();
 
-    [GeneratedRegex(@"\.http\.routers\.(?<name>[^.=]+)\.(?<what>rule|middlewares|entrypoints|tls\.options)=(?<value>.*)\z", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase | RegexOptions.Singleline)]
+    [GeneratedRegex(
+        @"\.http\.routers\.(?<name>[^.=]+)\.(?<what>rule|middlewares|entrypoints|tls\.options)=(?<value>.*)\z",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase | RegexOptions.Singleline
+    )]
     private static partial Regex Router();
 
     // Matches rules such as Host(`a.example`) || Host(`b.example`, `c.example`).
@@ -89,7 +143,8 @@ internal static partial class TraefikRoutes
     // Matches rules such as Host(`a.example`) && PathPrefix(`/api`), also with several hosts or paths in parentheses.
     [GeneratedRegex(
         @"^\s*(?:Host\([^()]*\)|\(\s*Host\([^()]*\)(?:\s*\|\|\s*Host\([^()]*\))*\s*\))\s*&&[\s(]*PathPrefix\(\s*[`'""](?<path>(?:/[A-Za-z0-9._~-]+)*/?)[`'""]\s*\)(?:\s*\|\|\s*PathPrefix\(\s*[`'""](?<path>(?:/[A-Za-z0-9._~-]+)*/?)[`'""]\s*\))*[\s)]*\z",
-        RegexOptions.CultureInvariant)]
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex Paths();
 
     [GeneratedRegex(@"\bHost\(([^)]*)\)", RegexOptions.CultureInvariant)]

@@ -17,8 +17,50 @@ internal sealed partial class CronNames(string file, string fallback)
     // Commands that only start another program, or decide whether it starts.
     private static readonly HashSet<string> Wrappers = new(StringComparer.Ordinal)
     {
-        "sh", "bash", "dash", "zsh", "env", "exec", "nice", "ionice", "chrt", "flock", "timeout", "sudo", "su", "nohup", "setsid", "test", "[", "[[", "]", "]]", "if", "then", "command", "cd", "chronic", "run-parts", "sleep", "time",
-        "python", "python3", "perl", "php", "ruby", "node", "java", "source", ".", "{", "(", "!", "date", "true", "echo", "root",
+        "sh",
+        "bash",
+        "dash",
+        "zsh",
+        "env",
+        "exec",
+        "nice",
+        "ionice",
+        "chrt",
+        "flock",
+        "timeout",
+        "sudo",
+        "su",
+        "nohup",
+        "setsid",
+        "test",
+        "[",
+        "[[",
+        "]",
+        "]]",
+        "if",
+        "then",
+        "command",
+        "cd",
+        "chronic",
+        "run-parts",
+        "sleep",
+        "time",
+        "python",
+        "python3",
+        "perl",
+        "php",
+        "ruby",
+        "node",
+        "java",
+        "source",
+        ".",
+        "{",
+        "(",
+        "!",
+        "date",
+        "true",
+        "echo",
+        "root",
     };
 
     private readonly HashSet<string> _used = new(StringComparer.Ordinal);
@@ -39,17 +81,30 @@ internal sealed partial class CronNames(string file, string fallback)
         }
 
         name = name[..Math.Min(name.Length, MaxLength)];
-        return Enumerable.Range(1, _used.Count + 1).Select(i => i == 1 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{i}")).First(_used.Add);
+        return Enumerable
+            .Range(1, _used.Count + 1)
+            .Select(i => i == 1 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{i}"))
+            .First(_used.Add);
     }
 
     private static string ProgramOf(string command)
     {
         var words = Word().Matches(command).Select(match => match.Value).ToList();
-        return words.Where((word, i) => char.IsAsciiLetter(Paths.FileName(word).FirstOrDefault()) && !word.Contains('=', StringComparison.Ordinal) && !Wrappers.Contains(Paths.FileName(word)) && (i == 0 || words[i - 1] is not ("cd" or "-x" or "-f" or "-d" or "-e")))
-            .Select(word => Clean(Paths.FileName(word))).FirstOrDefault(name => name.Length > 0) ?? "";
+        return words
+            .Where(
+                (word, i) =>
+                    char.IsAsciiLetter(Paths.FileName(word).FirstOrDefault())
+                    && !word.Contains('=', StringComparison.Ordinal)
+                    && !Wrappers.Contains(Paths.FileName(word))
+                    && (i == 0 || words[i - 1] is not ("cd" or "-x" or "-f" or "-d" or "-e"))
+            )
+            .Select(word => Clean(Paths.FileName(word)))
+            .FirstOrDefault(name => name.Length > 0)
+            ?? "";
     }
 
-    private static string Clean(string name) => InvalidCharacters().Replace(ScriptExtension().Replace(name, ""), "-").Trim('-', '.', '_');
+    private static string Clean(string name) =>
+        InvalidCharacters().Replace(ScriptExtension().Replace(name, ""), "-").Trim('-', '.', '_');
 
     [GeneratedRegex(@"[^\s;&|<>()""'`]+", RegexOptions.CultureInvariant)]
     private static partial Regex Word();

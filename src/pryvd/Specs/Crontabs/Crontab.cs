@@ -16,7 +16,16 @@ public static partial class Crontab
     private const string PackageFolder = "/cron.d/";
 
     /// <summary>The variables that cron itself interprets.</summary>
-    private static readonly string[] CronVariables = [Shell, Mail, Zone, "MAILFROM", "CONTENT_TYPE", "CONTENT_TRANSFER_ENCODING", "RANDOM_DELAY"];
+    private static readonly string[] CronVariables =
+    [
+        Shell,
+        Mail,
+        Zone,
+        "MAILFROM",
+        "CONTENT_TYPE",
+        "CONTENT_TRANSFER_ENCODING",
+        "RANDOM_DELAY",
+    ];
 
     public static bool IsCrontab(string text) => CrontabParser.IsCrontab(text);
 
@@ -35,44 +44,94 @@ public static partial class Crontab
         var accounts = new Accounts(environment);
         var path = file.StartsWith('/') ? file : $"{environment.Folder}/{file}";
         var (hasUsers, owner) = (HasUsers(path), OwnerOf(path, environment));
-        var (notes, names) = (new ImportNotes(file, _ => null), new CronNames(path.Contains(PackageFolder, StringComparison.Ordinal) ? Paths.FileName(path) : "", hasUsers ? "crontab" : $"{owner}-crontab"));
+        var (notes, names) = (
+            new ImportNotes(file, _ => null),
+            new CronNames(
+                path.Contains(PackageFolder, StringComparison.Ordinal) ? Paths.FileName(path) : "",
+                hasUsers ? "crontab" : $"{owner}-crontab"
+            )
+        );
         if (!hasUsers && entries.Count > 0 && entries.All(entry => accounts.Find(entry.Split().First) is not null))
         {
-            notes.Add(new ImportNote(file, entries[0].Line, entries[0].Split().First, "is treated as the program of this line, as in a user crontab; if it is a user name, import the file from its system location, /etc/crontab or /etc/cron.d"));
+            notes.Add(
+                new ImportNote(
+                    file,
+                    entries[0].Line,
+                    entries[0].Split().First,
+                    "is treated as the program of this line, as in a user crontab; if it is a user name, import the file from its system location, /etc/crontab or /etc/cron.d"
+                )
+            );
         }
 
-        unknown.ToList().ForEach(line => notes.Add(new ImportNote(file, line, "line", "is neither a variable nor a valid cron entry, and was skipped")));
+        unknown
+            .ToList()
+            .ForEach(line =>
+                notes.Add(new ImportNote(file, line, "line", "is neither a variable nor a valid cron entry, and was skipped"))
+            );
         return new ImportedComponents([.. entries.Select(entry => Component(entry))], notes.All(), null);
 
         ImportedComponent Component(CronEntry entry)
         {
             var (user, command) = hasUsers ? entry.Split() : (owner, entry.Command);
             var name = names.Allocate(CronEntry.SplitInput(command).Line, entries.Count == 1);
-            var yaml = Write(name, entry, command, user, accounts.Find(user)?.Home, environment, advice => notes.Add(new ImportNote(file, entry.Line, name, advice)));
+            var yaml = Write(name, entry, command, user, accounts.Find(user)?.Home, environment, advice =>
+                notes.Add(new ImportNote(file, entry.Line, name, advice))
+            );
             if (entry.Variables.GetValueOrDefault(Mail) is { Length: > 0 } address)
             {
-                notes.Add(new ImportNote(file, entry.Line, Mail, $"output is not mailed to {Model.Clip.To(address, 64)}; 'pryvd logs' shows it, and 'pryvd status' lists failed runs"));
+                notes.Add(
+                    new ImportNote(
+                        file,
+                        entry.Line,
+                        Mail,
+                        $"output is not mailed to {Model.Clip.To(address, 64)}; 'pryvd logs' shows it, and 'pryvd status' lists failed runs"
+                    )
+                );
             }
 
-            notes.Add(new ImportNote(file, entry.Line, "line", "delete it from the crontab when you apply the component, or it runs twice"));
-            ImportValidator.Validate(name, yaml).ToList().ForEach(rejection => notes.Add(new ImportNote(file, entry.Line, name, rejection)));
+            notes.Add(
+                new ImportNote(
+                    file,
+                    entry.Line,
+                    "line",
+                    "delete it from the crontab when you apply the component, or it runs twice"
+                )
+            );
+            ImportValidator
+                .Validate(name, yaml)
+                .ToList()
+                .ForEach(rejection => notes.Add(new ImportNote(file, entry.Line, name, rejection)));
             return new ImportedComponent(name, yaml);
         }
     }
 
     /// <summary>Whether the file is a system crontab, which names a user before each command.</summary>
-    private static bool HasUsers(string path) => path.EndsWith("/etc/crontab", StringComparison.Ordinal) || path.Contains(PackageFolder, StringComparison.Ordinal);
+    private static bool HasUsers(string path) =>
+        path.EndsWith("/etc/crontab", StringComparison.Ordinal) || path.Contains(PackageFolder, StringComparison.Ordinal);
 
     /// <summary>A user crontab is named after its owner, or else comes from the current user's <c>crontab -l</c>.</summary>
     private static string OwnerOf(string path, ComposeEnvironment environment) =>
-        path.Contains("/cron/", StringComparison.Ordinal) ? Paths.FileName(path) : environment.Variable("USER") ?? environment.Variable("LOGNAME") ?? Accounts.Root;
+        path.Contains("/cron/", StringComparison.Ordinal)
+            ? Paths.FileName(path)
+            : environment.Variable("USER") ?? environment.Variable("LOGNAME") ?? Accounts.Root;
 
-    private static string Write(string name, CronEntry entry, string command, string user, string? home, ComposeEnvironment environment, Action<string> addNote)
+    private static string Write(
+        string name,
+        CronEntry entry,
+        string command,
+        string user,
+        string? home,
+        ComposeEnvironment environment,
+        Action<string> addNote
+    )
     {
         var component = new ComponentFileWriter();
         component.Add("component", name);
         Times(component, entry, environment.TimeZone, addNote);
-        component.Add("command", [entry.Variables.GetValueOrDefault(Shell) ?? "/bin/sh", "-c", ComposeInterpolator.ForComponent(Script(command))]);
+        component.Add(
+            "command",
+            [entry.Variables.GetValueOrDefault(Shell) ?? "/bin/sh", "-c", ComposeInterpolator.ForComponent(Script(command))]
+        );
         Environment(component, entry, home);
         component.Add("user", user == Accounts.Root ? null : user);
         LocalNodeConstraint.Write(component, environment, addNote);
@@ -98,14 +157,21 @@ public static partial class Crontab
 
     private static void Environment(ComponentFileWriter component, CronEntry entry, string? home)
     {
-        var variables = entry.Variables.Where(variable => !CronVariables.Contains(variable.Key)).ToDictionary(StringComparer.Ordinal);
+        var variables = entry
+            .Variables.Where(variable => !CronVariables.Contains(variable.Key))
+            .ToDictionary(StringComparer.Ordinal);
         variables.TryAdd("PATH", "/usr/bin:/bin");
         if (home is not null)
         {
             variables.TryAdd("HOME", home);
         }
 
-        component.Group("environment", () => variables.OrderBy(variable => variable.Key, StringComparer.Ordinal).ToList().ForEach(variable => component.Add(variable.Key, ComposeInterpolator.ForComponent(variable.Value))));
+        component.Group("environment", () =>
+            variables
+                .OrderBy(variable => variable.Key, StringComparer.Ordinal)
+                .ToList()
+                .ForEach(variable => component.Add(variable.Key, ComposeInterpolator.ForComponent(variable.Value)))
+        );
     }
 
     /// <summary>

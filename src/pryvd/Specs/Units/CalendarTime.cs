@@ -10,8 +10,15 @@ internal static partial class CalendarTime
 
     private static readonly Dictionary<string, string> Keywords = new(StringComparer.OrdinalIgnoreCase)
     {
-        ["minutely"] = "* * * * *", ["hourly"] = "0 * * * *", ["daily"] = "0 0 * * *", ["weekly"] = "0 0 * * 1", ["monthly"] = "0 0 1 * *",
-        ["quarterly"] = "0 0 1 1,4,7,10 *", ["semiannually"] = "0 0 1 1,7 *", ["yearly"] = "0 0 1 1 *", ["annually"] = "0 0 1 1 *",
+        ["minutely"] = "* * * * *",
+        ["hourly"] = "0 * * * *",
+        ["daily"] = "0 0 * * *",
+        ["weekly"] = "0 0 * * 1",
+        ["monthly"] = "0 0 1 * *",
+        ["quarterly"] = "0 0 1 1,4,7,10 *",
+        ["semiannually"] = "0 0 1 1,7 *",
+        ["yearly"] = "0 0 1 1 *",
+        ["annually"] = "0 0 1 1 *",
     };
 
     private static readonly string[] Days = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
@@ -32,27 +39,37 @@ internal static partial class CalendarTime
         var rest = tokens.Skip(tokens.Count > 0 && char.IsAsciiLetter(tokens[0][0]) ? 1 : 0).ToList();
         var date = rest.Count > 0 && !rest[0].Contains(':', StringComparison.Ordinal) ? rest[0] : "*-*-*";
         var time = rest.Find(token => token.Contains(':', StringComparison.Ordinal)) ?? "00:00";
-        return rest.Count <= 2 && weekday is not null && DateOf(date) is var (day, month) && TimeOf(time) is var (minute, hour) && (day == "*" || weekday == "*")
-            ? ($"{minute} {hour} {day} {month} {weekday}", zone) : null;
+        return
+            rest.Count <= 2
+            && weekday is not null
+            && DateOf(date) is var (day, month)
+            && TimeOf(time) is var (minute, hour)
+            && (day == "*" || weekday == "*")
+            ? ($"{minute} {hour} {day} {month} {weekday}", zone)
+            : null;
     }
 
     /// <summary>Converts an interval to a cron schedule. Returns null unless the runs fall on the same times every day.</summary>
-    public static string? Every(string interval) => UnitQuantities.Time(interval) switch
-    {
-        "24h" => Keywords["daily"],
-        "168h" => Keywords["weekly"],
-        "1h" => Keywords["hourly"],
-        "1m" or "60s" => Keywords["minutely"],
-        [.. var hours, 'h'] when Divides(hours, 24) => $"0 */{hours} * * *",
-        [.. var minutes, 'm'] when Divides(minutes, 60) => $"*/{minutes} * * * *",
-        _ => null,
-    };
+    public static string? Every(string interval) =>
+        UnitQuantities.Time(interval) switch
+        {
+            "24h" => Keywords["daily"],
+            "168h" => Keywords["weekly"],
+            "1h" => Keywords["hourly"],
+            "1m" or "60s" => Keywords["minutely"],
+            [.. var hours, 'h'] when Divides(hours, 24) => $"0 */{hours} * * *",
+            [.. var minutes, 'm'] when Divides(minutes, 60) => $"*/{minutes} * * * *",
+            _ => null,
+        };
 
     /// <summary>Merges schedules that differ in at most one field. Returns null if that is not possible.</summary>
     public static string? Merge(IReadOnlyList<string> times)
     {
         var fields = times.Select(time => time.Split(' ')).ToList();
-        var different = Enumerable.Range(0, Weekday + 1).Where(i => fields.Select(field => field[i]).Distinct().Count() > 1).ToList();
+        var different = Enumerable
+            .Range(0, Weekday + 1)
+            .Where(i => fields.Select(field => field[i]).Distinct().Count() > 1)
+            .ToList();
         if (different.Count == 0)
         {
             return times[0];
@@ -60,29 +77,39 @@ internal static partial class CalendarTime
 
         if (different is [var only] && fields.TrueForAll(field => field[only] != "*"))
         {
-            return string.Join(' ', fields[0].Select((field, i) => i == only ? string.Join(',', fields.Select(other => other[i]).Distinct()) : field));
+            return string.Join(
+                ' ',
+                fields[0].Select((field, i) => i == only ? string.Join(',', fields.Select(other => other[i]).Distinct()) : field)
+            );
         }
 
         return null;
     }
 
-    private static bool Divides(string text, int period) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var part) && part > 0 && period % part == 0;
+    private static bool Divides(string text, int period) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var part) && part > 0 && period % part == 0;
 
     private static string? WeekdayOf(string text)
     {
-        var days = text.TrimEnd(',').Split(',').Select(range => range.Split(["..", "-"], StringSplitOptions.None).Select(NumberOf).ToList()).ToList();
-        return days.Exists(range => range.Count > 2 || range.Contains(0)) ? null : string.Join(',', days.Select(range => string.Join('-', range)));
+        var days = text.TrimEnd(',')
+            .Split(',')
+            .Select(range => range.Split(["..", "-"], StringSplitOptions.None).Select(NumberOf).ToList())
+            .ToList();
+        return days.Exists(range => range.Count > 2 || range.Contains(0))
+            ? null
+            : string.Join(',', days.Select(range => string.Join('-', range)));
     }
 
     /// <summary>Returns 1 for Monday through 7 for Sunday, or 0 if the text is not a weekday.</summary>
     private static int NumberOf(string day) => day.Length >= 3 ? Array.IndexOf(Days, day[..3].ToLowerInvariant()) + 1 : 0;
 
-    private static (string Day, string Month)? DateOf(string date) => date.Split('-') switch
-    {
-        ["*", var month, var day] => Both(Field(day, 31), Field(month, 12)),
-        [var month, var day] => Both(Field(day, 31), Field(month, 12)),
-        _ => null,
-    };
+    private static (string Day, string Month)? DateOf(string date) =>
+        date.Split('-') switch
+        {
+            ["*", var month, var day] => Both(Field(day, 31), Field(month, 12)),
+            [var month, var day] => Both(Field(day, 31), Field(month, 12)),
+            _ => null,
+        };
 
     private static (string Minute, string Hour)? TimeOf(string time)
     {
@@ -121,7 +148,8 @@ internal static partial class CalendarTime
         return from == first ? $"*/{step}" : $"{from}-{last}/{step}";
     }
 
-    private static int? Number(Group group) => group.Success ? int.Parse(group.Value, NumberStyles.None, CultureInfo.InvariantCulture) : null;
+    private static int? Number(Group group) =>
+        group.Success ? int.Parse(group.Value, NumberStyles.None, CultureInfo.InvariantCulture) : null;
 
     [GeneratedRegex(@"^(?:\*|(?<from>\d{1,2})(?:\.\.(?<to>\d{1,2}))?)(?:/(?<step>\d{1,2}))?\z", RegexOptions.CultureInvariant)]
     private static partial Regex FieldPart();

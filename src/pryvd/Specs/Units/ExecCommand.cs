@@ -34,30 +34,49 @@ internal sealed partial record ExecCommand(IReadOnlyList<string> Arguments, bool
         var hasName = flags.Contains('@') && arguments.Count > 1;
         if (hasName && unit.Expand(setting, arguments[1]) is var name && name != program && name != Paths.FileName(program))
         {
-            unit.AddNote(setting, $"systemd started the program under the name '{Model.Clip.To(name, 64)}'; pryvd uses its path as the name");
+            unit.AddNote(
+                setting,
+                $"systemd started the program under the name '{Model.Clip.To(name, 64)}'; pryvd uses its path as the name"
+            );
         }
 
-        return new ExecCommand([program, .. arguments.Skip(hasName ? 2 : 1).Select(argument => unit.Expand(setting, argument))], flags.Contains('-'), flags.Overlaps("+!"), !flags.Contains(':'));
+        return new ExecCommand(
+            [program, .. arguments.Skip(hasName ? 2 : 1).Select(argument => unit.Expand(setting, argument))],
+            flags.Contains('-'),
+            flags.Overlaps("+!"),
+            !flags.Contains(':')
+        );
     }
 
     /// <summary>
     /// Returns the arguments for a component. A variable within an argument stays a variable, which the cluster substitutes.
     /// </summary>
-    public IReadOnlyList<string> ToArguments(UnitVariables variables) => HasVariables ? [Arguments[0], .. Arguments.Skip(1).SelectMany(argument => Expand(argument, variables))] : Arguments;
+    public IReadOnlyList<string> ToArguments(UnitVariables variables) =>
+        HasVariables ? [Arguments[0], .. Arguments.Skip(1).SelectMany(argument => Expand(argument, variables))] : Arguments;
 
     /// <summary>Returns the command line for a shell, which expands the variables itself.</summary>
-    public string ToShell(UnitVariables variables) => string.Join(' ', HasVariables ? [ShellQuote.Quote(Arguments[0]), .. Arguments.Skip(1).SelectMany(argument => Quoted(argument, variables))] : Arguments.Select(Quoted));
+    public string ToShell(UnitVariables variables) =>
+        string.Join(
+            ' ',
+            HasVariables
+                ? [ShellQuote.Quote(Arguments[0]), .. Arguments.Skip(1).SelectMany(argument => Quoted(argument, variables))]
+                : Arguments.Select(Quoted)
+        );
 
     /// <summary>Returns the command as one line of a script that exits at the first failure.</summary>
     public string ToScriptStep(UnitVariables variables) => ToShell(variables) + (MayFail ? " || :" : "");
 
     /// <summary>Expands an argument. A standalone variable is split into zero or more arguments.</summary>
     private static IEnumerable<string> Expand(string argument, UnitVariables variables) =>
-        IsStandaloneVariable(argument) ? variables.ExpandToArguments(argument[1..]) : [BracedVariable().Replace(argument, match => match.Value == "$$" ? "$" : variables.Expand(match.Groups[1].Value))];
+        IsStandaloneVariable(argument)
+            ? variables.ExpandToArguments(argument[1..])
+            : [BracedVariable().Replace(argument, match => match.Value == "$$" ? "$" : variables.Expand(match.Groups[1].Value))];
 
     /// <summary>Quotes an argument for a shell. Secrets stay variables, so that they do not become part of the script.</summary>
     private static IEnumerable<string> Quoted(string argument, UnitVariables variables) =>
-        IsStandaloneVariable(argument) && variables.HasSecret(argument[1..]) ? [argument] : Expand(argument, variables).Select(Quoted);
+        IsStandaloneVariable(argument) && variables.HasSecret(argument[1..])
+            ? [argument]
+            : Expand(argument, variables).Select(Quoted);
 
     private static string Quoted(string argument)
     {
@@ -70,7 +89,8 @@ internal sealed partial record ExecCommand(IReadOnlyList<string> Arguments, bool
         var at = 0;
         foreach (Match variable in Placeholder().Matches(argument))
         {
-            line.Append(variable.Index > at ? ShellQuote.Quote(argument[at..variable.Index]) : "").Append($"\"${{{variable.Value[1..^1]}}}\"");
+            line.Append(variable.Index > at ? ShellQuote.Quote(argument[at..variable.Index]) : "")
+                .Append($"\"${{{variable.Value[1..^1]}}}\"");
             at = variable.Index + variable.Length;
         }
 

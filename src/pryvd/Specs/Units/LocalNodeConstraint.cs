@@ -18,16 +18,25 @@ internal static class LocalNodeConstraint
     {
         if (NodeName(environment) is { Length: > 0 } name)
         {
-            component.AddUnquoted("constraints", $"[{{ tag: node, is: {YamlQuoting.Format(name)} }}]  # delete this line when other nodes have its programs and files, too");
+            component.AddUnquoted(
+                "constraints",
+                $"[{{ tag: node, is: {YamlQuoting.Format(name)} }}]  # delete this line when other nodes have its programs and files, too"
+            );
         }
         else
         {
-            addNote("can be placed on any node, but its programs and files may exist only on this machine; 'constraints: [{ tag: node, is: NAME }]' keeps it here");
+            addNote(
+                "can be placed on any node, but its programs and files may exist only on this machine; 'constraints: [{ tag: node, is: NAME }]' keeps it here"
+            );
         }
     }
 
     /// <summary>Determines the node name as the daemon does: from its settings, or else from the host name.</summary>
     public static string NodeName(ComposeEnvironment environment) =>
-        YamlTreeReader.Read(Settings, environment.File(Settings) ?? "").Documents.OfType<YamlMap>().Select(settings => settings.Text("name")).FirstOrDefault(name => name.Length > 0)
+        YamlTreeReader
+            .Read(Settings, environment.File(Settings) ?? "")
+            .Documents.OfType<YamlMap>()
+            .Select(settings => settings.Text("name"))
+            .FirstOrDefault(name => name.Length > 0)
         ?? MachineInfo.HostName(environment).ToLowerInvariant().Split('.')[0];
 }

@@ -6,19 +6,46 @@ internal static class UnitAdvice
     /// <summary>An asterisk matches the rest of a name. The first matching row is used.</summary>
     private static readonly (string Keys, string? Advice)[] Table =
     [
-        ("Description Documentation WantedBy RequiredBy Alias Also DefaultInstance Before After Wants PartOf Conflicts DefaultDependencies JobTimeout* IgnoreOnIsolate RefuseManual* StopWhenUnneeded", null),
-        ("*Accounting Syslog* NotifyAccess PIDFile BusName GuessMainPID RemainAfterExit SuccessExitStatus KillMode OOMPolicy StandardInput StandardOutput StandardError TimeoutStartSec TimeoutSec WatchdogSec", null),
-        ("Persistent AccuracySec WakeSystem RemainAfterElapse FixedRandomDelay OnClock* OnTimezoneChange Slice Utmp* ReloadPropagatedFrom PropagatesReloadTo StopPropagatedFrom PropagatesStopTo RestartKillSignal RestartMode AllowIsolate SourcePath CollectMode ReloadSignal", null),
-        ("StartLimit* RestartSteps RestartMaxDelaySec RestartPreventExitStatus RestartForceExitStatus", "a long-running instance is always restarted, with increasing delays; see 'restart' for options"),
-        ("ExecReload", "pryvd does not reload instances; use 'systemctl reload' with the instance's unit name, or 'on_change' on a file under 'files' to notify it of changes"),
-        ("ExecStop*", "is not run when the program exits on its own; a running program gets the signal of 'stop', and is killed after its 'grace'"),
-        ("ExecCondition Condition* Assert* JoinsNamespaceOf", "is not checked before a start; use 'constraints' to select suitable nodes"),
-        ("StateDirectory*", "stays on the machine; it does not move with the instance and is not backed up. To get both, let the program keep its data in PRYVD_DATA; see docs/import.md"),
+        (
+            "Description Documentation WantedBy RequiredBy Alias Also DefaultInstance Before After Wants PartOf Conflicts DefaultDependencies JobTimeout* IgnoreOnIsolate RefuseManual* StopWhenUnneeded",
+            null
+        ),
+        (
+            "*Accounting Syslog* NotifyAccess PIDFile BusName GuessMainPID RemainAfterExit SuccessExitStatus KillMode OOMPolicy StandardInput StandardOutput StandardError TimeoutStartSec TimeoutSec WatchdogSec",
+            null
+        ),
+        (
+            "Persistent AccuracySec WakeSystem RemainAfterElapse FixedRandomDelay OnClock* OnTimezoneChange Slice Utmp* ReloadPropagatedFrom PropagatesReloadTo StopPropagatedFrom PropagatesStopTo RestartKillSignal RestartMode AllowIsolate SourcePath CollectMode ReloadSignal",
+            null
+        ),
+        (
+            "StartLimit* RestartSteps RestartMaxDelaySec RestartPreventExitStatus RestartForceExitStatus",
+            "a long-running instance is always restarted, with increasing delays; see 'restart' for options"
+        ),
+        (
+            "ExecReload",
+            "pryvd does not reload instances; use 'systemctl reload' with the instance's unit name, or 'on_change' on a file under 'files' to notify it of changes"
+        ),
+        (
+            "ExecStop*",
+            "is not run when the program exits on its own; a running program gets the signal of 'stop', and is killed after its 'grace'"
+        ),
+        (
+            "ExecCondition Condition* Assert* JoinsNamespaceOf",
+            "is not checked before a start; use 'constraints' to select suitable nodes"
+        ),
+        (
+            "StateDirectory*",
+            "stays on the machine; it does not move with the instance and is not backed up. To get both, let the program keep its data in PRYVD_DATA; see docs/import.md"
+        ),
         ("RuntimeDirectory* CacheDirectory* LogsDirectory* ConfigurationDirectory*", null),
         ("OnFailure* OnSuccess* FailureAction SuccessAction RebootArgument", "is not triggered; 'pryvd status' lists failures"),
         ("Sockets", "socket activation is not supported; let the program open its own socket"),
         ("RandomizedDelaySec", "is ignored; each run starts exactly at its scheduled time"),
-        ("OnActiveSec OnBootSec OnStartupSec OnUnit*", "runs are scheduled by the clock only, never relative to the machine's boot"),
+        (
+            "OnActiveSec OnBootSec OnStartupSec OnUnit*",
+            "runs are scheduled by the clock only, never relative to the machine's boot"
+        ),
     ];
 
     public static string? For(string key)

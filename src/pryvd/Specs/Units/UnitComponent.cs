@@ -9,7 +9,12 @@ namespace Pryvd.Specs.Units;
 /// <param name="manager">The systemd instance that runs the unit.</param>
 /// <param name="timer">The unit's timer; null if it has none.</param>
 /// <param name="environment">The machine that the unit comes from.</param>
-internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manager, UnitTimer? timer, ComposeEnvironment environment)
+internal sealed partial class UnitComponent(
+    UnitSettings unit,
+    UnitManager manager,
+    UnitTimer? timer,
+    ComposeEnvironment environment
+)
 {
     private const string DefaultGrace = "90s";
 
@@ -32,10 +37,23 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
         }
 
         _component.Add("driver", "systemd");
-        _component.Add("command", [.. new UnitScript(unit, IsJob, variables).Command(user.Name).Select(ComposeInterpolator.ForComponent)]);
+        _component.Add(
+            "command",
+            [.. new UnitScript(unit, IsJob, variables).Command(user.Name).Select(ComposeInterpolator.ForComponent)]
+        );
         if (variables.Own.Count > 0)
         {
-            _component.Group("environment", () => variables.Own.ToList().ForEach(variable => _component.Add(variable.Key, ComposeInterpolator.ForComponent(variable.Value), variables.IsSplit(variable.Key) ? "its value is also written out in 'command'" : "")));
+            _component.Group("environment", () =>
+                variables
+                    .Own.ToList()
+                    .ForEach(variable =>
+                        _component.Add(
+                            variable.Key,
+                            ComposeInterpolator.ForComponent(variable.Value),
+                            variables.IsSplit(variable.Key) ? "its value is also written out in 'command'" : ""
+                        )
+                    )
+            );
         }
 
         new UnitPassthrough(unit, manager, IsJob, user.Group, environment).Write(_component);
@@ -72,18 +90,27 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
             var isAtBoot = timer is null && installed.SelectMany(unit.Tokens).Any(target => !NonBootTarget().IsMatch(target));
             if (timer is null && !isAtBoot && installed.Count > 0)
             {
-                unit.AddNote(installed[0], "starts it when the machine sleeps, wakes up or shuts down, which pryvd does not do; it runs once when it is applied");
+                unit.AddNote(
+                    installed[0],
+                    "starts it when the machine sleeps, wakes up or shuts down, which pryvd does not do; it runs once when it is applied"
+                );
             }
 
             _component.Add("run", isAtBoot ? "each_boot" : "once");
             if (isAtBoot && (unit.Text("DefaultDependencies") is { } depends && !unit.IsTrue("DefaultDependencies")))
             {
-                unit.AddNote("DefaultDependencies", $"'{depends}' lets it run early during boot; as a component it runs once pryvd has started, with the network up and other services started");
+                unit.AddNote(
+                    "DefaultDependencies",
+                    $"'{depends}' lets it run early during boot; as a component it runs once pryvd has started, with the network up and other services started"
+                );
             }
         }
         else if (!IsJob && policy != "always")
         {
-            unit.AddNote(unit.Text("Restart") is null ? "ExecStart" : "Restart", $"systemd {(policy == "no" ? "does not restart it when it exits" : "does not restart it after some exits")}, but pryvd always restarts it; 'run: once' leaves it stopped after exit code 0");
+            unit.AddNote(
+                unit.Text("Restart") is null ? "ExecStart" : "Restart",
+                $"systemd {(policy == "no" ? "does not restart it when it exits" : "does not restart it after some exits")}, but pryvd always restarts it; 'run: once' leaves it stopped after exit code 0"
+            );
         }
 
         if ((retries ?? delay) is not null)
@@ -98,7 +125,11 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
 
     private void Limits()
     {
-        var (cpu, memory, tasks) = (unit.Amount(UnitQuantities.Cpu, "CPUQuota"), unit.Amount(ComposeUnits.Size, "MemoryMax", "MemoryLimit"), unit.Amount(UnitQuantities.Tasks, "TasksMax"));
+        var (cpu, memory, tasks) = (
+            unit.Amount(UnitQuantities.Cpu, "CPUQuota"),
+            unit.Amount(ComposeUnits.Size, "MemoryMax", "MemoryLimit"),
+            unit.Amount(UnitQuantities.Tasks, "TasksMax")
+        );
         if ((cpu ?? memory ?? tasks) is not null)
         {
             _component.Group("limits", () =>
@@ -148,7 +179,9 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
     private string Grace()
     {
         var configured = unit.Take("TimeoutStopSec", "TimeoutSec");
-        var time = unit.Text("TimeoutStopSec", "TimeoutSec") is "infinity" ? "0s" : unit.Amount(UnitQuantities.Time, "TimeoutStopSec", "TimeoutSec");
+        var time = unit.Text("TimeoutStopSec", "TimeoutSec") is "infinity"
+            ? "0s"
+            : unit.Amount(UnitQuantities.Time, "TimeoutStopSec", "TimeoutSec");
         if (time is null)
         {
             return DefaultGrace;
@@ -159,7 +192,10 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
             return time;
         }
 
-        unit.AddNote(configured[^1], $"systemd gives it {(time == "0s" ? "unlimited time" : time)} to stop; pryvd kills it after {MaxGrace}");
+        unit.AddNote(
+            configured[^1],
+            $"systemd gives it {(time == "0s" ? "unlimited time" : time)} to stop; pryvd kills it after {MaxGrace}"
+        );
         return MaxGrace;
     }
 
@@ -167,7 +203,10 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
     {
         if (unit.Name.IsTemplate)
         {
-            unit.AddNote(user.NeedsInstance ? "User" : "ExecStart", $"the unit is a template; 'pryvd component import {unit.Name.Template("NAME")}' creates the component for one of its instances{(user.NeedsInstance ? ", which also determines the user" : ". In this component, 'count' sets the number of instances, and the instance number (from 0) replaces the name after the @")}");
+            unit.AddNote(
+                user.NeedsInstance ? "User" : "ExecStart",
+                $"the unit is a template; 'pryvd component import {unit.Name.Template("NAME")}' creates the component for one of its instances{(user.NeedsInstance ? ", which also determines the user" : ". In this component, 'count' sets the number of instances, and the instance number (from 0) replaces the name after the @")}"
+            );
         }
     }
 
@@ -178,10 +217,17 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
     private void NoteDependencies()
     {
         var needed = unit.Take("Requires", "BindsTo", "Requisite");
-        var others = needed.SelectMany(unit.Tokens).Where(other => other.EndsWith(".service", StringComparison.Ordinal) && !SystemService().IsMatch(other)).Distinct().ToList();
+        var others = needed
+            .SelectMany(unit.Tokens)
+            .Where(other => other.EndsWith(".service", StringComparison.Ordinal) && !SystemService().IsMatch(other))
+            .Distinct()
+            .ToList();
         if (others.Count > 0)
         {
-            unit.AddNote(needed.First(setting => unit.Tokens(setting).Contains(others[0])), $"does not wait for {string.Join(", ", others)}; it is restarted if it fails without them, and 'constraints' can keep it on nodes that have them");
+            unit.AddNote(
+                needed.First(setting => unit.Tokens(setting).Contains(others[0])),
+                $"does not wait for {string.Join(", ", others)}; it is restarted if it fails without them, and 'constraints' can keep it on nodes that have them"
+            );
         }
 
         if (needed.FirstOrDefault(setting => setting.Value.Contains(".socket", StringComparison.Ordinal)) is { } socket)
@@ -190,9 +236,15 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
         }
     }
 
-    [GeneratedRegex(@"^(sleep|suspend|hibernate|hybrid-sleep|suspend-then-hibernate|shutdown|reboot|poweroff|halt|kexec|umount|final)\.target\z", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^(sleep|suspend|hibernate|hybrid-sleep|suspend-then-hibernate|shutdown|reboot|poweroff|halt|kexec|umount|final)\.target\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex NonBootTarget();
 
-    [GeneratedRegex("^(systemd-|network|NetworkManager|syslog|rsyslog|dbus|local-fs|nss-|cloud-|chrony|ntp)", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        "^(systemd-|network|NetworkManager|syslog|rsyslog|dbus|local-fs|nss-|cloud-|chrony|ntp)",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex SystemService();
 }

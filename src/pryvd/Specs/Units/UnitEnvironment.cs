@@ -13,7 +13,13 @@ namespace Pryvd.Specs.Units;
 internal sealed class UnitEnvironment(string file, SecretExtractor secrets, ComposeEnvironment environment)
 {
     private static readonly (string Key, char Folder, string Variable)[] Folders =
-        [("RuntimeDirectory", 't', "RUNTIME_DIRECTORY"), ("StateDirectory", 'S', "STATE_DIRECTORY"), ("CacheDirectory", 'C', "CACHE_DIRECTORY"), ("LogsDirectory", 'L', "LOGS_DIRECTORY"), ("ConfigurationDirectory", 'E', "CONFIGURATION_DIRECTORY")];
+    [
+        ("RuntimeDirectory", 't', "RUNTIME_DIRECTORY"),
+        ("StateDirectory", 'S', "STATE_DIRECTORY"),
+        ("CacheDirectory", 'C', "CACHE_DIRECTORY"),
+        ("LogsDirectory", 'L', "LOGS_DIRECTORY"),
+        ("ConfigurationDirectory", 'E', "CONFIGURATION_DIRECTORY"),
+    ];
 
     /// <summary>Reads the variables of a unit.</summary>
     /// <param name="user">The user that the unit runs as; null if unknown.</param>
@@ -23,7 +29,11 @@ internal sealed class UnitEnvironment(string file, SecretExtractor secrets, Comp
         if (user is not null)
         {
             own["HOME"] = user.Home;
-            if (user.Name != Accounts.Root && !user.Shell.EndsWith("/nologin", StringComparison.Ordinal) && !user.Shell.EndsWith("/false", StringComparison.Ordinal))
+            if (
+                user.Name != Accounts.Root
+                && !user.Shell.EndsWith("/nologin", StringComparison.Ordinal)
+                && !user.Shell.EndsWith("/false", StringComparison.Ordinal)
+            )
             {
                 own["SHELL"] = user.Shell;
             }
@@ -43,7 +53,12 @@ internal sealed class UnitEnvironment(string file, SecretExtractor secrets, Comp
         unit.Take("EnvironmentFile").ToList().ForEach(setting => Add(unit, setting, own));
         foreach (var unset in unit.Take("UnsetEnvironment").SelectMany(unit.Tokens))
         {
-            own.Remove(own.Where(variable => unset == variable.Key || unset == $"{variable.Key}={variable.Value}").Select(variable => variable.Key).FirstOrDefault() ?? "");
+            own.Remove(
+                own.Where(variable => unset == variable.Key || unset == $"{variable.Key}={variable.Value}")
+                    .Select(variable => variable.Key)
+                    .FirstOrDefault()
+                    ?? ""
+            );
         }
 
         return new UnitVariables(own, SystemdVariables(unit, manager, user), advice => unit.AddNote("ExecStart", advice));
@@ -52,7 +67,16 @@ internal sealed class UnitEnvironment(string file, SecretExtractor secrets, Comp
     private static Dictionary<string, string> SystemdVariables(UnitSettings unit, UnitManager manager, Account? user)
     {
         var provided = Folders.ToDictionary(
-            folder => folder.Variable, folder => string.Join(':', unit.Take(folder.Key).SelectMany(unit.Tokens).Select(name => $"{manager.FolderOf(folder.Folder)}/{name.Split(':')[0]}")), StringComparer.Ordinal);
+            folder => folder.Variable,
+            folder =>
+                string.Join(
+                    ':',
+                    unit.Take(folder.Key)
+                        .SelectMany(unit.Tokens)
+                        .Select(name => $"{manager.FolderOf(folder.Folder)}/{name.Split(':')[0]}")
+                ),
+            StringComparer.Ordinal
+        );
         provided["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
         if (user is not null)
         {
@@ -71,7 +95,10 @@ internal sealed class UnitEnvironment(string file, SecretExtractor secrets, Comp
         }
         else
         {
-            unit.AddNote(setting, $"'{Model.Clip.To(sign < 0 ? assignment : assignment[..sign], 64)}' is not a valid assignment; systemd ignores it, and so does the import");
+            unit.AddNote(
+                setting,
+                $"'{Model.Clip.To(sign < 0 ? assignment : assignment[..sign], 64)}' is not a valid assignment; systemd ignores it, and so does the import"
+            );
         }
     }
 
@@ -79,10 +106,16 @@ internal sealed class UnitEnvironment(string file, SecretExtractor secrets, Comp
     private void Add(UnitSettings unit, UnitSetting setting, Dictionary<string, string> own)
     {
         var path = unit.Expand(setting, setting.Value).TrimStart('-');
-        var files = (path.AsSpan().IndexOfAny("*?[") < 0 ? [path] : environment.Glob(path)).Select(found => (Path: found, Text: environment.File(found))).Where(found => found.Text is not null).ToList();
+        var files = (path.AsSpan().IndexOfAny("*?[") < 0 ? [path] : environment.Glob(path))
+            .Select(found => (Path: found, Text: environment.File(found)))
+            .Where(found => found.Text is not null)
+            .ToList();
         if (files.Count == 0 && !setting.Value.StartsWith('-'))
         {
-            unit.AddNote(setting, $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; run the import on the machine that has it");
+            unit.AddNote(
+                setting,
+                $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; run the import on the machine that has it"
+            );
         }
 
         foreach (var (found, text) in files)
@@ -98,11 +131,18 @@ internal sealed class UnitEnvironment(string file, SecretExtractor secrets, Comp
     {
         if (!SpecRules.IsVariableName(line.Name))
         {
-            unit.AddNote(setting, $"'{Model.Clip.To(line.Name, 64)}' in line {line.Line} of {path} is not a valid variable name; systemd ignores it, and so does the import");
+            unit.AddNote(
+                setting,
+                $"'{Model.Clip.To(line.Name, 64)}' in line {line.Line} of {path} is not a valid variable name; systemd ignores it, and so does the import"
+            );
             return;
         }
 
         own[line.Name] = secrets.Seal(line.Name, line.Value, null);
-        secrets.AddNotes(own[line.Name], (secret, advice) => unit.AddNote(setting with { Key = secret }, advice), $"{SecretExtractor.Command(file)} sets it for this component");
+        secrets.AddNotes(
+            own[line.Name],
+            (secret, advice) => unit.AddNote(setting with { Key = secret }, advice),
+            $"{SecretExtractor.Command(file)} sets it for this component"
+        );
     }
 }

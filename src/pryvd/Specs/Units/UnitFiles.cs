@@ -21,7 +21,9 @@ public static class UnitFiles
             return UnitFolders.Find(path, isFile);
         }
 
-        return UnitFolders.TemplateOf(Paths.FileName(path)) is { } template && isFile(Paths.Sibling(path, template)) ? Paths.Sibling(path, template) : null;
+        return UnitFolders.TemplateOf(Paths.FileName(path)) is { } template && isFile(Paths.Sibling(path, template))
+            ? Paths.Sibling(path, template)
+            : null;
     }
 
     /// <summary>Imports a unit file.</summary>
@@ -40,17 +42,54 @@ public static class UnitFiles
         units.Keys.ToList().ForEach(unit => AddCompanion(unit, units, composeEnvironment));
         units.Keys.ToList().ForEach(unit => units[unit].AddRange(DropInSettings(file, unit, units[unit], composeEnvironment)));
         var secrets = new SecretExtractor(composeEnvironment);
-        var components = units.Where(unit => unit.Value.Exists(setting => setting.Section == "Service"))
-            .Select(unit => Component(unit.Key, unit.Value, TimerOf(unit.Key, units), new UnitEnvironment(FileOf(unit.Key), secrets, composeEnvironment), composeEnvironment, notes)).OfType<ImportedComponent>().ToList();
-        return components.Count > 0 ? new ImportedComponents(components, notes.All(), null) { Secrets = [.. components.SelectMany(component => secrets.ReferencedIn(component.Yaml).Select(secret => new ImportedSecret(component.Name, secret.Key, secret.Value)))] }
-            : new ImportedComponents([], [], new SpecFault(file, 1, 1, "no service that starts a program was found; provide a unit with ExecStart under [Service], and put its timer, if any, next to it"));
+        var components = units
+            .Where(unit => unit.Value.Exists(setting => setting.Section == "Service"))
+            .Select(unit =>
+                Component(
+                    unit.Key,
+                    unit.Value,
+                    TimerOf(unit.Key, units),
+                    new UnitEnvironment(FileOf(unit.Key), secrets, composeEnvironment),
+                    composeEnvironment,
+                    notes
+                )
+            )
+            .OfType<ImportedComponent>()
+            .ToList();
+        return components.Count > 0
+            ? new ImportedComponents(components, notes.All(), null)
+            {
+                Secrets =
+                [
+                    .. components.SelectMany(component =>
+                        secrets
+                            .ReferencedIn(component.Yaml)
+                            .Select(secret => new ImportedSecret(component.Name, secret.Key, secret.Value))
+                    ),
+                ],
+            }
+            : new ImportedComponents(
+                [],
+                [],
+                new SpecFault(
+                    file,
+                    1,
+                    1,
+                    "no service that starts a program was found; provide a unit with ExecStart under [Service], and put its timer, if any, next to it"
+                )
+            );
 
         // If several services were given, each refers to its own file.
-        string FileOf(string unit) => units.Keys.Count(other => other.EndsWith(Service, Ordinal)) > 1 ? Paths.Sibling(units[unit][0].File, unit) : file;
+        string FileOf(string unit) =>
+            units.Keys.Count(other => other.EndsWith(Service, Ordinal)) > 1 ? Paths.Sibling(units[unit][0].File, unit) : file;
     }
 
     /// <summary>Loads the service that belongs to a timer, or the timer that belongs to a service.</summary>
-    private static void AddCompanion(string unit, Dictionary<string, List<UnitSetting>> units, ComposeEnvironment composeEnvironment)
+    private static void AddCompanion(
+        string unit,
+        Dictionary<string, List<UnitSetting>> units,
+        ComposeEnvironment composeEnvironment
+    )
     {
         var stem = Paths.Stem(unit);
         var other = unit.EndsWith(Timer, Ordinal) ? Text(units[unit], "Unit") ?? stem + Service : stem + Timer;
@@ -62,19 +101,43 @@ public static class UnitFiles
     }
 
     /// <summary>Returns the settings from drop-in files, unless the imported text already included them.</summary>
-    private static IEnumerable<UnitSetting> DropInSettings(string file, string unit, List<UnitSetting> known, ComposeEnvironment composeEnvironment)
+    private static IEnumerable<UnitSetting> DropInSettings(
+        string file,
+        string unit,
+        List<UnitSetting> known,
+        ComposeEnvironment composeEnvironment
+    )
     {
         var location = known.Count > 0 && known[0].File.StartsWith('/') ? known[0].File : file;
-        return known.Exists(setting => setting.File.EndsWith(".conf", Ordinal)) ? []
-            : UnitFolders.DropInsOf(unit, location, composeEnvironment).SelectMany(path => UnitParser.Read(path, composeEnvironment.File(path) ?? "").SelectMany(settings => settings)).ToList();
+        return known.Exists(setting => setting.File.EndsWith(".conf", Ordinal))
+            ? []
+            : UnitFolders
+                .DropInsOf(unit, location, composeEnvironment)
+                .SelectMany(path => UnitParser.Read(path, composeEnvironment.File(path) ?? "").SelectMany(settings => settings))
+                .ToList();
     }
 
     private static List<UnitSetting>? TimerOf(string service, Dictionary<string, List<UnitSetting>> units) =>
-        units.Where(unit => unit.Key.EndsWith(Timer, Ordinal) && unit.Value.Exists(setting => setting.Section == "Timer") && (Text(unit.Value, "Unit") ?? Paths.Stem(unit.Key) + Service) == service).Select(unit => unit.Value).FirstOrDefault();
+        units
+            .Where(unit =>
+                unit.Key.EndsWith(Timer, Ordinal)
+                && unit.Value.Exists(setting => setting.Section == "Timer")
+                && (Text(unit.Value, "Unit") ?? Paths.Stem(unit.Key) + Service) == service
+            )
+            .Select(unit => unit.Value)
+            .FirstOrDefault();
 
-    private static string? Text(List<UnitSetting> settings, string key) => settings.FindLast(setting => setting.Key == key)?.Value is { Length: > 0 } text ? text : null;
+    private static string? Text(List<UnitSetting> settings, string key) =>
+        settings.FindLast(setting => setting.Key == key)?.Value is { Length: > 0 } text ? text : null;
 
-    private static ImportedComponent? Component(string unit, List<UnitSetting> settings, List<UnitSetting>? timer, UnitEnvironment environment, ComposeEnvironment composeEnvironment, ImportNotes notes)
+    private static ImportedComponent? Component(
+        string unit,
+        List<UnitSetting> settings,
+        List<UnitSetting>? timer,
+        UnitEnvironment environment,
+        ComposeEnvironment composeEnvironment,
+        ImportNotes notes
+    )
     {
         if (Text(settings, "ExecStart") is not { } start)
         {
@@ -83,15 +146,31 @@ public static class UnitFiles
 
         var accounts = new Accounts(composeEnvironment);
         var file = settings[0].File;
-        var manager = UnitManager.ForPath(file.StartsWith('/') ? file : $"{composeEnvironment.Folder}/{file}", accounts, composeEnvironment);
+        var manager = UnitManager.ForPath(
+            file.StartsWith('/') ? file : $"{composeEnvironment.Folder}/{file}",
+            accounts,
+            composeEnvironment
+        );
 
         // A unit that was not read from a file has no name, so it is named after its program.
-        var name = new UnitName(unit.EndsWith(Service, Ordinal) ? unit : Paths.FileName(UnitTokenizer.Split(start).Words is [var program, ..] ? program : unit) + Service, manager, composeEnvironment);
+        var name = new UnitName(
+            unit.EndsWith(Service, Ordinal)
+                ? unit
+                : Paths.FileName(UnitTokenizer.Split(start).Words is [var program, ..] ? program : unit) + Service,
+            manager,
+            composeEnvironment
+        );
         var own = new UnitSettings(settings, name, notes);
         var user = new UnitUser(own, manager, accounts);
         var times = timer is null ? null : new UnitTimer(new UnitSettings(timer, name, notes), composeEnvironment.TimeZone);
-        var yaml = new UnitComponent(own, manager, times, composeEnvironment).Write(environment.Read(own, manager, user.Account), user);
-        own.NoteSection("Service", $"stop the unit with {DisableCommand(unit.EndsWith(Service, Ordinal) ? unit : name.Component + Service, timer is not null, manager.Owner is not null)} before you apply the component, or both will write to the same files");
+        var yaml = new UnitComponent(own, manager, times, composeEnvironment).Write(
+            environment.Read(own, manager, user.Account),
+            user
+        );
+        own.NoteSection(
+            "Service",
+            $"stop the unit with {DisableCommand(unit.EndsWith(Service, Ordinal) ? unit : name.Component + Service, timer is not null, manager.Owner is not null)} before you apply the component, or both will write to the same files"
+        );
         ImportValidator.Validate(name.Component, yaml).ToList().ForEach(rejection => own.AddNote("ExecStart", rejection));
         return new ImportedComponent(name.Component, yaml);
     }

@@ -9,7 +9,15 @@ internal static class UnitFolders
     private const string Template = "@.";
 
     /// <summary>A file in an earlier folder overrides one in a later folder.</summary>
-    private static readonly string[] SearchPath = ["/etc/systemd/system", "/run/systemd/system", "/run/systemd/generator", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
+    private static readonly string[] SearchPath =
+    [
+        "/etc/systemd/system",
+        "/run/systemd/system",
+        "/run/systemd/generator",
+        "/usr/local/lib/systemd/system",
+        "/usr/lib/systemd/system",
+        "/lib/systemd/system",
+    ];
 
     /// <summary>
     /// Returns the file of an installed unit, or of its template if it has none. Returns null if neither exists.
@@ -17,7 +25,13 @@ internal static class UnitFolders
     /// <param name="unit">For example <c>app@blue.service</c>.</param>
     /// <param name="isFile">Tests whether a file exists.</param>
     public static string? Find(string unit, Func<string, bool> isFile) =>
-        !unit.EndsWith(".service", Ordinal) && !unit.EndsWith(".timer", Ordinal) ? null : (from name in new[] { unit, TemplateOf(unit) }.OfType<string>() from folder in SearchPath select $"{folder}/{name}").FirstOrDefault(isFile);
+        !unit.EndsWith(".service", Ordinal) && !unit.EndsWith(".timer", Ordinal)
+            ? null
+            : (
+                from name in new[] { unit, TemplateOf(unit) }.OfType<string>()
+                from folder in SearchPath
+                select $"{folder}/{name}"
+            ).FirstOrDefault(isFile);
 
     /// <summary>
     /// Returns the path of a unit that belongs to another unit: in systemd's search path if the other is installed there, or else
@@ -37,11 +51,12 @@ internal static class UnitFolders
     public static IReadOnlyList<string> DropInsOf(string unit, string file, ComposeEnvironment environment)
     {
         var folders = IsInSearchPath(file) ? SearchPath.Select(folder => folder + "/") : [Paths.Sibling(file, "")];
-        var found = from name in new[] { unit, TemplateOf(unit) }.OfType<string>()
-                    from folder in folders
-                    from path in environment.FilesIn($"{folder}{name}.d")
-                    where path.EndsWith(".conf", Ordinal)
-                    select path;
+        var found =
+            from name in new[] { unit, TemplateOf(unit) }.OfType<string>()
+            from folder in folders
+            from path in environment.FilesIn($"{folder}{name}.d")
+            where path.EndsWith(".conf", Ordinal)
+            select path;
         return [.. found.DistinctBy(Paths.FileName).OrderBy(Paths.FileName, StringComparer.Ordinal)];
     }
 
@@ -49,5 +64,7 @@ internal static class UnitFolders
 
     /// <summary>Returns the template of a unit, or null if the unit is not a template instance.</summary>
     public static string? TemplateOf(string unit) =>
-        unit.IndexOf('@', Ordinal) is > 0 and var sign && unit.LastIndexOf('.') is var dot && dot > sign + 1 ? unit[..sign] + Template + unit[(dot + 1)..] : null;
+        unit.IndexOf('@', Ordinal) is > 0 and var sign && unit.LastIndexOf('.') is var dot && dot > sign + 1
+            ? unit[..sign] + Template + unit[(dot + 1)..]
+            : null;
 }

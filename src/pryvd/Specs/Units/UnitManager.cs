@@ -16,7 +16,12 @@ internal sealed class UnitManager(Account? owner, Accounts accounts)
     /// <param name="environment">Identifies the importing user, who is taken as the owner of user units installed for all
     /// users.</param>
     public static UnitManager ForPath(string path, Accounts accounts, ComposeEnvironment environment) =>
-        new(path.Contains("/systemd/user/", StringComparison.Ordinal) ? accounts.OwnerOf(path) ?? accounts.Find(environment.Variable("USER") ?? Accounts.Root) ?? RootUser : null, accounts);
+        new(
+            path.Contains("/systemd/user/", StringComparison.Ordinal)
+                ? accounts.OwnerOf(path) ?? accounts.Find(environment.Variable("USER") ?? Accounts.Root) ?? RootUser
+                : null,
+            accounts
+        );
 
     /// <summary>The user of a user manager; null for the system manager.</summary>
     public Account? Owner => owner;
@@ -29,19 +34,20 @@ internal sealed class UnitManager(Account? owner, Accounts accounts)
     public string RuntimeFolder => owner is null ? "/run" : $"/run/user/{owner.Uid}";
 
     /// <summary>Returns the folder for a % specifier, or null if it is not a folder specifier.</summary>
-    public string? FolderOf(char specifier) => (specifier, owner) switch
-    {
-        ('t', _) => RuntimeFolder,
-        ('T', _) => "/tmp",
-        ('V', _) => "/var/tmp",
-        ('S', null) => "/var/lib",
-        ('C', null) => "/var/cache",
-        ('L', null) => "/var/log",
-        ('E', null) => "/etc",
-        ('S', { } user) => $"{user.Home}/.local/state",
-        ('C', { } user) => $"{user.Home}/.cache",
-        ('L', { } user) => $"{user.Home}/.local/state/log",
-        ('E', { } user) => $"{user.Home}/.config",
-        _ => null,
-    };
+    public string? FolderOf(char specifier) =>
+        (specifier, owner) switch
+        {
+            ('t', _) => RuntimeFolder,
+            ('T', _) => "/tmp",
+            ('V', _) => "/var/tmp",
+            ('S', null) => "/var/lib",
+            ('C', null) => "/var/cache",
+            ('L', null) => "/var/log",
+            ('E', null) => "/etc",
+            ('S', { } user) => $"{user.Home}/.local/state",
+            ('C', { } user) => $"{user.Home}/.cache",
+            ('L', { } user) => $"{user.Home}/.local/state/log",
+            ('E', { } user) => $"{user.Home}/.config",
+            _ => null,
+        };
 }

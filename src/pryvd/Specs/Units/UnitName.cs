@@ -38,74 +38,100 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
                 return ComposeInterpolator.Variable(InstanceVariables.Ordinal);
             }
 
-            return _stem.Contains('@', StringComparison.Ordinal) ? _stem[(_stem.IndexOf('@', StringComparison.Ordinal) + 1)..] : "";
+            return _stem.Contains('@', StringComparison.Ordinal)
+                ? _stem[(_stem.IndexOf('@', StringComparison.Ordinal) + 1)..]
+                : "";
         }
     }
 
     /// <summary>Expands the specifiers in a text. Unknown ones are left unchanged.</summary>
     /// <param name="text">One word of a setting.</param>
     /// <param name="file">The file that contains the setting.</param>
-    public string Fill(string text, string file, Action<string> addNote) => Specifier().Replace(text, match => match.Value[1] switch
-    {
-        '%' => "%",
-        'd' => WithCredentialsNote(match.Value, addNote),
-        'y' => file,
-        'Y' => file[..Math.Max(0, file.LastIndexOf('/'))],
-        'H' => HostName(MachineInfo.HostName(environment)),
-        'l' => HostName(MachineInfo.HostName(environment).Split('.')[0]),
-        var code when MachineInfo.MayChangeOnReboot(code) => WithRebootNote(match.Value, MachineInfo.ResolveSpecifier(code, environment)!, addNote),
-        var code => ResolveUnitSpecifier(code) ?? ResolveUserSpecifier(code) ?? manager.FolderOf(code) ?? MachineInfo.ResolveSpecifier(code, environment) ?? match.Value,
-    });
+    public string Fill(string text, string file, Action<string> addNote) =>
+        Specifier()
+            .Replace(text, match => match.Value[1] switch
+                {
+                    '%' => "%",
+                    'd' => WithCredentialsNote(match.Value, addNote),
+                    'y' => file,
+                    'Y' => file[..Math.Max(0, file.LastIndexOf('/'))],
+                    'H' => HostName(MachineInfo.HostName(environment)),
+                    'l' => HostName(MachineInfo.HostName(environment).Split('.')[0]),
+                    var code when MachineInfo.MayChangeOnReboot(code) => WithRebootNote(
+                        match.Value,
+                        MachineInfo.ResolveSpecifier(code, environment)!,
+                        addNote
+                    ),
+                    var code => ResolveUnitSpecifier(code)
+                        ?? ResolveUserSpecifier(code)
+                        ?? manager.FolderOf(code)
+                        ?? MachineInfo.ResolveSpecifier(code, environment)
+                        ?? match.Value,
+                });
 
     /// <summary>Expands the specifiers in a text that systemd will parse again, so % is escaped as %%.</summary>
-    public string FillForUnit(string text, string file, Action<string> addNote) => Specifier().Replace(text, match => match.Value == "%%" ? match.Value : Fill(match.Value, file, addNote).Replace("%", "%%", StringComparison.Ordinal));
+    public string FillForUnit(string text, string file, Action<string> addNote) =>
+        Specifier()
+            .Replace(text, match =>
+                match.Value == "%%" ? match.Value : Fill(match.Value, file, addNote).Replace("%", "%%", StringComparison.Ordinal)
+            );
 
-    private string? ResolveUnitSpecifier(char code) => code switch
-    {
-        'i' => Instance,
-        'I' => Unescaped(Instance),
-        'n' => unit,
-        'N' => _stem,
-        'p' => Prefix,
-        'P' => Unescaped(Prefix),
-        'j' => LastOf(Prefix),
-        'J' => Unescaped(LastOf(Prefix)),
-        'f' => "/" + Unescaped(Instance.Length > 0 ? Instance : Prefix).TrimStart('/'),
-        _ => null,
-    };
+    private string? ResolveUnitSpecifier(char code) =>
+        code switch
+        {
+            'i' => Instance,
+            'I' => Unescaped(Instance),
+            'n' => unit,
+            'N' => _stem,
+            'p' => Prefix,
+            'P' => Unescaped(Prefix),
+            'j' => LastOf(Prefix),
+            'J' => Unescaped(LastOf(Prefix)),
+            'f' => "/" + Unescaped(Instance.Length > 0 ? Instance : Prefix).TrimStart('/'),
+            _ => null,
+        };
 
-    private string? ResolveUserSpecifier(char code) => code switch
-    {
-        'u' => manager.User.Name,
-        'U' => manager.User.Uid,
-        'g' => manager.Group,
-        'G' => manager.User.Gid,
-        'h' => manager.User.Home,
-        's' => manager.User.Shell,
-        _ => null,
-    };
+    private string? ResolveUserSpecifier(char code) =>
+        code switch
+        {
+            'u' => manager.User.Name,
+            'U' => manager.User.Uid,
+            'g' => manager.Group,
+            'G' => manager.User.Gid,
+            'h' => manager.User.Home,
+            's' => manager.User.Shell,
+            _ => null,
+        };
 
     /// <summary>
     /// Uses the node name variable if the host name equals the node name, so that the value stays correct on other nodes.
     /// </summary>
-    private string HostName(string name) => name.Length == 0 || name == LocalNodeConstraint.NodeName(environment) ? ComposeInterpolator.Variable(InstanceVariables.Node) : name;
+    private string HostName(string name) =>
+        name.Length == 0 || name == LocalNodeConstraint.NodeName(environment)
+            ? ComposeInterpolator.Variable(InstanceVariables.Node)
+            : name;
 
     private static string WithRebootNote(string specifier, string value, Action<string> addNote)
     {
-        addNote($"{specifier} was replaced with its current value on this machine, '{value}'; in a unit it could change after a reboot");
+        addNote(
+            $"{specifier} was replaced with its current value on this machine, '{value}'; in a unit it could change after a reboot"
+        );
         return value;
     }
 
     private static string WithCredentialsNote(string specifier, Action<string> addNote)
     {
-        addNote($"{specifier} is the unit's credentials folder, which components do not have; store the credentials as cluster secrets, with 'pryvd var set --secret NAME=@FILE'");
+        addNote(
+            $"{specifier} is the unit's credentials folder, which components do not have; store the credentials as cluster secrets, with 'pryvd var set --secret NAME=@FILE'"
+        );
         return specifier;
     }
 
     private static string LastOf(string prefix) => prefix[(prefix.LastIndexOf('-') + 1)..];
 
     /// <summary>Reverses unit name escaping, which writes a slash as a dash and other characters like <c>\x2d</c>.</summary>
-    private static string Unescaped(string name) => Escape().Replace(name, match => match.Value == "-" ? "/" : $"{(char)Convert.ToByte(match.Value[2..], 16)}");
+    private static string Unescaped(string name) =>
+        Escape().Replace(name, match => match.Value == "-" ? "/" : $"{(char)Convert.ToByte(match.Value[2..], 16)}");
 
     [GeneratedRegex("%[%A-Za-z]", RegexOptions.CultureInvariant)]
     private static partial Regex Specifier();

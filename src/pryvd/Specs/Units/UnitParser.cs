@@ -12,7 +12,9 @@ internal static partial class UnitParser
     private const StringComparison Ordinal = StringComparison.Ordinal;
 
     /// <summary>Whether the first line that is not blank or a comment is a section header.</summary>
-    public static bool IsUnit(string text) => Lines(text).FirstOrDefault(line => line.Length > 0 && !IsComment(line)) is { } first && SectionName().IsMatch(first.TrimEnd());
+    public static bool IsUnit(string text) =>
+        Lines(text).FirstOrDefault(line => line.Length > 0 && !IsComment(line)) is { } first
+        && SectionName().IsMatch(first.TrimEnd());
 
     /// <summary>Returns the settings, grouped by unit name.</summary>
     /// <param name="file">The file name, which is the unit name unless the text has path comments.</param>
@@ -28,7 +30,9 @@ internal static partial class UnitParser
                 source = path.Groups[1].Value;
 
                 // For a template instance, the text contains its template followed by the template's drop-ins.
-                var isOfInstance = UnitFolders.TemplateOf(unit) == NameOf(source) && (settings.Count == fileStart || source.EndsWith(".conf", Ordinal));
+                var isOfInstance =
+                    UnitFolders.TemplateOf(unit) == NameOf(source)
+                    && (settings.Count == fileStart || source.EndsWith(".conf", Ordinal));
                 (unit, offset, section, fileStart) = (isOfInstance ? unit : NameOf(source), at + 1, "", settings.Count);
             }
             else if (SectionName().Match(lines[at].TrimEnd()) is { Success: true } name)
@@ -38,7 +42,18 @@ internal static partial class UnitParser
             else if (!IsComment(lines[at]) && lines[at].IndexOf('=', Ordinal) is > 0 and var sign)
             {
                 var line = at - offset + 1;
-                settings.Add((unit, new UnitSetting(section, lines[at][..sign].Trim(), JoinContinuations(lines, ref at)[(sign + 1)..].Trim(), source, line)));
+                settings.Add(
+                    (
+                        unit,
+                        new UnitSetting(
+                            section,
+                            lines[at][..sign].Trim(),
+                            JoinContinuations(lines, ref at)[(sign + 1)..].Trim(),
+                            source,
+                            line
+                        )
+                    )
+                );
             }
         }
 
@@ -82,7 +97,8 @@ internal static partial class UnitParser
         return segments is [.., var folder, _] && folder.EndsWith(".d", Ordinal) ? folder[..^2] : segments[^1];
     }
 
-    private static IEnumerable<string> Lines(string text) => text.TrimStart('\ufeff').ReplaceLineEndings("\n").Split('\n').Select(line => line.TrimStart());
+    private static IEnumerable<string> Lines(string text) =>
+        text.TrimStart('\ufeff').ReplaceLineEndings("\n").Split('\n').Select(line => line.TrimStart());
 
     private static bool IsComment(string line) => line.StartsWith('#') || line.StartsWith(';');
 

@@ -10,17 +10,45 @@ namespace Pryvd.Specs.Units;
 /// </summary>
 /// <param name="isJob">Whether the unit runs to completion.</param>
 /// <param name="group">The user's primary group, which does not need to be written.</param>
-internal sealed partial class UnitPassthrough(UnitSettings unit, UnitManager manager, bool isJob, string group, ComposeEnvironment environment)
+internal sealed partial class UnitPassthrough(
+    UnitSettings unit,
+    UnitManager manager,
+    bool isJob,
+    string group,
+    ComposeEnvironment environment
+)
 {
     private const string WorkingDirectory = "WorkingDirectory";
     private const string ExecStartPre = "ExecStartPre";
 
     /// <summary>Settings that are omitted for a job, because its script covers them or they have no effect on it.</summary>
     private static readonly HashSet<string> ServiceOnlySettings =
-        ["Type", "PIDFile", "GuessMainPID", "BusName", "NotifyAccess", "WatchdogSec", ExecStartPre, "ExecStartPost", "ExecReload", "ExecStop", "ExecStopPost", "ExecCondition", "TimeoutStartSec", "KillMode"];
+    [
+        "Type",
+        "PIDFile",
+        "GuessMainPID",
+        "BusName",
+        "NotifyAccess",
+        "WatchdogSec",
+        ExecStartPre,
+        "ExecStartPost",
+        "ExecReload",
+        "ExecStop",
+        "ExecStopPost",
+        "ExecCondition",
+        "TimeoutStartSec",
+        "KillMode",
+    ];
 
     /// <summary>Folder settings that resolve to different paths in a user manager than in the system manager.</summary>
-    private static readonly Dictionary<string, char> Folders = new() { ["RuntimeDirectory"] = 't', ["StateDirectory"] = 'S', ["CacheDirectory"] = 'C', ["LogsDirectory"] = 'L', ["ConfigurationDirectory"] = 'E' };
+    private static readonly Dictionary<string, char> Folders = new()
+    {
+        ["RuntimeDirectory"] = 't',
+        ["StateDirectory"] = 'S',
+        ["CacheDirectory"] = 'C',
+        ["LogsDirectory"] = 'L',
+        ["ConfigurationDirectory"] = 'E',
+    };
 
     public void Write(ComponentFileWriter component)
     {
@@ -61,12 +89,29 @@ internal sealed partial class UnitPassthrough(UnitSettings unit, UnitManager man
 
     private IEnumerable<(string Name, IReadOnlyList<string> Texts)> PassthroughSettings()
     {
-        var mkdirCommands = manager.Owner is null ? [] : Folders.SelectMany(folder => unit.Take(folder.Key).SelectMany(unit.Tokens).Select(name => $"/usr/bin/mkdir -p {manager.FolderOf(folder.Value)}/{name}")).ToList();
-        var names = unit.Names.Where(SystemdSettings.All.Contains).Concat(mkdirCommands.Count > 0 ? [ExecStartPre] : []).Distinct();
-        foreach (var name in names.Where(name => !(isJob && ServiceOnlySettings.Contains(name)) && !(manager.Owner is not null && Folders.ContainsKey(name))))
+        var mkdirCommands = manager.Owner is null
+            ? []
+            : Folders
+                .SelectMany(folder =>
+                    unit.Take(folder.Key)
+                        .SelectMany(unit.Tokens)
+                        .Select(name => $"/usr/bin/mkdir -p {manager.FolderOf(folder.Value)}/{name}")
+                )
+                .ToList();
+        var names = unit
+            .Names.Where(SystemdSettings.All.Contains)
+            .Concat(mkdirCommands.Count > 0 ? [ExecStartPre] : [])
+            .Distinct();
+        foreach (
+            var name in names.Where(name =>
+                !(isJob && ServiceOnlySettings.Contains(name)) && !(manager.Owner is not null && Folders.ContainsKey(name))
+            )
+        )
         {
             var settings = unit.Take(name);
-            var values = (SystemdSettings.IsList(name) ? settings : settings.TakeLast(1)).Where(setting => IsNeeded(name, setting.Value)).Select(unit.ExpandForUnit);
+            var values = (SystemdSettings.IsList(name) ? settings : settings.TakeLast(1))
+                .Where(setting => IsNeeded(name, setting.Value))
+                .Select(unit.ExpandForUnit);
             IReadOnlyList<string> all = [.. name == ExecStartPre ? mkdirCommands : [], .. values];
             if (all.Count > 0)
             {
@@ -94,21 +139,27 @@ internal sealed partial class UnitPassthrough(UnitSettings unit, UnitManager man
         {
             unit.AddNote(name, $"output goes to '{Model.Clip.To(text, 64)}' as before, so 'pryvd logs' does not show it");
         }
-        else if (name == "LimitNOFILE" && MachineInfo.MaxOpenFiles(environment) is { } max && text.Split(':').Any(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var files) && files > max))
+        else if (
+            name == "LimitNOFILE"
+            && MachineInfo.MaxOpenFiles(environment) is { } max
+            && text.Split(':')
+                .Any(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var files) && files > max)
+        )
         {
             unit.AddNote(name, $"is more than this machine allows, so systemd lowers it to {max}");
         }
     }
 
     /// <summary>Returns false for a value that a component has by default.</summary>
-    private bool IsNeeded(string name, string value) => name switch
-    {
-        "Type" => value is "forking" or "notify" or "notify-reload" or "dbus",
-        SystemdSettings.Stop => !UnitSignals.IsKill(value, out _),
-        "Group" => value != group,
-        "StandardOutput" or "StandardError" => OwnOutput().IsMatch(value),
-        _ => true,
-    };
+    private bool IsNeeded(string name, string value) =>
+        name switch
+        {
+            "Type" => value is "forking" or "notify" or "notify-reload" or "dbus",
+            SystemdSettings.Stop => !UnitSignals.IsKill(value, out _),
+            "Group" => value != group,
+            "StandardOutput" or "StandardError" => OwnOutput().IsMatch(value),
+            _ => true,
+        };
 
     [GeneratedRegex("^(file|append|truncate|null|tty|fd|socket)", RegexOptions.CultureInvariant)]
     private static partial Regex OwnOutput();

@@ -14,19 +14,26 @@ internal static partial class UnitQuantities
     public static string? Time(string text)
     {
         var matches = Part().Matches(text);
-        return matches.Count == 0 || matches.Sum(part => part.Length) != text.Length ? null : ComposeUnits.Time(string.Concat(matches.Select(ToComposeSyntax)));
+        return matches.Count == 0 || matches.Sum(part => part.Length) != text.Length
+            ? null
+            : ComposeUnits.Time(string.Concat(matches.Select(ToComposeSyntax)));
     }
 
     /// <summary>Compares two durations in component file syntax.</summary>
-    public static bool IsAtMost(string time, string max) => Quantities.TryMilliseconds(time, out var ms) && Quantities.TryMilliseconds(max, out var maxMs) && ms <= maxMs;
+    public static bool IsAtMost(string time, string max) =>
+        Quantities.TryMilliseconds(time, out var ms) && Quantities.TryMilliseconds(max, out var maxMs) && ms <= maxMs;
 
     public static string? RestartDelay(string text) => Time(text) is { } time ? ComposeUnits.RestartDelay(time) : null;
 
     /// <summary>Converts a CPU quota such as <c>150%</c> to cores.</summary>
     public static string? Cpu(string text) =>
-        text.EndsWith('%') && decimal.TryParse(text[..^1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var percent) ? ComposeUnits.Cpu((percent / 100).ToString("0.####", CultureInfo.InvariantCulture)) : null;
+        text.EndsWith('%')
+        && decimal.TryParse(text[..^1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var percent)
+            ? ComposeUnits.Cpu((percent / 100).ToString("0.####", CultureInfo.InvariantCulture))
+            : null;
 
-    public static string? Tasks(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _) ? text : null;
+    public static string? Tasks(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _) ? text : null;
 
     private static string ToComposeSyntax(Match part)
     {
@@ -42,9 +49,16 @@ internal static partial class UnitQuantities
             _ => $"{number}s",
         };
 
-        string Hours(int factor) => (decimal.Parse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture) * factor).ToString("0.###", CultureInfo.InvariantCulture) + "h";
+        string Hours(int factor) =>
+            (decimal.Parse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture) * factor).ToString(
+                "0.###",
+                CultureInfo.InvariantCulture
+            ) + "h";
     }
 
-    [GeneratedRegex(@"\G\s*(?<number>[0-9]{1,9}(?:\.[0-9]{1,3})?)\s*(?<unit>days?|d|weeks?|w|hours?|hr|h|minutes?|min|msec|ms|m|usec|us|µs|seconds?|sec|s|(?=\s|\z))\s*", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"\G\s*(?<number>[0-9]{1,9}(?:\.[0-9]{1,3})?)\s*(?<unit>days?|d|weeks?|w|hours?|hr|h|minutes?|min|msec|ms|m|usec|us|µs|seconds?|sec|s|(?=\s|\z))\s*",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex Part();
 }

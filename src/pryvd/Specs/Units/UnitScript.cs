@@ -28,15 +28,25 @@ internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables va
         }
 
         var all = CommandsOf("ExecStartPre", user).Concat(main).Concat(CommandsOf("ExecStartPost", user)).ToList();
-        return all is [{ MayFail: false } only] ? only.ToArguments(variables) : ["/bin/sh", "-c", string.Join('\n', all.Select(command => command.ToScriptStep(variables)).Prepend("set -e"))];
+        return all is [{ MayFail: false } only]
+            ? only.ToArguments(variables)
+            : ["/bin/sh", "-c", string.Join('\n', all.Select(command => command.ToScriptStep(variables)).Prepend("set -e"))];
     }
 
     private IReadOnlyList<ExecCommand> CommandsOf(string key, string? user)
     {
-        var commands = unit.Take(key).Select(setting => (Setting: setting, Programs: ExecCommand.Parse(unit, setting).ToList())).ToList();
-        if (user is not null && commands.Find(item => item.Programs.Exists(command => command.IsPrivileged)).Setting is { } privileged)
+        var commands = unit.Take(key)
+            .Select(setting => (Setting: setting, Programs: ExecCommand.Parse(unit, setting).ToList()))
+            .ToList();
+        if (
+            user is not null
+            && commands.Find(item => item.Programs.Exists(command => command.IsPrivileged)).Setting is { } privileged
+        )
         {
-            unit.AddNote(privileged, $"ran as root under systemd, but runs as '{user}' in pryvd; run it manually once on each node, or make it a separate component");
+            unit.AddNote(
+                privileged,
+                $"ran as root under systemd, but runs as '{user}' in pryvd; run it manually once on each node, or make it a separate component"
+            );
         }
 
         return [.. commands.SelectMany(item => item.Programs)];

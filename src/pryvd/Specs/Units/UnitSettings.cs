@@ -33,7 +33,8 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
     public string Expand(UnitSetting setting, string text) => name.Fill(text, setting.File, advice => AddNote(setting, advice));
 
     /// <summary>Expands a setting so that systemd can parse it again in a unit with another name.</summary>
-    public string ExpandForUnit(UnitSetting setting) => name.FillForUnit(setting.Value, setting.File, advice => AddNote(setting, advice));
+    public string ExpandForUnit(UnitSetting setting) =>
+        name.FillForUnit(setting.Value, setting.File, advice => AddNote(setting, advice));
 
     /// <summary>Splits a setting into words. Specifiers are expanded after splitting, so they cannot add words.</summary>
     public IReadOnlyList<string> Tokens(UnitSetting setting)
@@ -47,7 +48,8 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
         return [.. tokens.Select(token => Expand(setting, token))];
     }
 
-    public void NoteUnclosedQuote(UnitSetting setting) => AddNote(setting, "has an unclosed quote; systemd ignores the rest of the line, and so does the import");
+    public void NoteUnclosedQuote(UnitSetting setting) =>
+        AddNote(setting, "has an unclosed quote; systemd ignores the rest of the line, and so does the import");
 
     /// <summary>Reads a quantity. An invalid one is skipped with a note, and <c>infinity</c> yields null.</summary>
     /// <param name="read">Converts the text; returns null if it is invalid.</param>
@@ -77,7 +79,8 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
     }
 
     /// <summary>Adds a note about a whole section, at its first line.</summary>
-    public void NoteSection(string section, string advice) => AddNote(all.First(setting => setting.Section == section) with { Key = section }, advice);
+    public void NoteSection(string section, string advice) =>
+        AddNote(all.First(setting => setting.Section == section) with { Key = section }, advice);
 
     public void AddNote(UnitSetting at, string advice) => notes.Add(new ImportNote(at.File, at.Line, at.Key, advice));
 
@@ -89,11 +92,24 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
     /// <summary>Adds notes for all unused keys. Keys with the same advice share one note.</summary>
     public void NoteUnusedKeys()
     {
-        var unused = all.Where(setting => !_taken.Contains(setting.Key) && !setting.Section.StartsWith("X-", StringComparison.Ordinal) && !setting.Key.StartsWith("X-", StringComparison.Ordinal) && setting.Value.Length > 0)
-            .Select(setting => (Setting: setting, Advice: UnitAdvice.For(setting.Key))).Where(item => item.Advice is not null);
+        var unused = all.Where(setting =>
+                !_taken.Contains(setting.Key)
+                && !setting.Section.StartsWith("X-", StringComparison.Ordinal)
+                && !setting.Key.StartsWith("X-", StringComparison.Ordinal)
+                && setting.Value.Length > 0
+            )
+            .Select(setting => (Setting: setting, Advice: UnitAdvice.For(setting.Key)))
+            .Where(item => item.Advice is not null);
         foreach (var same in unused.GroupBy(item => (item.Setting.File, item.Advice)))
         {
-            notes.Add(new ImportNote(same.Key.File, same.First().Setting.Line, string.Join(", ", same.Select(item => item.Setting.Key).Distinct()), same.Key.Advice!));
+            notes.Add(
+                new ImportNote(
+                    same.Key.File,
+                    same.First().Setting.Line,
+                    string.Join(", ", same.Select(item => item.Setting.Key).Distinct()),
+                    same.Key.Advice!
+                )
+            );
         }
     }
 }

@@ -6,10 +6,21 @@ namespace Pryvd.Specs.Units;
 /// <summary>Parses the stop signals of units.</summary>
 internal static partial class UnitSignals
 {
-    private static readonly Dictionary<string, string> Numbers = new() { ["1"] = "HUP", ["2"] = "INT", ["3"] = "QUIT", ["9"] = "KILL", ["10"] = "USR1", ["12"] = "USR2", ["15"] = "TERM", ["28"] = "WINCH" };
+    private static readonly Dictionary<string, string> Numbers = new()
+    {
+        ["1"] = "HUP",
+        ["2"] = "INT",
+        ["3"] = "QUIT",
+        ["9"] = "KILL",
+        ["10"] = "USR1",
+        ["12"] = "USR2",
+        ["15"] = "TERM",
+        ["28"] = "WINCH",
+    };
 
     /// <summary>Converts a signal number, or a name with or without the SIG prefix, to a name such as SIGTERM.</summary>
-    public static string Name(string text) => text.StartsWith("SIG", StringComparison.Ordinal) ? text : $"SIG{Numbers.GetValueOrDefault(text, text)}";
+    public static string Name(string text) =>
+        text.StartsWith("SIG", StringComparison.Ordinal) ? text : $"SIG{Numbers.GetValueOrDefault(text, text)}";
 
     /// <summary>Whether a command only sends the main process a signal that is valid as a component's stop signal.</summary>
     /// <param name="signal">The signal; null for the default.</param>
@@ -20,6 +31,9 @@ internal static partial class UnitSignals
         return kill.Success && (signal is null || SpecRules.IsStopSignal(signal));
     }
 
-    [GeneratedRegex(@"^-?(?:/usr)?(?:/bin/)?kill(?:\s+(?:-s\s*|--signal[ =]|-)(\w+))?\s+\$\{?MAINPID\}?\z", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^-?(?:/usr)?(?:/bin/)?kill(?:\s+(?:-s\s*|--signal[ =]|-)(\w+))?\s+\$\{?MAINPID\}?\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex Kill();
 }

@@ -13,15 +13,25 @@ internal sealed class UnitTimer(UnitSettings timer, string zone)
     /// <returns>False if cron cannot express the timer.</returns>
     public bool Write(ComponentFileWriter component)
     {
-        var calendars = timer.Take(Calendar).Select(setting => (Setting: setting, Time: CalendarTime.Read(setting.Value))).ToList();
-        var (at, named) = calendars.Count > 0 && calendars.TrueForAll(item => item.Time is not null) && calendars.DistinctBy(item => item.Time!.Value.Zone).Count() == 1
-            ? (CalendarTime.Merge([.. calendars.Select(item => item.Time!.Value.At)]), calendars[0].Time!.Value.Zone) : (IntervalSchedule(), "");
+        var calendars = timer
+            .Take(Calendar)
+            .Select(setting => (Setting: setting, Time: CalendarTime.Read(setting.Value)))
+            .ToList();
+        var (at, named) =
+            calendars.Count > 0
+            && calendars.TrueForAll(item => item.Time is not null)
+            && calendars.DistinctBy(item => item.Time!.Value.Zone).Count() == 1
+                ? (CalendarTime.Merge([.. calendars.Select(item => item.Time!.Value.At)]), calendars[0].Time!.Value.Zone)
+                : (IntervalSchedule(), "");
         timer.Take("Unit");
         timer.NoteUnusedKeys();
         if (at is null)
         {
             component.Add("count", 0, "it has no 'schedule' yet");
-            timer.NoteSection("Timer", "this timer cannot be expressed in the five fields of cron, so 'count' is 0; write 'schedule' yourself, in several components if needed, and remove 'count'");
+            timer.NoteSection(
+                "Timer",
+                "this timer cannot be expressed in the five fields of cron, so 'count' is 0; write 'schedule' yourself, in several components if needed, and remove 'count'"
+            );
             return false;
         }
 

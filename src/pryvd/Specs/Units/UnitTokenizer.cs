@@ -36,13 +36,15 @@ internal sealed class UnitTokenizer
     }
 
     /// <summary>Splits the value of a standalone variable such as <c>$OPTIONS</c> into arguments.</summary>
-    public static IReadOnlyList<string> SplitVariableValue(string value) => [.. new UnitTokenizer(value, isValue: true).Read(hasSeparators: false).Commands.SelectMany(tokens => tokens)];
+    public static IReadOnlyList<string> SplitVariableValue(string value) =>
+        [.. new UnitTokenizer(value, isValue: true).Read(hasSeparators: false).Commands.SelectMany(tokens => tokens)];
 
     /// <summary>
     /// Returns the words of each command. A standalone semicolon separates commands, and <c>\;</c> is a literal semicolon.
     /// Returns null for an unclosed quote, in which case systemd ignores the line.
     /// </summary>
-    public static IReadOnlyList<IReadOnlyList<string>>? Commands(string text) => new UnitTokenizer(text, isValue: false).Read(hasSeparators: true) is (var commands, true) ? commands : null;
+    public static IReadOnlyList<IReadOnlyList<string>>? Commands(string text) =>
+        new UnitTokenizer(text, isValue: false).Read(hasSeparators: true) is (var commands, true) ? commands : null;
 
     private (IReadOnlyList<IReadOnlyList<string>> Commands, bool IsWhole) Read(bool hasSeparators)
     {
@@ -84,7 +86,9 @@ internal sealed class UnitTokenizer
         return _at < _text.Length;
     }
 
-    private bool IsAlone(string word) => string.CompareOrdinal(_text, _at, word, 0, word.Length) == 0 && (_at + word.Length == _text.Length || IsBlank(_text[_at + word.Length]));
+    private bool IsAlone(string word) =>
+        string.CompareOrdinal(_text, _at, word, 0, word.Length) == 0
+        && (_at + word.Length == _text.Length || IsBlank(_text[_at + word.Length]));
 
     private string? ReadWord()
     {
@@ -178,27 +182,38 @@ internal sealed class UnitTokenizer
     /// <summary>Decodes an escape sequence. An unknown one is kept, including its backslash.</summary>
     private static (int Length, string Text) Unescape(ReadOnlySpan<char> text)
     {
-        var digits = text[0] switch { 'u' => 4, 'U' => 8, _ => 0 };
+        var digits = text[0] switch
+        {
+            'u' => 4,
+            'U' => 8,
+            _ => 0,
+        };
         if (digits > 0 && Number(text, 1, digits) is > 0 and var code && Rune.IsValid(code))
         {
             return (digits + 1, new Rune(code).ToString());
         }
 
-        return (1, text[0] switch
-        {
-            'a' => "\a",
-            'b' => "\b",
-            'f' => "\f",
-            'n' => "\n",
-            'r' => "\r",
-            't' => "\t",
-            'v' => "\v",
-            's' => " ",
-            '\\' or '"' or '\'' => $"{text[0]}",
-            _ => $"\\{text[0]}",
-        });
+        return (
+            1,
+            text[0] switch
+            {
+                'a' => "\a",
+                'b' => "\b",
+                'f' => "\f",
+                'n' => "\n",
+                'r' => "\r",
+                't' => "\t",
+                'v' => "\v",
+                's' => " ",
+                '\\' or '"' or '\'' => $"{text[0]}",
+                _ => $"\\{text[0]}",
+            }
+        );
     }
 
     private static int Number(ReadOnlySpan<char> text, int start, int digits) =>
-        text.Length >= start + digits && int.TryParse(text.Slice(start, digits), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        text.Length >= start + digits
+        && int.TryParse(text.Slice(start, digits), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : 0;
 }

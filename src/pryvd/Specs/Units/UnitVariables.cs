@@ -6,7 +6,11 @@ namespace Pryvd.Specs.Units;
 /// <summary>The variables that the commands of a unit may reference.</summary>
 /// <param name="own">The variables set by the unit and its files, which become the component's environment.</param>
 /// <param name="provided">The variables that systemd adds.</param>
-internal sealed class UnitVariables(IReadOnlyDictionary<string, string> own, IReadOnlyDictionary<string, string> provided, Action<string> addNote)
+internal sealed class UnitVariables(
+    IReadOnlyDictionary<string, string> own,
+    IReadOnlyDictionary<string, string> provided,
+    Action<string> addNote
+)
 {
     private readonly HashSet<string> _split = new(StringComparer.Ordinal);
 
@@ -17,10 +21,13 @@ internal sealed class UnitVariables(IReadOnlyDictionary<string, string> own, IRe
     /// </summary>
     public bool IsSplit(string name) => _split.Contains(name);
 
-    public bool HasSecret(string name) => own.GetValueOrDefault(name)?.Contains(ComposeInterpolator.Variable(ClusterVariables.Prefix)[..^1], StringComparison.Ordinal) == true;
+    public bool HasSecret(string name) =>
+        own.GetValueOrDefault(name)
+            ?.Contains(ComposeInterpolator.Variable(ClusterVariables.Prefix)[..^1], StringComparison.Ordinal) == true;
 
     /// <summary>Returns the replacement for <c>${NAME}</c>.</summary>
-    public string Expand(string name) => own.ContainsKey(name) ? ComposeInterpolator.Variable(name) : provided.GetValueOrDefault(name, "");
+    public string Expand(string name) =>
+        own.ContainsKey(name) ? ComposeInterpolator.Variable(name) : provided.GetValueOrDefault(name, "");
 
     /// <summary>Returns the arguments that replace a standalone <c>$NAME</c>.</summary>
     public IReadOnlyList<string> ExpandToArguments(string name)
@@ -32,7 +39,9 @@ internal sealed class UnitVariables(IReadOnlyDictionary<string, string> own, IRe
 
         if (ComposeInterpolator.IsVariable(value))
         {
-            addNote($"${name} is a secret, so it is passed as one argument; if it contains several, write them into 'command', using cluster variables");
+            addNote(
+                $"${name} is a secret, so it is passed as one argument; if it contains several, write them into 'command', using cluster variables"
+            );
             return [ComposeInterpolator.Variable(name)];
         }
 

@@ -31,12 +31,13 @@ internal static class FileText
         }
     }
 
-    private static Encoding EncodingOf(ReadOnlySpan<byte> bytes) => bytes switch
-    {
-        [0xFF, 0xFE, ..] or [not 0, 0, not 0, 0, ..] => Utf16,
-        [0xFE, 0xFF, ..] or [0, not 0, 0, not 0, ..] => Utf16BigEndian,
-        _ => Utf8,
-    };
+    private static Encoding EncodingOf(ReadOnlySpan<byte> bytes) =>
+        bytes switch
+        {
+            [0xFF, 0xFE, ..] or [not 0, 0, not 0, 0, ..] => Utf16,
+            [0xFE, 0xFF, ..] or [0, not 0, 0, not 0, ..] => Utf16BigEndian,
+            _ => Utf8,
+        };
 
     private static int ValidLength(ReadOnlySpan<byte> bytes)
     {

@@ -1,5 +1,5 @@
-using Pryvd.Model.Schema;
 using System.Globalization;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Yaml;
 

@@ -46,7 +46,13 @@ internal sealed class YamlAliases
         var sources = merged is YamlList list ? list.Items : [merged];
         var own = map.Entries.Where(entry => !IsMerge(entry.Key));
         return sources.All(source => source is YamlMap)
-            ? new YamlMap(map.At, [.. own.Concat(sources.SelectMany(source => ((YamlMap)source).Entries)).DistinctBy(entry => entry.Key.Value, StringComparer.Ordinal)])
+            ? new YamlMap(
+                map.At,
+                [
+                    .. own.Concat(sources.SelectMany(source => ((YamlMap)source).Entries))
+                        .DistinctBy(entry => entry.Key.Value, StringComparer.Ordinal),
+                ]
+            )
             : null;
     }
 

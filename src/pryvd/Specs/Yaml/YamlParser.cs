@@ -49,7 +49,8 @@ internal sealed class YamlParser(string text) : IParser
         }
         catch (YamlException e)
         {
-            throw FindWhitespaceError(e.Start, isTab: e.Message.Contains("tab", StringComparison.Ordinal)) ?? new YamlException(e.Start, e.End, Reason(e));
+            throw FindWhitespaceError(e.Start, isTab: e.Message.Contains("tab", StringComparison.Ordinal))
+                ?? new YamlException(e.Start, e.End, Reason(e));
         }
         catch (Exception e) when (IsFault(e))
         {
@@ -68,7 +69,13 @@ internal sealed class YamlParser(string text) : IParser
 
     /// <summary>The exceptions other than YamlException that the library throws for invalid text.</summary>
     private static bool IsFault(Exception failure) =>
-        failure is InvalidOperationException or ArgumentException or FormatException or OverflowException or IndexOutOfRangeException or EndOfStreamException;
+        failure
+            is InvalidOperationException
+                or ArgumentException
+                or FormatException
+                or OverflowException
+                or IndexOutOfRangeException
+                or EndOfStreamException;
 
     /// <summary>
     /// YAML treats a no-break space as an ordinary character, so it would silently become part of the adjacent key or value.
@@ -102,7 +109,11 @@ internal sealed class YamlParser(string text) : IParser
     {
         var lines = Lines().Select((line, at) => (Text: line, Number: at + 1L)).SkipWhile(line => line.Number < fault.Line - 1);
         var near = lines.Take(3).ToList();
-        foreach (var line in near.Where(line => line.Number >= fault.Line).Concat(near.Where(line => line.Number < fault.Line)).Concat(isTab ? lines.Where(line => line.Number > fault.Line) : []))
+        foreach (
+            var line in near.Where(line => line.Number >= fault.Line)
+                .Concat(near.Where(line => line.Number < fault.Line))
+                .Concat(isTab ? lines.Where(line => line.Number > fault.Line) : [])
+        )
         {
             if (FindBadWhitespace(line.Text.TrimEnd()) is >= 0 and var column)
             {
@@ -126,16 +137,27 @@ internal sealed class YamlParser(string text) : IParser
     private static int FindBadWhitespace(string line)
     {
         var content = line.TakeWhile(c => c is ' ' or '\t' || IsLookalike(c)).Count();
-        return Enumerable.Range(0, line.Length).FirstOrDefault(
-            at => at < content ? line[at] != ' ' : IsLookalike(line[at]) && (line[at - 1] == ':' || (line[at - 1] == '-' && at == content + 1)), -1);
+        return Enumerable
+            .Range(0, line.Length)
+            .FirstOrDefault(
+                at =>
+                    at < content
+                        ? line[at] != ' '
+                        : IsLookalike(line[at]) && (line[at - 1] == ':' || (line[at - 1] == '-' && at == content + 1)),
+                -1
+            );
     }
 
     private static YamlException WhitespaceError(char blank, long line, long column)
     {
         var at = new Mark(0, line, column);
-        var name = blank == '\t' ? "a tab" : string.Create(CultureInfo.InvariantCulture, $"a no-break or other special space (U+{(int)blank:X4})");
+        var name =
+            blank == '\t'
+                ? "a tab"
+                : string.Create(CultureInfo.InvariantCulture, $"a no-break or other special space (U+{(int)blank:X4})");
         return new YamlException(at, at, $"found {name}; use plain spaces");
     }
 
-    private static bool IsLookalike(char c) => c is not ' ' && char.GetUnicodeCategory(c) is UnicodeCategory.SpaceSeparator || c is '\u200b' or '\u2060' or '\ufeff';
+    private static bool IsLookalike(char c) =>
+        c is not ' ' && char.GetUnicodeCategory(c) is UnicodeCategory.SpaceSeparator || c is '\u200b' or '\u2060' or '\ufeff';
 }

@@ -11,23 +11,32 @@ internal static partial class YamlQuoting
     public static bool IsKeyword(string text) => Keyword().IsMatch(text);
 
     /// <summary>Returns the text unquoted if that is safe, otherwise in double quotes.</summary>
-    public static string Format(string text) => Number().IsMatch(text) || (Word().IsMatch(text) && !IsKeyword(text)) ? text : Quoted(text);
+    public static string Format(string text) =>
+        Number().IsMatch(text) || (Word().IsMatch(text) && !IsKeyword(text)) ? text : Quoted(text);
 
     private static string Quoted(string text)
     {
         var quoted = new StringBuilder("\"", text.Length + 8);
         foreach (var c in text)
         {
-            quoted.Append(c switch
-            {
-                '"' => "\\\"",
-                '\\' => @"\\",
-                '\n' => "\\n",
-                '\t' => "\\t",
-                _ when char.IsControl(c) || char.GetUnicodeCategory(c) is UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator
-                    => string.Create(CultureInfo.InvariantCulture, $"\\u{(int)c:x4}"),
-                _ => c.ToString(),
-            });
+            quoted.Append(
+                c switch
+                {
+                    '"' => "\\\"",
+                    '\\' => @"\\",
+                    '\n' => "\\n",
+                    '\t' => "\\t",
+                    _ when char.IsControl(c)
+                            || char.GetUnicodeCategory(c)
+                                is UnicodeCategory.Format
+                                    or UnicodeCategory.LineSeparator
+                                    or UnicodeCategory.ParagraphSeparator => string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"\\u{(int)c:x4}"
+                    ),
+                    _ => c.ToString(),
+                }
+            );
         }
 
         return quoted.Append('"').ToString();

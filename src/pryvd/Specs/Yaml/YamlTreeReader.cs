@@ -38,7 +38,12 @@ internal sealed class YamlTreeReader
     /// <param name="file">The file name, used in the error.</param>
     /// <param name="hasAliases">Whether to support aliases, merge keys and tags, as in compose files.</param>
     /// <param name="source">The file name to record in value positions, if this file is referenced by another one.</param>
-    public static (IReadOnlyList<YamlNode> Documents, SpecFault? Fault) Read(string file, string text, bool hasAliases = false, string? source = null)
+    public static (IReadOnlyList<YamlNode> Documents, SpecFault? Fault) Read(
+        string file,
+        string text,
+        bool hasAliases = false,
+        string? source = null
+    )
     {
         var reader = new YamlTreeReader(text, hasAliases, source);
         try
@@ -60,7 +65,10 @@ internal sealed class YamlTreeReader
     {
         if (_text.Length > MaxCharacters)
         {
-            throw new YamlStructureException(new SourcePosition(1, 1), $"the file has {_text.Length} characters, but the limit is {MaxCharacters}. Put components into separate files");
+            throw new YamlStructureException(
+                new SourcePosition(1, 1),
+                $"the file has {_text.Length} characters, but the limit is {MaxCharacters}. Put components into separate files"
+            );
         }
 
         _parser.Consume<StreamStart>();
@@ -74,9 +82,14 @@ internal sealed class YamlTreeReader
                 continue;
             }
 
-            _documents.Add(_documents.Count < MaxDocuments
-                ? document
-                : throw new YamlStructureException(document.At, $"there are more than {MaxDocuments} documents; put components into separate files"));
+            _documents.Add(
+                _documents.Count < MaxDocuments
+                    ? document
+                    : throw new YamlStructureException(
+                        document.At,
+                        $"there are more than {MaxDocuments} documents; put components into separate files"
+                    )
+            );
         }
     }
 
@@ -92,7 +105,10 @@ internal sealed class YamlTreeReader
         Count(1, at);
         if (_aliases is null && current is AnchorAlias or NodeEvent { Tag.IsEmpty: false } or NodeEvent { Anchor.IsEmpty: false })
         {
-            throw new YamlStructureException(at, "tags (!), anchors (&) and aliases (*) are not supported here; write the value out");
+            throw new YamlStructureException(
+                at,
+                "tags (!), anchors (&) and aliases (*) are not supported here; write the value out"
+            );
         }
 
         var before = _nodes;
@@ -109,7 +125,12 @@ internal sealed class YamlTreeReader
             _aliases!.Add(anchor.Value, node, _nodes - before);
         }
 
-        return current is NodeEvent { Tag: { IsEmpty: false, Value: { } tag } } && YamlTags.Merging.Contains(tag) ? node with { Tag = tag } : node;
+        return current is NodeEvent { Tag: { IsEmpty: false, Value: { } tag } } && YamlTags.Merging.Contains(tag)
+            ? node with
+            {
+                Tag = tag,
+            }
+            : node;
     }
 
     private void Count(int values, SourcePosition at)
@@ -125,7 +146,8 @@ internal sealed class YamlTreeReader
     private YamlNode ReadAlias(AnchorAlias alias, SourcePosition at)
     {
         _parser.MoveNext();
-        var (node, values) = _aliases!.Find(alias.Value.Value) ?? throw new YamlStructureException(at, $"there is no anchor &{alias.Value.Value} before this alias");
+        var (node, values) = _aliases!.Find(alias.Value.Value)
+            ?? throw new YamlStructureException(at, $"there is no anchor &{alias.Value.Value} before this alias");
         Count(values, at);
         return node;
     }
@@ -134,7 +156,11 @@ internal sealed class YamlTreeReader
     {
         _parser.MoveNext();
         var isPlain = scalar.Style == ScalarStyle.Plain && (scalar.Tag.IsEmpty || scalar.Tag.Value != YamlTags.Text);
-        return new YamlText(at, _aliases is not null && isPlain && scalar.Value is "Null" or "NULL" ? "null" : scalar.Value, isPlain);
+        return new YamlText(
+            at,
+            _aliases is not null && isPlain && scalar.Value is "Null" or "NULL" ? "null" : scalar.Value,
+            isPlain
+        );
     }
 
     private YamlList ReadList(SourcePosition at, int depth)
@@ -170,7 +196,10 @@ internal sealed class YamlTreeReader
         }
 
         var map = new YamlMap(at, entries);
-        return _aliases is null ? map : YamlAliases.Merged(map) ?? throw new YamlStructureException(at, "<< requires an alias of a map, or a list of such aliases");
+        return _aliases is null
+            ? map
+            : YamlAliases.Merged(map)
+                ?? throw new YamlStructureException(at, "<< requires an alias of a map, or a list of such aliases");
     }
 
     private SourcePosition PositionOf(Mark mark) => new(Number(mark.Line), Number(mark.Column)) { File = _source };

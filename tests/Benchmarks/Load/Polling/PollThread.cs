@@ -17,10 +17,14 @@ internal sealed unsafe class PollThread : IDisposable
     private const int MaxEvents = 256;
 
     /// <summary>Layout of struct epoll_event, which is packed only on x86-64.</summary>
-    private static readonly (int Bytes, int Data) Item = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? (12, 4) : (16, 8);
+    private static readonly (int Bytes, int Data) Item =
+        RuntimeInformation.ProcessArchitecture == Architecture.X64 ? (12, 4) : (16, 8);
 
     private readonly SafeFileHandle _poll = new(Checked(Libc.CreatePoll(Libc.CloseOnExec)), ownsHandle: true);
-    private readonly SafeFileHandle _stop = new(Checked(Libc.CreateEvent(0, Libc.CloseOnExec | Libc.NonBlocking)), ownsHandle: true);
+    private readonly SafeFileHandle _stop = new(
+        Checked(Libc.CreateEvent(0, Libc.CloseOnExec | Libc.NonBlocking)),
+        ownsHandle: true
+    );
     private readonly ConcurrentDictionary<long, IPolled> _polled = new();
     private readonly Thread _thread;
     private readonly Action<Action> _runBatch;
@@ -100,7 +104,9 @@ internal sealed unsafe class PollThread : IDisposable
     {
         for (var i = 0; i < count; i++)
         {
-            var number = BinaryPrimitives.ReadInt64LittleEndian(new ReadOnlySpan<byte>(events + (i * Item.Bytes) + Item.Data, sizeof(long)));
+            var number = BinaryPrimitives.ReadInt64LittleEndian(
+                new ReadOnlySpan<byte>(events + (i * Item.Bytes) + Item.Data, sizeof(long))
+            );
             if (number == 0)
             {
                 return false;

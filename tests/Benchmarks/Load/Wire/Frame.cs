@@ -12,9 +12,13 @@ internal readonly record struct Frame(FrameType Type, byte Flags, int Stream, in
     public const byte EndHeaders = 4;
     public const byte Padded = 8;
 
-    public static Frame Read(ReadOnlySpan<byte> header) => new(
-        (FrameType)header[3], header[4], BinaryPrimitives.ReadInt32BigEndian(header[5..]) & int.MaxValue,
-        (header[0] << 16) | BinaryPrimitives.ReadUInt16BigEndian(header[1..]));
+    public static Frame Read(ReadOnlySpan<byte> header) =>
+        new(
+            (FrameType)header[3],
+            header[4],
+            BinaryPrimitives.ReadInt32BigEndian(header[5..]) & int.MaxValue,
+            (header[0] << 16) | BinaryPrimitives.ReadUInt16BigEndian(header[1..])
+        );
 
     public bool Has(byte flag) => (Flags & flag) != 0;
 

@@ -6,7 +6,13 @@ namespace EndToEnd.Components.Databases;
 /// </summary>
 public sealed class DatabaseFactAttribute : FactAttribute
 {
-    private static readonly string[] Needed = ["/usr/bin/redis-server", "/usr/bin/redis-cli", "/usr/bin/psql", "/usr/lib/postgresql"];
+    private static readonly string[] Needed =
+    [
+        "/usr/bin/redis-server",
+        "/usr/bin/redis-cli",
+        "/usr/bin/psql",
+        "/usr/lib/postgresql",
+    ];
 
     public DatabaseFactAttribute() => Skip = FindSkipReason();
 

@@ -18,21 +18,52 @@ internal sealed class Postgres : IDatabase
 
     public async Task<bool> WriteAsync(string address, int port, long number)
     {
-        _isCreated = _isCreated || await QueryAsync(address, port, "create table if not exists numbers (number bigint primary key)") is not null;
-        return _isCreated && await QueryAsync(address, port, string.Create(CultureInfo.InvariantCulture, $"insert into numbers values ({number})")) is not null;
+        _isCreated =
+            _isCreated
+            || await QueryAsync(address, port, "create table if not exists numbers (number bigint primary key)") is not null;
+        return _isCreated
+            && await QueryAsync(
+                address,
+                port,
+                string.Create(CultureInfo.InvariantCulture, $"insert into numbers values ({number})")
+            )
+                is not null;
     }
 
     public async Task<IReadOnlySet<long>> ReadAsync(string address, int port) =>
-        (await QueryAsync(address, port, "select number from numbers") ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => long.Parse(line, CultureInfo.InvariantCulture)).ToHashSet();
+        (await QueryAsync(address, port, "select number from numbers") ?? "")
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => long.Parse(line, CultureInfo.InvariantCulture))
+            .ToHashSet();
 
     /// <summary>
     /// Returns null on an error or a timeout. A commit that times out while it waits for a follower has an unknown outcome.
     /// </summary>
     private static async Task<string?> QueryAsync(string address, int port, string command)
     {
-        var start = new ProcessStartInfo("timeout", ["3", "psql", "-h", address, "-p", $"{port}", "-U", "postgres", "-d", "postgres", "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", command])
+        var start = new ProcessStartInfo(
+            "timeout",
+            [
+                "3",
+                "psql",
+                "-h",
+                address,
+                "-p",
+                $"{port}",
+                "-U",
+                "postgres",
+                "-d",
+                "postgres",
+                "-XAtq",
+                "-v",
+                "ON_ERROR_STOP=1",
+                "-c",
+                command,
+            ]
+        )
         {
-            RedirectStandardOutput = true, RedirectStandardError = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
         };
         (start.Environment["PGPASSWORD"], start.Environment["PGCONNECT_TIMEOUT"]) = (Password, "1");
         using var process = Process.Start(start)!;

@@ -23,7 +23,14 @@ internal sealed class Redis : IDatabase
             using var client = new TcpClient();
             await client.ConnectAsync(address, port, timeout.Token);
             using var reader = new StreamReader(client.GetStream(), Encoding.ASCII);
-            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"SADD numbers {number}\r\nWAIT 1 1000\r\n")), timeout.Token);
+            await client
+                .GetStream()
+                .WriteAsync(
+                    Encoding.ASCII.GetBytes(
+                        string.Create(CultureInfo.InvariantCulture, $"SADD numbers {number}\r\nWAIT 1 1000\r\n")
+                    ),
+                    timeout.Token
+                );
             return await reader.ReadLineAsync(timeout.Token) == ":1" && await reader.ReadLineAsync(timeout.Token) == ":1";
         }
         catch (Exception failure) when (failure is SocketException or IOException or OperationCanceledException)

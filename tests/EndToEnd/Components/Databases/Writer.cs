@@ -38,7 +38,11 @@ internal sealed class Writer : IAsyncDisposable
     /// </summary>
     public async Task<long> AcknowledgedAfterAsync(long since, TimeSpan timeout)
     {
-        await Until.Holds($"{_database.Component} takes writes", () => Task.FromResult(_acknowledged.Values.Any(write => write.Begun > since)), timeout);
+        await Until.Holds(
+            $"{_database.Component} takes writes",
+            () => Task.FromResult(_acknowledged.Values.Any(write => write.Begun > since)),
+            timeout
+        );
         return _acknowledged.Values.Where(write => write.Begun > since).Min(write => write.Done);
     }
 
@@ -46,15 +50,24 @@ internal sealed class Writer : IAsyncDisposable
     public TimeSpan LongestGap(long since)
     {
         var done = _acknowledged.Values.Select(write => write.Done).Order().ToList();
-        return done.Zip(done.Skip(1)).Where(pair => pair.Second > since).Select(pair => Stopwatch.GetElapsedTime(pair.First, pair.Second)).Max();
+        return done.Zip(done.Skip(1))
+            .Where(pair => pair.Second > since)
+            .Select(pair => Stopwatch.GetElapsedTime(pair.First, pair.Second))
+            .Max();
     }
 
     public static async Task<(string Address, int Port)?> TargetAsync(Node apiNode, string host)
     {
         try
         {
-            var reply = await apiNode.Routes.ListRoutesAsync(new ListRoutesRequest(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(2));
-            return reply.Routes.Where(route => route.Host == host).SelectMany(route => route.Targets).FirstOrDefault() is { } target ? (target.Address, target.Port) : null;
+            var reply = await apiNode.Routes.ListRoutesAsync(
+                new ListRoutesRequest(),
+                deadline: DateTime.UtcNow + TimeSpan.FromSeconds(2)
+            );
+            return
+                reply.Routes.Where(route => route.Host == host).SelectMany(route => route.Targets).FirstOrDefault() is { } target
+                ? (target.Address, target.Port)
+                : null;
         }
         catch (RpcException)
         {
@@ -80,7 +93,11 @@ internal sealed class Writer : IAsyncDisposable
         {
             var number = Interlocked.Increment(ref _last);
             var started = Stopwatch.GetTimestamp();
-            if (_nodes.Running.LastOrDefault() is { } node && await TargetAsync(node, $"{_database.Component}.example") is { } target && await _database.WriteAsync(target.Address, target.Port, number))
+            if (
+                _nodes.Running.LastOrDefault() is { } node
+                && await TargetAsync(node, $"{_database.Component}.example") is { } target
+                && await _database.WriteAsync(target.Address, target.Port, number)
+            )
             {
                 _acknowledged[number] = (started, Stopwatch.GetTimestamp());
             }

@@ -7,12 +7,14 @@ public sealed class FailingFlushes : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-flush-").FullName;
 
-    public FailingFlushes() => Shell.Run("gcc", "-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o", Library, Shell.Script("failsync.c"));
+    public FailingFlushes() =>
+        Shell.Run("gcc", "-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o", Library, Shell.Script("failsync.c"));
 
-    public Habitat Habitat => new()
-    {
-        Environment = new Dictionary<string, string> { ["LD_PRELOAD"] = Library, ["FAILSYNC"] = Trigger },
-    };
+    public Habitat Habitat =>
+        new()
+        {
+            Environment = new Dictionary<string, string> { ["LD_PRELOAD"] = Library, ["FAILSYNC"] = Trigger },
+        };
 
     private string Library => Path.Combine(_folder, "failsync.so");
 

@@ -11,16 +11,17 @@ public sealed class LabClock : IDisposable
 
     public LabClock() => Set(TimeSpan.Zero);
 
-    public Habitat Habitat => new()
-    {
-        Environment = new Dictionary<string, string>
+    public Habitat Habitat =>
+        new()
         {
-            ["LD_PRELOAD"] = Library,
-            ["FAKETIME_TIMESTAMP_FILE"] = Setting,
-            ["FAKETIME_CACHE_DURATION"] = "1",
-            ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
-        },
-    };
+            Environment = new Dictionary<string, string>
+            {
+                ["LD_PRELOAD"] = Library,
+                ["FAKETIME_TIMESTAMP_FILE"] = Setting,
+                ["FAKETIME_CACHE_DURATION"] = "1",
+                ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
+            },
+        };
 
     private string Setting => Path.Combine(_folder, "offset");
 

@@ -3,7 +3,14 @@ namespace EndToEnd.Faults.Lab;
 /// <summary>Checks whether this machine can run the fault-injection tests.</summary>
 internal static class LabNeeds
 {
-    private static readonly string[] Folders = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')];
+    private static readonly string[] Folders =
+    [
+        "/usr/sbin",
+        "/usr/bin",
+        "/sbin",
+        "/bin",
+        .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':'),
+    ];
 
     /// <summary>Returns the reason to skip a test that needs these tools, or null if the test can run.</summary>
     /// <param name="tools">Program names, or paths of files and devices.</param>
@@ -20,7 +27,9 @@ internal static class LabNeeds
         }
 
         var missing = tools.Where(tool => !IsInstalled(tool)).ToList();
-        return missing.Count == 0 ? null : $"{string.Join(", ", missing)} not found: tests/install-lab.sh installs what the lab takes";
+        return missing.Count == 0
+            ? null
+            : $"{string.Join(", ", missing)} not found: tests/install-lab.sh installs what the lab takes";
     }
 
     private static bool IsInstalled(string tool) =>

@@ -20,16 +20,18 @@ public sealed class LabNetwork : IDisposable
     }
 
     /// <summary>The environment for a daemon on each host.</summary>
-    public Habitat[] Habitats => [.. Enumerable.Range(0, _hosts).Select(host => HabitatIn($"{_prefix}-{host + 1}", $"10.77.0.{host + 1}"))];
+    public Habitat[] Habitats =>
+        [.. Enumerable.Range(0, _hosts).Select(host => HabitatIn($"{_prefix}-{host + 1}", $"10.77.0.{host + 1}"))];
 
     public string Namespace(int host) => $"/run/netns/{_prefix}-{host + 1}";
 
     /// <summary>Returns the environment for a daemon at an address in a network namespace.</summary>
-    public static Habitat HabitatIn(string ns, string address) => new()
-    {
-        CommandPrefix = ["nsenter", $"--net=/run/netns/{ns}"],
-        Listen = new IPEndPoint(IPAddress.Parse(address), PeerPort),
-    };
+    public static Habitat HabitatIn(string ns, string address) =>
+        new()
+        {
+            CommandPrefix = ["nsenter", $"--net=/run/netns/{ns}"],
+            Listen = new IPEndPoint(IPAddress.Parse(address), PeerPort),
+        };
 
     /// <summary>Drops all packets from <paramref name="from"/> to <paramref name="to"/>.</summary>
     public void Cut(int from, int to) => Script("cut", Text(from + 1), Text(to + 1));
@@ -54,7 +56,11 @@ public sealed class LabNetwork : IDisposable
     public void PowerOff(int host)
     {
         Unplug(host);
-        foreach (var pid in Shell.Run("ip", "netns", "pids", $"{_prefix}-{host + 1}").Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        foreach (
+            var pid in Shell
+                .Run("ip", "netns", "pids", $"{_prefix}-{host + 1}")
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        )
         {
             Shell.TryRun("kill", "-9", pid);
         }
@@ -87,7 +93,8 @@ public sealed class LabNetwork : IDisposable
 
     public void Dispose() => Script("down", Text(_hosts));
 
-    private void Script(string verb, params string[] arguments) => Shell.Run("bash", [Shell.Script("net.sh"), verb, _prefix, .. arguments]);
+    private void Script(string verb, params string[] arguments) =>
+        Shell.Run("bash", [Shell.Script("net.sh"), verb, _prefix, .. arguments]);
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -19,15 +19,14 @@ internal static class Shell
         return text;
     }
 
-    public static (int ExitCode, string Text) TryRun(string program, params string[] arguments) => TryRun(Timeout, program, arguments);
+    public static (int ExitCode, string Text) TryRun(string program, params string[] arguments) =>
+        TryRun(Timeout, program, arguments);
 
     private static (int ExitCode, string Text) TryRun(TimeSpan timeout, string program, string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments)
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+        using var process = Process.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
+        )!;
         var error = process.StandardError.ReadToEndAsync();
         var output = process.StandardOutput.ReadToEndAsync();
         if (!process.WaitForExit(timeout))

@@ -24,7 +24,8 @@ public sealed class SlowNetwork : IDisposable
         Assert.Equal("ready", _switch.StandardOutput.ReadLine());
     }
 
-    public Habitat[] Habitats => [.. Enumerable.Range(1, _hosts).Select(host => LabNetwork.HabitatIn($"{_prefix}-{host}", $"10.78.0.{host}"))];
+    public Habitat[] Habitats =>
+        [.. Enumerable.Range(1, _hosts).Select(host => LabNetwork.HabitatIn($"{_prefix}-{host}", $"10.78.0.{host}"))];
 
     public void Dispose()
     {

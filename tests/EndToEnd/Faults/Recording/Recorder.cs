@@ -31,7 +31,10 @@ public sealed class Recorder : IAsyncDisposable
     public Recorder(IReadOnlyList<Node> nodes, int clients = 9, int seed = 1)
     {
         _nodes = nodes;
-        _running = [.. Enumerable.Range(0, clients).Select(i => Task.Run(() => RunAsync(i, new Random(HashCode.Combine(seed, i)))))];
+        _running =
+        [
+            .. Enumerable.Range(0, clients).Select(i => Task.Run(() => RunAsync(i, new Random(HashCode.Combine(seed, i))))),
+        ];
     }
 
     /// <summary>The operations recorded so far.</summary>
@@ -95,7 +98,9 @@ public sealed class Recorder : IAsyncDisposable
     {
         while (!_stop.IsCancellationRequested)
         {
-            var key = (Interlocked.Increment(ref _startedOperations) / (ConcurrentKeys * OperationsPerKey) * ConcurrentKeys) + random.Next(ConcurrentKeys);
+            var key =
+                (Interlocked.Increment(ref _startedOperations) / (ConcurrentKeys * OperationsPerKey) * ConcurrentKeys)
+                + random.Next(ConcurrentKeys);
             await (random.Next(2) == 0 ? ReadAsync(client, key, random) : WriteAsync(client, key, random));
         }
     }
@@ -107,9 +112,24 @@ public sealed class Recorder : IAsyncDisposable
         var start = Stopwatch.GetTimestamp();
         try
         {
-            var request = new GetVarRequest { Scope = "cluster", Key = KeyOf(key), Mode = new ReadMode() };
+            var request = new GetVarRequest
+            {
+                Scope = "cluster",
+                Key = KeyOf(key),
+                Mode = new ReadMode(),
+            };
             var var = (await node.Vars.GetVarAsync(request, deadline: DateTime.UtcNow + AttemptTimeout)).Var;
-            Record(new Seen(key, false, long.Parse(var.Json, null), var.Version, start, Stopwatch.GetTimestamp(), $"c{client} at {node.Name}"));
+            Record(
+                new Seen(
+                    key,
+                    false,
+                    long.Parse(var.Json, null),
+                    var.Version,
+                    start,
+                    Stopwatch.GetTimestamp(),
+                    $"c{client} at {node.Name}"
+                )
+            );
         }
         catch (RpcException missing) when (missing.StatusCode == StatusCode.NotFound)
         {
@@ -131,7 +151,15 @@ public sealed class Recorder : IAsyncDisposable
         }
 
         var value = Interlocked.Increment(ref _value);
-        var request = new SetVarsRequest { RequestId = id.RequestId, Scope = "cluster", Vars = { new VarAssignment { Key = KeyOf(key), Json = $"{value}" } } };
+        var request = new SetVarsRequest
+        {
+            RequestId = id.RequestId,
+            Scope = "cluster",
+            Vars =
+            {
+                new VarAssignment { Key = KeyOf(key), Json = $"{value}" },
+            },
+        };
         WriteReply? reply = null;
         while (reply is null && Stopwatch.GetElapsedTime(start) < WriteTimeout)
         {
@@ -139,7 +167,9 @@ public sealed class Recorder : IAsyncDisposable
             (node, var target) = (_nodes[random.Next(_nodes.Count)], node);
             if (reply is not null)
             {
-                Record(new Seen(key, true, value, reply.Versions[0], start, Stopwatch.GetTimestamp(), $"c{client} at {target.Name}"));
+                Record(
+                    new Seen(key, true, value, reply.Versions[0], start, Stopwatch.GetTimestamp(), $"c{client} at {target.Name}")
+                );
             }
         }
 
@@ -166,7 +196,17 @@ public sealed class Recorder : IAsyncDisposable
     /// <summary>Records any error that a client should not get even from a cluster under faults.</summary>
     private async Task OnFailureAsync(RpcException failure)
     {
-        if (!ConnectionFailure.Is(failure) && failure.StatusCode is not (StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled or StatusCode.Aborted or StatusCode.FailedPrecondition))
+        if (
+            !ConnectionFailure.Is(failure)
+            && failure.StatusCode
+                is not (
+                    StatusCode.Unavailable
+                    or StatusCode.DeadlineExceeded
+                    or StatusCode.Cancelled
+                    or StatusCode.Aborted
+                    or StatusCode.FailedPrecondition
+                )
+        )
         {
             lock (_gate)
             {
@@ -180,12 +220,30 @@ public sealed class Recorder : IAsyncDisposable
     private async Task ReadAllAsync(Node node)
     {
         var start = Stopwatch.GetTimestamp();
-        var request = new ListVarsRequest { Scope = "cluster", Prefix = "reg", PageSize = 10_000, Mode = new ReadMode() };
-        var vars = (await node.Vars.ListVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout)).Vars.ToDictionary(v => v.Key);
+        var request = new ListVarsRequest
+        {
+            Scope = "cluster",
+            Prefix = "reg",
+            PageSize = 10_000,
+            Mode = new ReadMode(),
+        };
+        var vars = (await node.Vars.ListVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout)).Vars.ToDictionary(
+            v => v.Key
+        );
         foreach (var key in History.Select(s => s.Key).Distinct())
         {
             var var = vars.GetValueOrDefault(KeyOf(key));
-            Record(new Seen(key, false, long.Parse(var?.Json ?? "0", null), var?.Version ?? 0, start, Stopwatch.GetTimestamp(), $"last look at {node.Name}"));
+            Record(
+                new Seen(
+                    key,
+                    false,
+                    long.Parse(var?.Json ?? "0", null),
+                    var?.Version ?? 0,
+                    start,
+                    Stopwatch.GetTimestamp(),
+                    $"last look at {node.Name}"
+                )
+            );
         }
     }
 
@@ -198,8 +256,14 @@ public sealed class Recorder : IAsyncDisposable
         foreach (var register in History.GroupBy(s => s.Key))
         {
             var last = register.Max(s => s.Version ?? 0);
-            var (acknowledged, all) = (register.Count(s => s is { IsWrite: true, Version: not null }), register.Count(s => s.IsWrite));
-            Assert.True(last >= acknowledged && last <= all, $"{KeyOf(register.Key)}: {acknowledged} of {all} writes were acknowledged, the last version is {last}");
+            var (acknowledged, all) = (
+                register.Count(s => s is { IsWrite: true, Version: not null }),
+                register.Count(s => s.IsWrite)
+            );
+            Assert.True(
+                last >= acknowledged && last <= all,
+                $"{KeyOf(register.Key)}: {acknowledged} of {all} writes were acknowledged, the last version is {last}"
+            );
         }
     }
 

@@ -15,7 +15,8 @@ internal static class Verdict
             var operations = Operations([.. register]);
             Assert.True(
                 Linearizability.IsLinearizable(operations),
-                $"not linearizable:\n  {string.Join("\n  ", register.OrderBy(s => s.Start).Select(s => s.ToString()))}");
+                $"not linearizable:\n  {string.Join("\n  ", register.OrderBy(s => s.Start).Select(s => s.ToString()))}"
+            );
         }
     }
 
@@ -26,14 +27,22 @@ internal static class Verdict
         foreach (var observed in register.Where(s => s.Version is not null))
         {
             var version = observed.Version!.Value;
-            Assert.True(values.TryAdd(version, observed.Value) || values[version] == observed.Value, $"version {version} has two values: {observed} and {values[version]}");
+            Assert.True(
+                values.TryAdd(version, observed.Value) || values[version] == observed.Value,
+                $"version {version} has two values: {observed} and {values[version]}"
+            );
         }
 
         var versions = values.ToDictionary(v => v.Value, v => v.Key);
         return [.. register.Select(observed => Operation(observed, register, values, versions))];
     }
 
-    private static Operation Operation(Seen observed, IReadOnlyList<Seen> register, Dictionary<long, long> values, Dictionary<long, long> versions)
+    private static Operation Operation(
+        Seen observed,
+        IReadOnlyList<Seen> register,
+        Dictionary<long, long> values,
+        Dictionary<long, long> versions
+    )
     {
         if (!observed.IsWrite)
         {

@@ -34,18 +34,23 @@ internal static class Archives
         return bytes.ToArray();
     }
 
-    public static TarEntry File(string name, string content = "content", int mode = 0b110_100_100) => new PaxTarEntry(TarEntryType.RegularFile, name)
-    {
-        DataStream = new MemoryStream(Encoding.UTF8.GetBytes(content)), Mode = (UnixFileMode)mode,
-    };
+    public static TarEntry File(string name, string content = "content", int mode = 0b110_100_100) =>
+        new PaxTarEntry(TarEntryType.RegularFile, name)
+        {
+            DataStream = new MemoryStream(Encoding.UTF8.GetBytes(content)),
+            Mode = (UnixFileMode)mode,
+        };
 
-    public static TarEntry Zeros(string name, int bytes) => new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = new MemoryStream(new byte[bytes]) };
+    public static TarEntry Zeros(string name, int bytes) =>
+        new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = new MemoryStream(new byte[bytes]) };
 
     public static TarEntry Folder(string name) => new PaxTarEntry(TarEntryType.Directory, name);
 
-    public static TarEntry Link(string name, string target) => new PaxTarEntry(TarEntryType.SymbolicLink, name) { LinkName = target };
+    public static TarEntry Link(string name, string target) =>
+        new PaxTarEntry(TarEntryType.SymbolicLink, name) { LinkName = target };
 
-    public static TarEntry HardLink(string name, string target) => new PaxTarEntry(TarEntryType.HardLink, name) { LinkName = target };
+    public static TarEntry HardLink(string name, string target) =>
+        new PaxTarEntry(TarEntryType.HardLink, name) { LinkName = target };
 
     public static TarEntry Special(TarEntryType type, string name) => new PaxTarEntry(type, name);
 

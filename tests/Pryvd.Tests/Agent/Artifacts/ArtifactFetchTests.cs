@@ -19,9 +19,17 @@ namespace Pryvd.Tests.Agent.Artifacts;
 /// <summary>R1, R2: an artifact is uploaded once and fetched from peers over real HTTP/2, even if some peers fail.</summary>
 public sealed class ArtifactFetchTests : IDisposable
 {
-    private static readonly byte[] Content = Archives.TarGz(Archives.File("bin/tool", "#!/bin/sh\nexit 0\n", 0b111_101_101), Archives.File("random", Convert.ToBase64String(RandomNumberGenerator.GetBytes(2 << 20))));
+    private static readonly byte[] Content = Archives.TarGz(
+        Archives.File("bin/tool", "#!/bin/sh\nexit 0\n", 0b111_101_101),
+        Archives.File("random", Convert.ToBase64String(RandomNumberGenerator.GetBytes(2 << 20)))
+    );
 
-    private static readonly ArtifactRef Reference = new(Convert.ToHexStringLower(SHA256.HashData(Content)), Content.Length, ArtifactFormat.TarGz, "core.tar.gz");
+    private static readonly ArtifactRef Reference = new(
+        Convert.ToHexStringLower(SHA256.HashData(Content)),
+        Content.Length,
+        ArtifactFormat.TarGz,
+        "core.tar.gz"
+    );
 
     private readonly TemporaryFolder _folder = new();
     private readonly List<string> _downloads = [];
@@ -58,8 +66,13 @@ public sealed class ArtifactFetchTests : IDisposable
         Assert.InRange(good.Offsets.Single(), 1, Content.Length);
 
         // A peer that sends wrong data is detected, and the download restarts from the beginning with the next peer.
-        using var another = new ArtifactFetcher(new ArtifactStore(_folder.In("another"), 1 << 30, _ => true), _ => [lying.Peer, good.Peer]);
-        Assert.Equal(Content, await File.ReadAllBytesAsync(await another.FetchAsync(Reference, () => { }, CancellationToken.None)));
+        using var another = new ArtifactFetcher(new ArtifactStore(_folder.In("another"), 1 << 30, _ => true), _ =>
+            [lying.Peer, good.Peer]
+        );
+        Assert.Equal(
+            Content,
+            await File.ReadAllBytesAsync(await another.FetchAsync(Reference, () => { }, CancellationToken.None))
+        );
         Assert.Equal(0, good.Offsets.Last());
     }
 
@@ -69,7 +82,9 @@ public sealed class ArtifactFetchTests : IDisposable
         await using var empty = await PeerNode.StartAsync(_folder.In("empty"));
         using var fetcher = Fetcher(Store(), empty);
 
-        var none = await Assert.ThrowsAsync<ArtifactException>(() => fetcher.FetchAsync(Reference, () => { }, CancellationToken.None));
+        var none = await Assert.ThrowsAsync<ArtifactException>(() =>
+            fetcher.FetchAsync(Reference, () => { }, CancellationToken.None)
+        );
 
         Assert.Contains("none of 1 peers has it", none.Message, StringComparison.Ordinal);
         Assert.False(none.IsPermanent);
@@ -80,9 +95,19 @@ public sealed class ArtifactFetchTests : IDisposable
     {
         await using var node = await PeerNode.StartAsync(_folder.In("node"));
 
-        Assert.Contains("checksum", (await Assert.ThrowsAsync<RpcException>(() => node.PutAsync(Content, [1, 2, 3]))).Status.Detail, StringComparison.Ordinal);
-        Assert.Contains("announced", (await Assert.ThrowsAsync<RpcException>(() => node.PutAsync([1, 2, 3], [1, 2, 3, 4]))).Status.Detail, StringComparison.Ordinal);
-        await Assert.ThrowsAsync<RpcException>(() => node.Artifacts.FindArtifactAsync(new FindArtifactRequest { Sha256 = "../../../etc/passwd" }).ResponseAsync);
+        Assert.Contains(
+            "checksum",
+            (await Assert.ThrowsAsync<RpcException>(() => node.PutAsync(Content, [1, 2, 3]))).Status.Detail,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "announced",
+            (await Assert.ThrowsAsync<RpcException>(() => node.PutAsync([1, 2, 3], [1, 2, 3, 4]))).Status.Detail,
+            StringComparison.Ordinal
+        );
+        await Assert.ThrowsAsync<RpcException>(() =>
+            node.Artifacts.FindArtifactAsync(new FindArtifactRequest { Sha256 = "../../../etc/passwd" }).ResponseAsync
+        );
         Assert.False((await node.Artifacts.FindArtifactAsync(new FindArtifactRequest { Sha256 = Reference.Sha256 })).Found);
     }
 
@@ -99,7 +124,11 @@ public sealed class ArtifactFetchTests : IDisposable
         using var fetcher = new ArtifactFetcher(store, _ => []);
         var self = new AgentSelf(World.Self, "run", "n1", "dc1", "127.0.0.1", "/s", new AgentPaths(_folder.Path));
         var maker = new VersionInstaller(self, fetcher, UnpackLimits.Default);
-        var spec = Make.Spec("core") with { Artifact = Reference, Prepare = [new PrepareStep(["sh", "-c", "echo once >> made; test -x bin/tool; echo $PRYVD_NODE"], 5_000)] };
+        var spec = Make.Spec("core") with
+        {
+            Artifact = Reference,
+            Prepare = [new PrepareStep(["sh", "-c", "echo once >> made; test -x bin/tool; echo $PRYVD_NODE"], 5_000)],
+        };
         var key = VersionKey.For(Make.Assignment(Make.Core0, 1, spec));
 
         await maker.InstallAsync(key, spec, Configuration.None, _ => { }, CancellationToken.None);
@@ -108,10 +137,20 @@ public sealed class ArtifactFetchTests : IDisposable
         Assert.Equal("once\n", await File.ReadAllTextAsync(Path.Combine(self.Paths.Version(key), "made")));
         Assert.Equal("n1\n", await File.ReadAllTextAsync(Path.Combine(self.Paths.Logs, "core/prepare-1-1.log")));
 
-        foreach (var (script, reason) in new[] { ("exit 3", "exited with code 3"), ("sleep 100", "did not finish within 300 ms") })
+        foreach (
+            var (script, reason) in new[] { ("exit 3", "exited with code 3"), ("sleep 100", "did not finish within 300 ms") }
+        )
         {
             var bad = spec with { Prepare = [new PrepareStep(["sh", "-c", script], 300)] };
-            var failed = await Assert.ThrowsAsync<ArtifactException>(() => maker.InstallAsync(VersionKey.For(Make.Assignment(Make.Core0, 1, bad, 2)), bad, Configuration.None, _ => { }, CancellationToken.None));
+            var failed = await Assert.ThrowsAsync<ArtifactException>(() =>
+                maker.InstallAsync(
+                    VersionKey.For(Make.Assignment(Make.Core0, 1, bad, 2)),
+                    bad,
+                    Configuration.None,
+                    _ => { },
+                    CancellationToken.None
+                )
+            );
             Assert.Contains(reason, failed.Message, StringComparison.Ordinal);
         }
 
@@ -129,16 +168,36 @@ public sealed class ArtifactFetchTests : IDisposable
     public async Task A_version_whose_program_is_missing_is_not_ready(string program, bool isReady)
     {
         using var fetcher = new ArtifactFetcher(Store(), _ => []);
-        var maker = new VersionInstaller(new AgentSelf(World.Self, "run", "n1", "dc1", "127.0.0.1", "/s", new AgentPaths(_folder.Path)), fetcher, UnpackLimits.Default);
+        var maker = new VersionInstaller(
+            new AgentSelf(World.Self, "run", "n1", "dc1", "127.0.0.1", "/s", new AgentPaths(_folder.Path)),
+            fetcher,
+            UnpackLimits.Default
+        );
         var spec = Make.Spec("core") with { Command = [program] };
-        var error = (await Record.ExceptionAsync(() => maker.InstallAsync(VersionKey.For(Make.Assignment(Make.Core0, 1, spec)), spec, Configuration.None, _ => { }, CancellationToken.None)))?.Message;
+        var error = (
+            await Record.ExceptionAsync(() =>
+                maker.InstallAsync(
+                    VersionKey.For(Make.Assignment(Make.Core0, 1, spec)),
+                    spec,
+                    Configuration.None,
+                    _ => { },
+                    CancellationToken.None
+                )
+            )
+        )?.Message;
 
-        Assert.Equal(isReady ? null : "There is no program /usr/bin/pyton3 on this node. Install it, or correct the command of the component.", error);
+        Assert.Equal(
+            isReady
+                ? null
+                : "There is no program /usr/bin/pyton3 on this node. Install it, or correct the command of the component.",
+            error
+        );
     }
 
     public void Dispose() => _folder.Dispose();
 
-    private static ArtifactFetcher Fetcher(ArtifactStore store, params PeerNode[] peers) => new(store, _ => [.. peers.Select(p => p.Peer)]);
+    private static ArtifactFetcher Fetcher(ArtifactStore store, params PeerNode[] peers) =>
+        new(store, _ => [.. peers.Select(p => p.Peer)]);
 
     private ArtifactStore Store() => new(_folder.In("artifacts"), 1 << 30, _ => true);
 
@@ -169,7 +228,9 @@ public sealed class ArtifactFetchTests : IDisposable
         {
             var node = new PeerNode(folder, dieAfter, lies);
             var builder = WebApplication.CreateSlimBuilder();
-            builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(System.Net.IPAddress.Loopback, 0, endpoint => endpoint.Protocols = HttpProtocols.Http2));
+            builder.WebHost.ConfigureKestrel(kestrel =>
+                kestrel.Listen(System.Net.IPAddress.Loopback, 0, endpoint => endpoint.Protocols = HttpProtocols.Http2)
+            );
             builder.Services.AddSingleton(node).AddSingleton(new ArtifactService(node.Store, null!)).AddGrpc(_ => { });
             node._app = builder.Build();
             node._app.MapGrpcService<PeerNode>();
@@ -179,17 +240,31 @@ public sealed class ArtifactFetchTests : IDisposable
             return node;
         }
 
-        public override async Task FetchArtifact(FetchArtifactRequest request, IServerStreamWriter<ArtifactPiece> responseStream, ServerCallContext context)
+        public override async Task FetchArtifact(
+            FetchArtifactRequest request,
+            IServerStreamWriter<ArtifactPiece> responseStream,
+            ServerCallContext context
+        )
         {
             Offsets.Add(request.Offset);
             if (_lies)
             {
                 await responseStream.WriteAsync(
-                    new ArtifactPiece { Size = Content.Length, Data = ByteString.CopyFrom(new byte[Content.Length - (int)request.Offset]) }, context.CancellationToken);
+                    new ArtifactPiece
+                    {
+                        Size = Content.Length,
+                        Data = ByteString.CopyFrom(new byte[Content.Length - (int)request.Offset]),
+                    },
+                    context.CancellationToken
+                );
                 return;
             }
 
-            await _sending.SendAsync(request, _dieAfter is { } bytes ? new DyingWriter(responseStream, bytes, context) : responseStream, context);
+            await _sending.SendAsync(
+                request,
+                _dieAfter is { } bytes ? new DyingWriter(responseStream, bytes, context) : responseStream,
+                context
+            );
         }
 
         public Task PutAsync(byte[] content) => PutAsync(content, content);
@@ -201,7 +276,10 @@ public sealed class ArtifactFetchTests : IDisposable
             await call.RequestStream.WriteAsync(first, CancellationToken.None);
             foreach (var chunk in content.Chunk(100_000))
             {
-                await call.RequestStream.WriteAsync(new PutArtifactRequest { Data = ByteString.CopyFrom(chunk) }, CancellationToken.None);
+                await call.RequestStream.WriteAsync(
+                    new PutArtifactRequest { Data = ByteString.CopyFrom(chunk) },
+                    CancellationToken.None
+                );
             }
 
             await call.RequestStream.CompleteAsync();
@@ -216,7 +294,8 @@ public sealed class ArtifactFetchTests : IDisposable
     }
 
     /// <summary>Simulates a peer that dies after sending the given number of bytes.</summary>
-    private sealed class DyingWriter(IServerStreamWriter<ArtifactPiece> inner, int bytes, ServerCallContext context) : IServerStreamWriter<ArtifactPiece>
+    private sealed class DyingWriter(IServerStreamWriter<ArtifactPiece> inner, int bytes, ServerCallContext context)
+        : IServerStreamWriter<ArtifactPiece>
     {
         private int _sent;
 

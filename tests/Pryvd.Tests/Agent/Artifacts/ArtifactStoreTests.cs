@@ -95,14 +95,22 @@ public sealed class ArtifactStoreTests : IDisposable
     public async Task Only_unneeded_artifacts_are_evicted_least_recently_used_first()
     {
         var store = Store(300);
-        var (needed, old, older, young) = (await Put(store, 100), await Put(store, 90), await Put(store, 60), await Put(store, 40));
+        var (needed, old, older, young) = (
+            await Put(store, 100),
+            await Put(store, 90),
+            await Put(store, 60),
+            await Put(store, 40)
+        );
         _needed.Add(needed);
         Age(needed, 10);
         Age(old, 5);
         Age(older, 7);
 
         var more = await Put(store, 60);
-        Assert.Equal([true, true, false, true, true], new[] { needed, old, older, young, more }.Select(h => store.Find(h) is not null));
+        Assert.Equal(
+            [true, true, false, true, true],
+            new[] { needed, old, older, young, more }.Select(h => store.Find(h) is not null)
+        );
 
         var full = Assert.Throws<ArtifactException>(() => store.OpenWriter(Hash([9]), 200));
         Assert.Contains("artifact_space_mb", full.Message, StringComparison.Ordinal);

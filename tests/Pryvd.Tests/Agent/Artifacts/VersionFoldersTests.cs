@@ -39,7 +39,10 @@ public sealed class VersionFoldersTests : IDisposable
         _folders.Release(Third);
         Need([Third], []);
         CleanUp(VersionRetention.None);
-        Assert.Equal(("aaaa", "aaaa"), (File.ReadAllText($"{Paths.Version(Third)}/what"), File.ReadAllText($"{Paths.Version(First)}/what")));
+        Assert.Equal(
+            ("aaaa", "aaaa"),
+            (File.ReadAllText($"{Paths.Version(Third)}/what"), File.ReadAllText($"{Paths.Version(First)}/what"))
+        );
         Assert.False(Directory.Exists(Paths.Version(Second)));
 
         Need([], []);
@@ -88,7 +91,10 @@ public sealed class VersionFoldersTests : IDisposable
         Directory.CreateDirectory($"{Paths.Versions}/core/4-cccc{VersionFolders.StagingSuffix}");
         CleanUp(VersionRetention.UntilSettled);
 
-        Assert.Equal(["1-aaaa", "2-bbbb", "4-cccc.new"], Directory.GetDirectories($"{Paths.Versions}/core").Select(Path.GetFileName).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["1-aaaa", "2-bbbb", "4-cccc.new"],
+            Directory.GetDirectories($"{Paths.Versions}/core").Select(Path.GetFileName).Order(StringComparer.Ordinal)
+        );
     }
 
     private void Install(VersionKey key)
@@ -99,7 +105,8 @@ public sealed class VersionFoldersTests : IDisposable
         _folders.Release(key);
     }
 
-    private void Need(VersionKey[] needed, (string Component, long Version)[] running) => _folders.SetNeeded(new AgentEffect.KeepVersions(needed, running));
+    private void Need(VersionKey[] needed, (string Component, long Version)[] running) =>
+        _folders.SetNeeded(new AgentEffect.KeepVersions(needed, running));
 
     private void CleanUp(VersionRetention stay) => _folders.Prune((_, _) => stay, _ => { });
 }

@@ -37,7 +37,10 @@ public sealed class AgentCoreTests
     public void An_address_change_leaves_running_instances_alone_and_applies_to_the_next_start()
     {
         var world = Make.Running();
-        var self = new AgentSelf(World.Self, "run", "n1", "dc1", "n1.example", "/run/pryvd/pryvd.sock", new AgentPaths("/data")) { Bind = "10.0.0.2" };
+        var self = new AgentSelf(World.Self, "run", "n1", "dc1", "n1.example", "/run/pryvd/pryvd.sock", new AgentPaths("/data"))
+        {
+            Bind = "10.0.0.2",
+        };
         world.Deliver(new AgentEvent.AddressChanged(self));
         world.RunFor(5_000);
         Assert.Equal("10.0.0.1", Assert.Single(world.Starts).Environment[InstanceVariables.Bind]);

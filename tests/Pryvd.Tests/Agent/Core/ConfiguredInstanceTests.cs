@@ -12,7 +12,11 @@ public sealed class ConfiguredInstanceTests
     private static readonly ComponentSpec Spec = Make.Spec("core") with
     {
         Command = ["/bin/core", "--smtp", "${SMTP}", "--host=${var.smtp.host}"],
-        Environment = new SortedDictionary<string, string> { ["SMTP"] = "smtp://${var.smtp.host}:25", ["TEXT"] = "$${var.smtp.host}" },
+        Environment = new SortedDictionary<string, string>
+        {
+            ["SMTP"] = "smtp://${var.smtp.host}:25",
+            ["TEXT"] = "$${var.smtp.host}",
+        },
     };
 
     [Fact]
@@ -45,7 +49,10 @@ public sealed class ConfiguredInstanceTests
         var world = CreateWorld(assignment => WithHost("")(assignment) with { Error = "variable smtp.host is not set" });
         world.RunFor(60_000);
         Assert.Empty(world.Starts);
-        Assert.Equal((InstanceState.Failed, "variable smtp.host is not set"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal(
+            (InstanceState.Failed, "variable smtp.host is not set"),
+            (world.Status(Core0)!.State, world.Status(Core0)!.Detail)
+        );
 
         world.ConfigurationOf = WithHost("mail.example");
         world.ConfigureAll();
@@ -56,10 +63,19 @@ public sealed class ConfiguredInstanceTests
     [Fact]
     public void A_start_error_shows_variable_references_instead_of_their_values()
     {
-        var world = CreateWorld(assignment => WithHost("mail.example")(assignment) with { Secrets = new Dictionary<string, string> { ["\"hush-hush\""] = "var.key" } });
+        var world = CreateWorld(assignment =>
+            WithHost("mail.example")(assignment) with
+            {
+                Secrets = new Dictionary<string, string> { ["\"hush-hush\""] = "var.key" },
+            }
+        );
         (world.CanStart, world.StartFault) = (false, assignment => $"there is no {assignment.Command[^1]}, with hush-hush");
         world.RunFor(5_000);
-        Assert.Contains("there is no --host=${var.smtp.host}, with ${var.key}", world.Status(Core0)!.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            "there is no --host=${var.smtp.host}, with ${var.key}",
+            world.Status(Core0)!.Detail,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -151,7 +167,10 @@ public sealed class ConfiguredInstanceTests
         world.RestartDaemon();
         world.RunFor(60_000);
         Assert.Single(world.Starts);
-        Assert.Equal((InstanceState.Healthy, StatusReason.RestartAwaited.Sentence()), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal(
+            (InstanceState.Healthy, StatusReason.RestartAwaited.Sentence()),
+            (world.Status(Core0)!.State, world.Status(Core0)!.Detail)
+        );
 
         world.Assign(Core0, (old, index) => old! with { Restart = index });
         world.RunFor(5_000);
@@ -172,7 +191,10 @@ public sealed class ConfiguredInstanceTests
         world.RunFor(60_000);
         Assert.Single(world.Starts);
         Assert.NotNull(world.Run(Core0));
-        Assert.Equal((InstanceState.Healthy, StatusReasons.CannotRestart + "variable smtp.host is not set"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal(
+            (InstanceState.Healthy, StatusReasons.CannotRestart + "variable smtp.host is not set"),
+            (world.Status(Core0)!.State, world.Status(Core0)!.Detail)
+        );
 
         world.ConfigurationOf = WithHost("other.example");
         world.ConfigureAll();
@@ -180,22 +202,37 @@ public sealed class ConfiguredInstanceTests
         Assert.Equal(2, world.Starts.Count);
     }
 
-    private static ComponentSpec WithFiles => Spec with
-    {
-        Files = [.. new[] { "a.conf", "b.conf" }.Select(path => new FileSpec(path, "", FileSpec.DefaultMode, null, FileChange.Signal, "SIGHUP", []))],
-    };
+    private static ComponentSpec WithFiles =>
+        Spec with
+        {
+            Files =
+            [
+                .. new[] { "a.conf", "b.conf" }.Select(path => new FileSpec(
+                    path,
+                    "",
+                    FileSpec.DefaultMode,
+                    null,
+                    FileChange.Signal,
+                    "SIGHUP",
+                    []
+                )),
+            ],
+        };
 
-    private static Func<Assignment, Configuration> WithHashes(params (string Path, string Mark)[] hashes) => assignment => WithHost("")(assignment) with
-    {
-        ContentHashes = hashes.ToImmutableSortedDictionary(hash => hash.Path, hash => hash.Mark, StringComparer.Ordinal),
-    };
+    private static Func<Assignment, Configuration> WithHashes(params (string Path, string Mark)[] hashes) =>
+        assignment =>
+            WithHost("")(assignment) with
+            {
+                ContentHashes = hashes.ToImmutableSortedDictionary(hash => hash.Path, hash => hash.Mark, StringComparer.Ordinal),
+            };
 
-    private static Func<Assignment, Configuration> WithHost(string host) => assignment => new Configuration
-    {
-        Generation = assignment.Generation,
-        SpecVersion = assignment.SpecVersion,
-        Values = new Dictionary<string, string> { ["var.smtp.host"] = host, ["var.smtp.port"] = "25" },
-    };
+    private static Func<Assignment, Configuration> WithHost(string host) =>
+        assignment => new Configuration
+        {
+            Generation = assignment.Generation,
+            SpecVersion = assignment.SpecVersion,
+            Values = new Dictionary<string, string> { ["var.smtp.host"] = host, ["var.smtp.port"] = "25" },
+        };
 
     private static World CreateWorld(Func<Assignment, Configuration?> configuration, ComponentSpec? spec = null)
     {

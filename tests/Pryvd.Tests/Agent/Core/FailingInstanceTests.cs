@@ -13,7 +13,7 @@ public sealed class FailingInstanceTests
     {
         var world = Make.Running();
         var before = world.Reports.Count;
-        for (var until = world.Now + 600_000; world.Now < until;)
+        for (var until = world.Now + 600_000; world.Now < until; )
         {
             if (world.Run(Core0) is { } run)
             {
@@ -41,7 +41,13 @@ public sealed class FailingInstanceTests
         world.RunFor(9_000);
         Assert.Equal(["core/0 it exited with code 3", "core/0 it exited with code 3"], world.Restarts);
 
-        world.Assign(Core0, (assignment, index) => assignment! with { Restart = assignment.Restart + 1, Changed = new Pryv.Consensus.LogIndex(index) });
+        world.Assign(Core0, (assignment, index) =>
+            assignment! with
+            {
+                Restart = assignment.Restart + 1,
+                Changed = new Pryv.Consensus.LogIndex(index),
+            }
+        );
         world.RunFor(9_000);
         Assert.Equal((4, 2), (world.Starts.Count, world.Restarts.Count));
     }
@@ -92,11 +98,21 @@ public sealed class FailingInstanceTests
             Assert.Equal(starts, world.Starts.Count);
             world.Deliver(new AgentEvent.HealthChanged(Core0, world.Run(Core0)!.Run, true, ""));
             world.Deliver(new AgentEvent.HealthChanged(Core0, world.Run(Core0)!.Run, false, "connection refused"));
-            Assert.Equal((InstanceState.Unhealthy, "connection refused"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+            Assert.Equal(
+                (InstanceState.Unhealthy, "connection refused"),
+                (world.Status(Core0)!.State, world.Status(Core0)!.Detail)
+            );
             world.RunAllEffects();
             Assert.Null(world.Run(Core0));
-            Assert.Contains("its checks failed, so it was stopped: connection refused", world.Status(Core0)!.Detail, StringComparison.Ordinal);
-            Assert.Equal(starts == RestartPolicy.Default.LoopCrashes ? InstanceState.CrashLoop : InstanceState.Backoff, world.Status(Core0)!.State);
+            Assert.Contains(
+                "its checks failed, so it was stopped: connection refused",
+                world.Status(Core0)!.Detail,
+                StringComparison.Ordinal
+            );
+            Assert.Equal(
+                starts == RestartPolicy.Default.LoopCrashes ? InstanceState.CrashLoop : InstanceState.Backoff,
+                world.Status(Core0)!.State
+            );
             world.RunFor(Backoff.Delay(starts, RestartPolicy.Default.FirstDelayMs, RestartPolicy.Default.LastDelayMs) + 100);
         }
     }
@@ -106,7 +122,10 @@ public sealed class FailingInstanceTests
     public void H5_an_instance_that_never_passes_its_checks_is_a_crash_loop_from_the_second_run_until_it_passes()
     {
         var world = new World();
-        var spec = Make.Spec("core") with { Checks = [new CheckSpec("alive", CheckKind.Command, "", "", ["true"], 1_000, 500, 3, 1, 30_000)] };
+        var spec = Make.Spec("core") with
+        {
+            Checks = [new CheckSpec("alive", CheckKind.Command, "", "", ["true"], 1_000, 500, 3, 1, 30_000)],
+        };
         world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, spec));
         foreach (var expected in (InstanceState[])[InstanceState.Backoff, InstanceState.CrashLoop])
         {
@@ -145,7 +164,16 @@ public sealed class FailingInstanceTests
         }
 
         Assert.Null(world.Run(Core0));
-        world.Assign(Core0, (old, _) => old! with { SpecVersion = 2, Spec = old.Spec with { Checks = [new CheckSpec("alive", CheckKind.Command, "", "", ["true"], 1_000, 500, 3, 1, 0)] } });
+        world.Assign(Core0, (old, _) =>
+            old! with
+            {
+                SpecVersion = 2,
+                Spec = old.Spec with
+                {
+                    Checks = [new CheckSpec("alive", CheckKind.Command, "", "", ["true"], 1_000, 500, 3, 1, 0)],
+                },
+            }
+        );
         world.RunFor(100);
 
         Assert.NotNull(world.Run(Core0));
@@ -194,12 +222,16 @@ public sealed class FailingInstanceTests
         world = Make.Running();
         world.Crash(world.Run(Core0)!, 3);
         world.RunFor(5_000);
-        Assert.Contains(world.Reports.SelectMany(report => report.Statuses), status => status is { State: "starting", Detail: "the last run failed: it exited with code 3" });
+        Assert.Contains(world.Reports.SelectMany(report => report.Statuses), status =>
+            status is { State: "starting", Detail: "the last run failed: it exited with code 3" }
+        );
         Assert.Equal("", world.Status(Core0)!.Detail);
         world.Assign(Core0, (old, index) => old! with { Restart = index });
         world.Reports.Clear();
         world.RunFor(5_000);
-        Assert.All(world.Reports.SelectMany(report => report.Statuses), status => Assert.DoesNotContain("failed", status.Detail, StringComparison.Ordinal));
+        Assert.All(world.Reports.SelectMany(report => report.Statuses), status =>
+            Assert.DoesNotContain("failed", status.Detail, StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -213,12 +245,17 @@ public sealed class FailingInstanceTests
         world.RunFor(5_000);
 
         Assert.Equal(
-            (InstanceState.Starting, "the last run failed: it exited with code 3; its checks have not passed yet"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+            (InstanceState.Starting, "the last run failed: it exited with code 3; its checks have not passed yet"),
+            (world.Status(Core0)!.State, world.Status(Core0)!.Detail)
+        );
 
         world.Deliver(new AgentEvent.HealthChanged(Core0, world.Run(Core0)!.Run, false, "connection refused"));
         world.RunFor(5_000);
         world.Deliver(new AgentEvent.CheckFailing(Core0, world.Run(Core0)!.Run, "connection refused"));
-        Assert.Equal("the last run failed: its checks failed, so it was stopped: connection refused", world.Status(Core0)!.Detail);
+        Assert.Equal(
+            "the last run failed: its checks failed, so it was stopped: connection refused",
+            world.Status(Core0)!.Detail
+        );
     }
 
     [Fact]

@@ -3,8 +3,8 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
-using Pryvd.Tests.Identity;
 using Pryvd.Tests.Agent.Drivers;
+using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Core;
 
@@ -29,17 +29,33 @@ public sealed class LoginTests
     public void The_locale_defaults_to_that_of_the_machine_and_a_component_may_override_it()
     {
         using var folder = new TemporaryFolder();
-        File.WriteAllText(folder.In("locale"), "# made by an installer\nLANG=\"de_DE.UTF-8\"\nLC_TIME=en_GB.UTF-8\nLANGUAGE=\nPATH=/evil\n");
+        File.WriteAllText(
+            folder.In("locale"),
+            "# made by an installer\nLANG=\"de_DE.UTF-8\"\nLC_TIME=en_GB.UTF-8\nLANGUAGE=\nPATH=/evil\n"
+        );
         var locale = LoginLocale.Read([folder.In("nowhere"), folder.In("locale")]);
 
         Assert.Equal(new Dictionary<string, string> { ["LANG"] = "de_DE.UTF-8", ["LC_TIME"] = "en_GB.UTF-8" }, locale);
         Assert.Equal("C.UTF-8", LoginLocale.Read([folder.In("nowhere")])["LANG"]);
 
-        var self = new AgentSelf(new NodeId("n"), "run", "n1", "dc1", "10.0.0.1", "/s", new AgentPaths("/data")) { User = "operator", Locale = locale };
+        var self = new AgentSelf(new NodeId("n"), "run", "n1", "dc1", "10.0.0.1", "/s", new AgentPaths("/data"))
+        {
+            User = "operator",
+            Locale = locale,
+        };
         var plain = StartRequestBuilder.EnvironmentOf(Make.Assignment(Make.Core0, 1), self, Epoch.First, Configuration.None);
         Assert.Equal(("de_DE.UTF-8", "operator", "operator"), (plain["LANG"], plain["USER"], plain["LOGNAME"]));
-        var own = Make.Spec("core") with { User = "postgres", Environment = new Dictionary<string, string> { ["LANG"] = "C" } };
-        var chosen = StartRequestBuilder.EnvironmentOf(Make.Assignment(Make.Core0, 1, own), self, Epoch.First, Configuration.None);
+        var own = Make.Spec("core") with
+        {
+            User = "postgres",
+            Environment = new Dictionary<string, string> { ["LANG"] = "C" },
+        };
+        var chosen = StartRequestBuilder.EnvironmentOf(
+            Make.Assignment(Make.Core0, 1, own),
+            self,
+            Epoch.First,
+            Configuration.None
+        );
         Assert.Equal(("C", "postgres"), (chosen["LANG"], chosen["USER"]));
     }
 
@@ -49,6 +65,10 @@ public sealed class LoginTests
         var byName = UserAccount.Find("nobody");
 
         Assert.Equal(byName, UserAccount.Find($"{byName.User}"));
-        Assert.Contains("no user 4294967294", Assert.Throws<IOException>(() => UserAccount.Find("4294967294")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "no user 4294967294",
+            Assert.Throws<IOException>(() => UserAccount.Find("4294967294")).Message,
+            StringComparison.Ordinal
+        );
     }
 }

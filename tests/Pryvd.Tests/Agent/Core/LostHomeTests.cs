@@ -9,7 +9,9 @@ public sealed class LostHomeTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Invariant_11_a_stopped_or_crashed_instance_whose_home_is_removed_is_data_lost_until_the_data_is_back(bool isStopped)
+    public void Invariant_11_a_stopped_or_crashed_instance_whose_home_is_removed_is_data_lost_until_the_data_is_back(
+        bool isStopped
+    )
     {
         var world = Make.Running();
         if (isStopped)
@@ -54,7 +56,14 @@ public sealed class LostHomeTests
     public void Invariant_11_data_that_a_job_has_brought_becomes_the_home_also_while_the_instance_is_stopped()
     {
         var world = new World();
-        world.Assign(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index) with { Wanted = false, HomeMade = true, HomeJob = 3 });
+        world.Assign(Make.Core0, (_, index) =>
+            Make.Assignment(Make.Core0, index) with
+            {
+                Wanted = false,
+                HomeMade = true,
+                HomeJob = 3,
+            }
+        );
         world.RunFor(5_000);
         Assert.Equal(3, Assert.Single(world.FoldersCreated).HomeJob);
         Assert.Equal(InstanceState.Stopped, world.Status(Make.Core0)!.State);

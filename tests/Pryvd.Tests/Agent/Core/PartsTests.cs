@@ -32,7 +32,10 @@ public sealed class PartsTests
     [Fact]
     public void An_instance_is_done_when_all_its_parts_have_run_once()
     {
-        var app = App() with { Parts = [.. App().Parts.Where(part => part.Name != "web").Select(part => part with { Checks = [RunOnce.Check] })] };
+        var app = App() with
+        {
+            Parts = [.. App().Parts.Where(part => part.Name != "web").Select(part => part with { Checks = [RunOnce.Check] })],
+        };
         var world = new World();
         world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, app));
         world.RunFor(5_000);
@@ -90,7 +93,15 @@ public sealed class PartsTests
     public void The_stop_of_an_instance_is_fully_reported_after_an_update_of_one_part()
     {
         var world = Running();
-        world.Assign(Core0, (current, _) => current! with { Spec = App("/bin/other"), SpecVersion = 2, RunVersion = 2, Unchanged = RuntimeSpec.UnchangedParts(current, App("/bin/other"), 2) });
+        world.Assign(Core0, (current, _) =>
+            current! with
+            {
+                Spec = App("/bin/other"),
+                SpecVersion = 2,
+                RunVersion = 2,
+                Unchanged = RuntimeSpec.UnchangedParts(current, App("/bin/other"), 2),
+            }
+        );
         world.RunFor(20_000);
         world.Assign(Core0, (current, _) => current! with { Wanted = false });
         world.RunFor(10_000);
@@ -103,11 +114,24 @@ public sealed class PartsTests
     public void The_next_part_is_stopped_without_waiting_for_the_engine_to_report_an_exit()
     {
         var core = Running().Core;
-        var (web, db) = (core.Instances.First(instance => instance.Instance == Part("web")).Current!, core.Instances.First(instance => instance.Instance == Part("db")).Current!);
+        var (web, db) = (
+            core.Instances.First(instance => instance.Instance == Part("web")).Current!,
+            core.Instances.First(instance => instance.Instance == Part("db")).Current!
+        );
         var current = core.Instances.First().Assignment!.Parent! with { Wanted = false, Changed = new LogIndex(1_000) };
-        var assignments = NodeAssignments.None with { Epoch = Epoch.First, Applied = new LogIndex(1_000), IsNodeKnown = true, Mine = PartAssignments.For(current).ToImmutableSortedDictionary(part => part.Instance, part => part) };
-        Assert.DoesNotContain(core.Step(new AgentEvent.AssignmentsChanged(assignments), 1_000_000), effect => effect is AgentEffect.Stop stop && stop.Run == db.Run);
-        Assert.Contains(core.Step(new AgentEvent.RunChanged(web with { HasProcessExited = true }), 1_000_000), effect => effect is AgentEffect.Stop stop && stop.Run == db.Run);
+        var assignments = NodeAssignments.None with
+        {
+            Epoch = Epoch.First,
+            Applied = new LogIndex(1_000),
+            IsNodeKnown = true,
+            Mine = PartAssignments.For(current).ToImmutableSortedDictionary(part => part.Instance, part => part),
+        };
+        Assert.DoesNotContain(core.Step(new AgentEvent.AssignmentsChanged(assignments), 1_000_000), effect =>
+            effect is AgentEffect.Stop stop && stop.Run == db.Run
+        );
+        Assert.Contains(core.Step(new AgentEvent.RunChanged(web with { HasProcessExited = true }), 1_000_000), effect =>
+            effect is AgentEffect.Stop stop && stop.Run == db.Run
+        );
     }
 
     [Fact]
@@ -130,8 +154,19 @@ public sealed class PartsTests
     [Fact]
     public void A_part_that_waits_for_a_failed_part_has_not_failed_and_the_status_names_each_part_once()
     {
-        var once = new ComponentSpec { Name = "migration", Count = 1, Command = ["/bin/once"], Checks = [RunOnce.Check], Restart = RestartPolicy.Default with { Retries = 0 } };
-        var seed = once with { Name = "seed", After = new Dictionary<string, PartStage> { ["migration"] = PartStage.Done } };
+        var once = new ComponentSpec
+        {
+            Name = "migration",
+            Count = 1,
+            Command = ["/bin/once"],
+            Checks = [RunOnce.Check],
+            Restart = RestartPolicy.Default with { Retries = 0 },
+        };
+        var seed = once with
+        {
+            Name = "seed",
+            After = new Dictionary<string, PartStage> { ["migration"] = PartStage.Done },
+        };
         var world = new World();
         world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Parts = [once, seed, App().Parts[1]] }));
         world.RunFor(5_000);
@@ -168,7 +203,10 @@ public sealed class PartsTests
     {
         var world = Running();
         Scale(3);
-        Assert.Equal(["core/0/web-2", "core/0/web-3"], world.Starts.Skip(3).Select(start => start.Instance.ToString()).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["core/0/web-2", "core/0/web-3"],
+            world.Starts.Skip(3).Select(start => start.Instance.ToString()).Order(StringComparer.Ordinal)
+        );
         Assert.Equal((4, InstanceState.Healthy), (world.Alive.Count(), Recorded(world).State));
 
         world.Crash(world.Run(Part("web-2"))!, 1);
@@ -176,12 +214,18 @@ public sealed class PartsTests
         Assert.Equal("core/0/web-2", world.Starts[^1].Instance.ToString());
 
         Scale(1);
-        Assert.Equal(["core/0/db", "core/0/web"], world.Alive.Select(run => run.Instance.ToString()).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["core/0/db", "core/0/web"],
+            world.Alive.Select(run => run.Instance.ToString()).Order(StringComparer.Ordinal)
+        );
         Assert.Equal((6, InstanceState.Healthy), (world.Starts.Count, Recorded(world).State));
 
         void Scale(int count)
         {
-            var app = App() with { Parts = [.. App().Parts.Select(part => part.Name == "web" ? part with { Count = count } : part)] };
+            var app = App() with
+            {
+                Parts = [.. App().Parts.Select(part => part.Name == "web" ? part with { Count = count } : part)],
+            };
             Assert.Equal(RuntimeSpec.Fingerprint(App()), RuntimeSpec.Fingerprint(app));
             world.Assign(Core0, (current, _) => current! with { Spec = app, SpecVersion = current!.SpecVersion + 1 });
             world.RunFor(10_000);
@@ -192,8 +236,23 @@ public sealed class PartsTests
     public void A_part_that_uses_the_network_of_another_part_restarts_with_it()
     {
         var world = new World();
-        ComponentSpec vpn = new() { Name = "vpn", Count = 1, Command = ["vpn"], Image = new ImageSpec("vpn:1", "sha256:1", [ImageSpec.DefaultData]) };
-        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Parts = [vpn with { Name = "client", Network = "vpn" }, vpn, vpn with { Name = "other" }] }));
+        ComponentSpec vpn = new()
+        {
+            Name = "vpn",
+            Count = 1,
+            Command = ["vpn"],
+            Image = new ImageSpec("vpn:1", "sha256:1", [ImageSpec.DefaultData]),
+        };
+        world.Assign(Core0, (_, index) =>
+            Make.Assignment(
+                Core0,
+                index,
+                App() with
+                {
+                    Parts = [vpn with { Name = "client", Network = "vpn" }, vpn, vpn with { Name = "other" }],
+                }
+            )
+        );
         world.RunFor(10_000);
         Assert.Equal(["core/0/other", "core/0/vpn", "core/0/client"], world.Starts.Select(start => start.Instance.ToString()));
 
@@ -215,7 +274,21 @@ public sealed class PartsTests
     {
         var world = Running();
         var before = world.Starts.Count;
-        var next = toSingleProgram ? Make.Spec("core") : App() with { Parts = [.. App().Parts.Skip(1), new ComponentSpec { Name = "new", Count = 1, Command = ["/bin/new"] }] };
+        var next = toSingleProgram
+            ? Make.Spec("core")
+            : App() with
+            {
+                Parts =
+                [
+                    .. App().Parts.Skip(1),
+                    new ComponentSpec
+                    {
+                        Name = "new",
+                        Count = 1,
+                        Command = ["/bin/new"],
+                    },
+                ],
+            };
         world.Assign(Core0, (current, _) => current! with { Spec = next, SpecVersion = 2, RunVersion = 2 });
         for (var i = 0; i < 10_000 && world.Starts.Count == before; i++)
         {
@@ -234,7 +307,15 @@ public sealed class PartsTests
     {
         var world = Running();
         var db = world.Run(Part("db"))!.Run;
-        world.Assign(Core0, (current, _) => current! with { Spec = App("/bin/other"), SpecVersion = 2, RunVersion = 2, Unchanged = RuntimeSpec.UnchangedParts(current, App("/bin/other"), 2) });
+        world.Assign(Core0, (current, _) =>
+            current! with
+            {
+                Spec = App("/bin/other"),
+                SpecVersion = 2,
+                RunVersion = 2,
+                Unchanged = RuntimeSpec.UnchangedParts(current, App("/bin/other"), 2),
+            }
+        );
         world.RunFor(10_000);
         Assert.Equal(["core/0/web"], world.Starts.Skip(3).Select(start => start.Instance.ToString()));
         Assert.Equal((db, InstanceState.Healthy), (world.Run(Part("db"))!.Run, Recorded(world).State));
@@ -242,7 +323,15 @@ public sealed class PartsTests
 
         // Roll back right after a daemon restart.
         world.RestartDaemon();
-        world.Assign(Core0, (current, _) => current! with { Spec = App(), SpecVersion = 3, RunVersion = 1, Unchanged = RuntimeSpec.UnchangedParts(current, App(), 1) });
+        world.Assign(Core0, (current, _) =>
+            current! with
+            {
+                Spec = App(),
+                SpecVersion = 3,
+                RunVersion = 1,
+                Unchanged = RuntimeSpec.UnchangedParts(current, App(), 1),
+            }
+        );
         world.RunFor(10_000);
         Assert.Equal(["core/0/web"], world.Starts.Skip(4).Select(start => start.Instance.ToString()));
         Assert.Equal((db, InstanceState.Healthy), (world.Run(Part("db"))!.Run, Recorded(world).State));
@@ -252,8 +341,33 @@ public sealed class PartsTests
     public void Only_parts_that_read_a_changed_variable_are_restarted()
     {
         var value = "1";
-        var world = new World { ConfigurationOf = assignment => new Configuration { Generation = assignment.Generation, SpecVersion = assignment.SpecVersion, ContentHashes = Configuration.NoHashes.SetItem(Configuration.StartKey, assignment.Instance.Part == "web" ? value : "") } };
-        var app = App() with { Parts = [.. App().Parts.Take(2).Select(part => part with { After = new Dictionary<string, PartStage>(), Environment = new Dictionary<string, string> { ["WORD"] = $"${{var.{part.Name}.word}}" } })] };
+        var world = new World
+        {
+            ConfigurationOf = assignment => new Configuration
+            {
+                Generation = assignment.Generation,
+                SpecVersion = assignment.SpecVersion,
+                ContentHashes = Configuration.NoHashes.SetItem(
+                    Configuration.StartKey,
+                    assignment.Instance.Part == "web" ? value : ""
+                ),
+            },
+        };
+        var app = App() with
+        {
+            Parts =
+            [
+                .. App()
+                    .Parts.Take(2)
+                    .Select(part =>
+                        part with
+                        {
+                            After = new Dictionary<string, PartStage>(),
+                            Environment = new Dictionary<string, string> { ["WORD"] = $"${{var.{part.Name}.word}}" },
+                        }
+                    ),
+            ],
+        };
         world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, app));
         world.RunFor(5_000);
         value = "2";
@@ -288,7 +402,17 @@ public sealed class PartsTests
 
     private static void AssertStopsCompletely(World world, bool toSingleProgram, Random random)
     {
-        world.Assign(Core0, (current, _) => current! with { Spec = (toSingleProgram ? Make.Spec("core") : App() with { Parts = [.. App().Parts.Skip(2)] }) with { Home = HomePolicy.Anywhere }, SpecVersion = 2, RunVersion = 2 });
+        world.Assign(Core0, (current, _) =>
+            current! with
+            {
+                Spec = (toSingleProgram ? Make.Spec("core") : App() with { Parts = [.. App().Parts.Skip(2)] }) with
+                {
+                    Home = HomePolicy.Anywhere,
+                },
+                SpecVersion = 2,
+                RunVersion = 2,
+            }
+        );
         world.Assign(Core0, (current, _) => current! with { Wanted = false });
         while (world.Alive.Any())
         {
@@ -350,12 +474,18 @@ public sealed class PartsTests
     }
 
     private static (InstanceState State, string Detail) Recorded(World world) =>
-        world.State().Recorded.Values.Select(status => status.Parent ?? status).Select(status => (status.State, status.Detail)).First();
+        world
+            .State()
+            .Recorded.Values.Select(status => status.Parent ?? status)
+            .Select(status => (status.State, status.Detail))
+            .First();
 
     private static World Running(bool leased = false)
     {
         var world = new World();
-        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Home = leased ? HomePolicy.Anywhere : HomePolicy.Wait }));
+        world.Assign(Core0, (_, index) =>
+            Make.Assignment(Core0, index, App() with { Home = leased ? HomePolicy.Anywhere : HomePolicy.Wait })
+        );
         world.RunFor(5_000);
         world.Crash(world.Run(Part("setup"))!, 0);
         world.RunFor(5_000);
@@ -363,14 +493,33 @@ public sealed class PartsTests
         return world;
     }
 
-    private static ComponentSpec App(string web = "/bin/web") => Make.Spec("core") with
-    {
-        Command = [],
-        Parts =
-        [
-            new ComponentSpec { Name = "web", Count = 1, Command = [web], After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy, ["setup"] = PartStage.Done } },
-            new ComponentSpec { Name = "db", Count = 1, Command = ["/bin/db"] },
-            new ComponentSpec { Name = "setup", Count = 1, Command = ["/bin/setup"], Checks = [RunOnce.Check], After = new Dictionary<string, PartStage> { ["db"] = PartStage.Running } },
-        ],
-    };
+    private static ComponentSpec App(string web = "/bin/web") =>
+        Make.Spec("core") with
+        {
+            Command = [],
+            Parts =
+            [
+                new ComponentSpec
+                {
+                    Name = "web",
+                    Count = 1,
+                    Command = [web],
+                    After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy, ["setup"] = PartStage.Done },
+                },
+                new ComponentSpec
+                {
+                    Name = "db",
+                    Count = 1,
+                    Command = ["/bin/db"],
+                },
+                new ComponentSpec
+                {
+                    Name = "setup",
+                    Count = 1,
+                    Command = ["/bin/setup"],
+                    Checks = [RunOnce.Check],
+                    After = new Dictionary<string, PartStage> { ["db"] = PartStage.Running },
+                },
+            ],
+        };
 }

@@ -11,14 +11,23 @@ public sealed class ReleaseTests
     private static readonly InstanceId Core0 = Make.Core0;
     private static readonly InstanceId Hook = Core0 with { Part = HookNames.Release };
 
-    private static readonly ComponentSpec Spec = Make.Spec("core") with { Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["/bin/migrate"], 60_000) } };
+    private static readonly ComponentSpec Spec = Make.Spec("core") with
+    {
+        Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["/bin/migrate"], 60_000) },
+    };
 
     [Fact]
     public void The_previous_version_is_replaced_when_the_hook_of_the_new_one_has_succeeded()
     {
         var world = Updating();
-        Assert.Equal(("/bin/migrate", HookNames.Release, 2), (world.Starts[^1].Command[0], world.Starts[^1].Environment[InstanceVariables.Hook], world.Starts[^1].SpecVersion));
-        Assert.Equal((1, InstanceState.Healthy, StatusReason.Releasing), (world.Run(Core0)!.SpecVersion, world.Status(Core0)!.State, world.Status(Core0)!.Note));
+        Assert.Equal(
+            ("/bin/migrate", HookNames.Release, 2),
+            (world.Starts[^1].Command[0], world.Starts[^1].Environment[InstanceVariables.Hook], world.Starts[^1].SpecVersion)
+        );
+        Assert.Equal(
+            (1, InstanceState.Healthy, StatusReason.Releasing),
+            (world.Run(Core0)!.SpecVersion, world.Status(Core0)!.State, world.Status(Core0)!.Note)
+        );
         Assert.DoesNotContain(world.Reports[^1].Statuses, status => status.State != "healthy");
 
         world.Crash(world.Run(Hook)!, 0);
@@ -64,8 +73,19 @@ public sealed class ReleaseTests
             Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["/bin/migrate"], 60_000) { Part = "web" } },
             Parts =
             [
-                new ComponentSpec { Name = "web", Count = 1, Command = ["/bin/web"], After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy } },
-                new ComponentSpec { Name = "db", Count = 1, Command = ["/bin/db"] },
+                new ComponentSpec
+                {
+                    Name = "web",
+                    Count = 1,
+                    Command = ["/bin/web"],
+                    After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy },
+                },
+                new ComponentSpec
+                {
+                    Name = "db",
+                    Count = 1,
+                    Command = ["/bin/db"],
+                },
             ],
         };
         var world = new World();
@@ -81,7 +101,15 @@ public sealed class ReleaseTests
     private static World Updating()
     {
         var world = Make.Running(Spec);
-        world.Assign(Core0, (current, _) => current! with { Spec = Spec with { Command = ["/bin/new"] }, SpecVersion = 2, RunVersion = 2, Release = 2 });
+        world.Assign(Core0, (current, _) =>
+            current! with
+            {
+                Spec = Spec with { Command = ["/bin/new"] },
+                SpecVersion = 2,
+                RunVersion = 2,
+                Release = 2,
+            }
+        );
         world.RunFor(5_000);
         Assert.Equal(2, world.Starts.Count);
         return world;

@@ -64,7 +64,17 @@ public sealed class RemovedUserCleanerTests
         Assert.Equal((InstanceState.Healthy, 0), (State, _world.Deletions));
 
         _world.DeleteFault = "";
-        _world.Assign(Make.Core0, (_, index) => Make.Assignment(Make.Core0, index) is var assignment ? assignment with { Spec = assignment.Spec with { Hooks = new Dictionary<string, HookSpec> { [HookNames.Delete] = new(["/bin/hook"], 60_000) } } } : null!);
+        _world.Assign(Make.Core0, (_, index) =>
+            Make.Assignment(Make.Core0, index) is var assignment
+                ? assignment with
+                {
+                    Spec = assignment.Spec with
+                    {
+                        Hooks = new Dictionary<string, HookSpec> { [HookNames.Delete] = new(["/bin/hook"], 60_000) },
+                    },
+                }
+                : null!
+        );
         _world.RunFor(5_000);
         _world.Deliver(new AgentEvent.RemovedUsersFound(Make.Core0));
         _world.RunFor(1_000);

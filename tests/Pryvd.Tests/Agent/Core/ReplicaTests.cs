@@ -17,7 +17,14 @@ public sealed class ReplicaTests
         Hooks = new[] { HookNames.Follow, HookNames.Promote }.ToDictionary(name => name, _ => new HookSpec(["hook"], 1_000)),
     };
 
-    private static readonly PrimaryInfo Other = new(new InstanceId("core", 0, 1), "n2", "10.0.0.2", new Dictionary<string, int>(), 7, IsServing: true);
+    private static readonly PrimaryInfo Other = new(
+        new InstanceId("core", 0, 1),
+        "n2",
+        "10.0.0.2",
+        new Dictionary<string, int>(),
+        7,
+        IsServing: true
+    );
 
     [Fact]
     public void A_follower_copies_the_data_when_its_primary_is_healthy_and_then_starts()
@@ -31,7 +38,15 @@ public sealed class ReplicaTests
         world.RunFor(5_000);
         Assert.Equal([$"at rest: {Following}"], world.Roles);
         var start = Assert.Single(world.Starts);
-        Assert.Equal(("follower", "0", "core/0.1", "10.0.0.2"), (start.Environment["PRYVD_ROLE"], start.Environment["PRYVD_COPY"], start.Environment["PRYVD_PRIMARY"], start.Environment["PRYVD_PRIMARY_ADDRESS"]));
+        Assert.Equal(
+            ("follower", "0", "core/0.1", "10.0.0.2"),
+            (
+                start.Environment["PRYVD_ROLE"],
+                start.Environment["PRYVD_COPY"],
+                start.Environment["PRYVD_PRIMARY"],
+                start.Environment["PRYVD_PRIMARY_ADDRESS"]
+            )
+        );
         Assert.Equal(InstanceState.Healthy, world.Status(Core0)!.State);
         world.HasLeader = false;
         world.RunFor(60_000);
@@ -82,7 +97,22 @@ public sealed class ReplicaTests
         {
             Command = [],
             Hooks = Spec.Hooks.ToDictionary(hook => hook.Key, hook => hook.Value with { Part = "db" }),
-            Parts = [new ComponentSpec { Name = "db", Count = 1, Command = ["/bin/db"] }, new ComponentSpec { Name = "web", Count = 1, Command = ["/bin/web"], After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy } }],
+            Parts =
+            [
+                new ComponentSpec
+                {
+                    Name = "db",
+                    Count = 1,
+                    Command = ["/bin/db"],
+                },
+                new ComponentSpec
+                {
+                    Name = "web",
+                    Count = 1,
+                    Command = ["/bin/web"],
+                    After = new Dictionary<string, PartStage> { ["db"] = PartStage.Healthy },
+                },
+            ],
         };
         var world = CreateWorld(InstanceRole.Follower, Other, withParts);
         world.RunFor(5_000);
@@ -103,7 +133,11 @@ public sealed class ReplicaTests
     [InlineData(true)]
     public void The_new_primary_restarts_if_the_promote_hook_is_missing_or_fails(bool hasHook)
     {
-        var world = CreateWorld(InstanceRole.Follower, Other, hasHook ? Spec : Spec with { Hooks = new Dictionary<string, HookSpec>() });
+        var world = CreateWorld(
+            InstanceRole.Follower,
+            Other,
+            hasHook ? Spec : Spec with { Hooks = new Dictionary<string, HookSpec>() }
+        );
         world.RunFor(5_000);
         world.RoleFault = "hook promote ended with exit code 1";
         Promote(world);
@@ -179,7 +213,10 @@ public sealed class ReplicaTests
         var role = new RoleInfo(assignment.Role, primary);
         return new Configuration
         {
-            Generation = assignment.Generation, SpecVersion = assignment.SpecVersion, Role = role, ContentHashes = ImmutableSortedDictionary<string, string>.Empty.Add(Configuration.RoleKey, role.Fingerprint),
+            Generation = assignment.Generation,
+            SpecVersion = assignment.SpecVersion,
+            Role = role,
+            ContentHashes = ImmutableSortedDictionary<string, string>.Empty.Add(Configuration.RoleKey, role.Fingerprint),
         };
     }
 

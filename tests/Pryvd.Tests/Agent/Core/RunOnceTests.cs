@@ -17,7 +17,10 @@ public sealed class RunOnceTests
         var world = Make.Running(Make.Spec("core", leased) with { Checks = [RunOnce.Check] });
         world.Crash(world.Run(Core0)!, 0);
         world.RunFor(60_000);
-        Assert.Equal((InstanceState.Stopped, StatusReason.Done.Sentence()), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal(
+            (InstanceState.Stopped, StatusReason.Done.Sentence()),
+            (world.Status(Core0)!.State, world.Status(Core0)!.Detail)
+        );
 
         world.RestartDaemon();
         world.RunFor(60_000);
@@ -84,7 +87,10 @@ public sealed class RunOnceTests
         Assert.Equal(2, world.Starts.Count);
         world.Crash(world.Run(Core0)!, 3);
         world.RunFor(60_000);
-        Assert.Equal((2, InstanceState.GaveUp, "it exited with code 3"), (world.Starts.Count, world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal(
+            (2, InstanceState.GaveUp, "it exited with code 3"),
+            (world.Starts.Count, world.Status(Core0)!.State, world.Status(Core0)!.Detail)
+        );
 
         world.RestartDaemon();
         world.RunFor(60_000);

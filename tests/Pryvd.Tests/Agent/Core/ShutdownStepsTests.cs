@@ -52,7 +52,10 @@ public sealed class ShutdownStepsTests
 
         world.RunFor(3_000);
         Assert.Null(world.Run(Core0));
-        Assert.True(world.Core.IsShutdownComplete, $"the agent has not finished {world.Now - shutdownAt} ms after the shutdown began");
+        Assert.True(
+            world.Core.IsShutdownComplete,
+            $"the agent has not finished {world.Now - shutdownAt} ms after the shutdown began"
+        );
     }
 
     [Fact]

@@ -12,7 +12,10 @@ public sealed class VerifiedVersionTests
         Assert.Equal(0, world.Verified);
 
         Verify(world);
-        Assert.Equal((InstanceState.Healthy, StatusReason.Verified.Sentence()), (world.Status(Make.Core0)!.State, world.Status(Make.Core0)!.Detail));
+        Assert.Equal(
+            (InstanceState.Healthy, StatusReason.Verified.Sentence()),
+            (world.Status(Make.Core0)!.State, world.Status(Make.Core0)!.Detail)
+        );
         world.RestartDaemon();
         world.RunFor(20_000);
         Assert.Equal((1, StatusReason.Verified.Sentence()), (world.Verified, world.Status(Make.Core0)!.Detail));
@@ -27,7 +30,10 @@ public sealed class VerifiedVersionTests
         Verify(world);
         world.RunFor(20_000);
 
-        Assert.Equal((InstanceState.Unhealthy, "its version was not verified: the command ended with exit code 1"), (world.Status(Make.Core0)!.State, world.Status(Make.Core0)!.Detail));
+        Assert.Equal(
+            (InstanceState.Unhealthy, "its version was not verified: the command ended with exit code 1"),
+            (world.Status(Make.Core0)!.State, world.Status(Make.Core0)!.Detail)
+        );
         Assert.Equal((1, 1), (world.Verified, world.Starts.Count));
     }
 

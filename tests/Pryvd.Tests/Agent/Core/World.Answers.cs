@@ -21,7 +21,9 @@ internal sealed partial class World
     {
         switch (effect)
         {
-            case AgentEffect.ListRuns: Deliver(new AgentEvent.RunsListed([.. _runs])); break;
+            case AgentEffect.ListRuns:
+                Deliver(new AgentEvent.RunsListed([.. _runs]));
+                break;
             case AgentEffect.CreateFolder folder:
                 FoldersCreated.Add(folder.Assignment);
                 Deliver(FolderAnswer(folder.Assignment));
@@ -33,21 +35,40 @@ internal sealed partial class World
             case AgentEffect.InstallVersion version:
                 VersionAttempts++;
                 Deliver(new AgentEvent.VersionStaged(version.Key, VersionFault is null ? VersionStage.Fetching : VersionFaultAt));
-                Deliver(VersionFault is { } fault ? new AgentEvent.VersionFailed(version.Key, fault, false) : new AgentEvent.VersionInstalled(version.Key));
+                Deliver(
+                    VersionFault is { } fault
+                        ? new AgentEvent.VersionFailed(version.Key, fault, false)
+                        : new AgentEvent.VersionInstalled(version.Key)
+                );
                 break;
-            case AgentEffect.Start start: Start(start.Request); break;
-            case AgentEffect.Stop stop when Find(stop.Instance, stop.Run) is { End: null } run: End(run, new RunEnd(RunEndCause.Stopped, 0, 0, Now)); break;
+            case AgentEffect.Start start:
+                Start(start.Request);
+                break;
+            case AgentEffect.Stop stop when Find(stop.Instance, stop.Run) is { End: null } run:
+                End(run, new RunEnd(RunEndCause.Stopped, 0, 0, Now));
+                break;
             case AgentEffect.SetLease lease when Find(lease.Instance, lease.Run) is { End: null } run:
                 _runs[_runs.IndexOf(run)] = run with { LeaseEndBootMs = Math.Max(run.LeaseEndBootMs ?? 0, lease.LeaseEndBootMs) };
                 break;
             case AgentEffect.ShortenLease lease when Find(lease.Instance, lease.Run) is { End: null } run:
                 _runs[_runs.IndexOf(run)] = run with { LeaseEndBootMs = lease.LeaseEndBootMs };
                 break;
-            case AgentEffect.Forget forget: _runs.RemoveAll(r => r.Instance == forget.Instance && r.Run == forget.Run && r.End is not null); break;
-            case AgentEffect.Watch watch: Assert.True(Watched.TryAdd((watch.Run.Instance, watch.Run.Run), watch.Assignment.Spec.Checks), "watched twice"); break;
+            case AgentEffect.Forget forget:
+                _runs.RemoveAll(r => r.Instance == forget.Instance && r.Run == forget.Run && r.End is not null);
+                break;
+            case AgentEffect.Watch watch:
+                Assert.True(Watched.TryAdd((watch.Run.Instance, watch.Run.Run), watch.Assignment.Spec.Checks), "watched twice");
+                break;
             case AgentEffect.NotifyReload notify:
                 Notified.Add(string.Join(' ', notify.Changed.Select(file => file.Path)));
-                Deliver(new AgentEvent.ReloadNotified(notify.Run.Instance, notify.Run.Run, notify.Changed.ToDictionary(file => file.Path, file => notify.Configuration.ContentHashes[file.Path]), NotifyFault));
+                Deliver(
+                    new AgentEvent.ReloadNotified(
+                        notify.Run.Instance,
+                        notify.Run.Run,
+                        notify.Changed.ToDictionary(file => file.Path, file => notify.Configuration.ContentHashes[file.Path]),
+                        NotifyFault
+                    )
+                );
                 break;
             case AgentEffect.Verify verify:
                 Verified++;
@@ -75,13 +96,26 @@ internal sealed partial class World
                 Roles.Add($"running: {change.RoleKey}");
                 Deliver(new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.RoleKey, RoleFault));
                 break;
-            case AgentEffect.Unwatch unwatch: Assert.True(Watched.Remove((unwatch.Instance, unwatch.Run)), "not watched"); break;
-            case AgentEffect.CountRestart restart: Restarts.Add($"{restart.Instance} {restart.ExitDescription}"); break;
-            case AgentEffect.CleanUp cleanUp: CleanedUp.Add(cleanUp.Instance); break;
-            case AgentEffect.Report report: Answer(report.Message); break;
-            case AgentEffect.Log log: Logged.Add(log.Message); break;
-            case AgentEffect.Fault faulted: Assert.Equal(Faulty, faulted.Instance); break;
-            default: break;
+            case AgentEffect.Unwatch unwatch:
+                Assert.True(Watched.Remove((unwatch.Instance, unwatch.Run)), "not watched");
+                break;
+            case AgentEffect.CountRestart restart:
+                Restarts.Add($"{restart.Instance} {restart.ExitDescription}");
+                break;
+            case AgentEffect.CleanUp cleanUp:
+                CleanedUp.Add(cleanUp.Instance);
+                break;
+            case AgentEffect.Report report:
+                Answer(report.Message);
+                break;
+            case AgentEffect.Log log:
+                Logged.Add(log.Message);
+                break;
+            case AgentEffect.Fault faulted:
+                Assert.Equal(Faulty, faulted.Instance);
+                break;
+            default:
+                break;
         }
     }
 
@@ -93,9 +127,10 @@ internal sealed partial class World
         }
     }
 
-    private AgentEvent FolderAnswer(Assignment assignment) => DataLost
-        ? new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, "the marker is missing", true)
-        : FolderFault is { } fault ? new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, fault, false) : new AgentEvent.FolderCreated(assignment.Instance, assignment.Generation, HasRemovedUsers) { NeedsThaw = IsFrozen };
+    private AgentEvent FolderAnswer(Assignment assignment) =>
+        DataLost ? new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, "the marker is missing", true)
+        : FolderFault is { } fault ? new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, fault, false)
+        : new AgentEvent.FolderCreated(assignment.Instance, assignment.Generation, HasRemovedUsers) { NeedsThaw = IsFrozen };
 
     private DriverInstance? Find(InstanceId instance, long run) => _runs.Find(r => r.Instance == instance && r.Run == run);
 
@@ -111,7 +146,20 @@ internal sealed partial class World
         }
 
         Starts.Add(request);
-        var run = new DriverInstance(request.Instance, request.Generation, request.Run, request.SpecVersion, request.Restart, 4711, Now, request.LeaseEndBootMs, null) { IsStarting = StartsLate };
+        var run = new DriverInstance(
+            request.Instance,
+            request.Generation,
+            request.Run,
+            request.SpecVersion,
+            request.Restart,
+            4711,
+            Now,
+            request.LeaseEndBootMs,
+            null
+        )
+        {
+            IsStarting = StartsLate,
+        };
         _runs.Add(run);
         Deliver(new AgentEvent.Started(run));
     }
@@ -130,28 +178,55 @@ internal sealed partial class World
             var instance = new InstanceId(status.Component, status.Ordinal);
             var state = Enum.Parse<InstanceState>(status.State.Replace("_", "", StringComparison.Ordinal), ignoreCase: true);
             _recorded[instance] = new InstanceStatus(
-                instance, Self, status.Generation, status.SpecVersion, status.Restart, state, status.Detail, Now, new LogIndex(++Applied))
+                instance,
+                Self,
+                status.Generation,
+                status.SpecVersion,
+                status.Restart,
+                state,
+                status.Detail,
+                Now,
+                new LogIndex(++Applied)
+            )
             {
                 ReportedNote = status.Note.Length > 0 ? Pryvd.Leader.ReportReader.NoteOf(status) : StatusReason.None,
             };
 
             // Whatever the agent reports, a node of 0.4 must read the same note from the legacy wording.
             Assert.Equal(LegacyStatusText.Decode(LegacyStatusText.Encode(status.Detail)), _recorded[instance].Reason);
-            if (status.HomeMade && _assignments.TryGetValue(instance, out var assignment) && assignment.Generation == status.Generation)
+            if (
+                status.HomeMade
+                && _assignments.TryGetValue(instance, out var assignment)
+                && assignment.Generation == status.Generation
+            )
             {
                 _assignments[instance] = assignment with { HomeMade = true };
             }
         }
 
-        LeaderHomes = LeaderHomes.Merge(new HomeList(report.HomesMark, [.. report.Homes.Select(home => new InstanceId(home.Component, home.Ordinal))]));
+        LeaderHomes = LeaderHomes.Merge(
+            new HomeList(report.HomesMark, [.. report.Homes.Select(home => new InstanceId(home.Component, home.Ordinal))])
+        );
         var reply = new AgentReportReply
         {
-            IntervalMs = 1_000, Epoch = Epoch.Value, Applied = Math.Max(Applied, LeaderApplied), HomesMark = LeaderAcceptsHomes && LeaderHomes.IsKnown ? LeaderHomes.Hash : 0,
+            IntervalMs = 1_000,
+            Epoch = Epoch.Value,
+            Applied = Math.Max(Applied, LeaderApplied),
+            HomesMark = LeaderAcceptsHomes && LeaderHomes.IsKnown ? LeaderHomes.Hash : 0,
         };
-        reply.Leases.Add(report.Claims.Where(c => _assignments.TryGetValue(new InstanceId(c.Component, c.Ordinal), out var o) && o.Generation == c.Generation).Select(c => new LeaseGrant
-        {
-            Component = c.Component, Ordinal = c.Ordinal, Generation = c.Generation, TtlMs = 3_000,
-        }));
+        reply.Leases.Add(
+            report
+                .Claims.Where(c =>
+                    _assignments.TryGetValue(new InstanceId(c.Component, c.Ordinal), out var o) && o.Generation == c.Generation
+                )
+                .Select(c => new LeaseGrant
+                {
+                    Component = c.Component,
+                    Ordinal = c.Ordinal,
+                    Generation = c.Generation,
+                    TtlMs = 3_000,
+                })
+        );
         Deliver(new AgentEvent.ReportAnswered(report.Sequence, reply));
         if (report.Statuses.Count > 0)
         {
@@ -159,20 +234,21 @@ internal sealed partial class World
         }
     }
 
-    private static InstanceId? InstanceOf(AgentEffect effect) => effect switch
-    {
-        AgentEffect.Start start => start.Request.Instance,
-        AgentEffect.Stop stop => stop.Instance,
-        AgentEffect.SetLease lease => lease.Instance,
-        AgentEffect.ShortenLease lease => lease.Instance,
-        AgentEffect.Forget forget => forget.Instance,
-        AgentEffect.CleanUp cleanUp => cleanUp.Instance,
-        AgentEffect.CreateFolder folder => folder.Assignment.Instance,
-        AgentEffect.Watch watch => watch.Run.Instance,
-        AgentEffect.Unwatch unwatch => unwatch.Instance,
-        AgentEffect.NotifyReload notify => notify.Run.Instance,
-        AgentEffect.Follow follow => follow.Assignment.Instance,
-        AgentEffect.ChangeRole change => change.Run.Instance,
-        _ => null,
-    };
+    private static InstanceId? InstanceOf(AgentEffect effect) =>
+        effect switch
+        {
+            AgentEffect.Start start => start.Request.Instance,
+            AgentEffect.Stop stop => stop.Instance,
+            AgentEffect.SetLease lease => lease.Instance,
+            AgentEffect.ShortenLease lease => lease.Instance,
+            AgentEffect.Forget forget => forget.Instance,
+            AgentEffect.CleanUp cleanUp => cleanUp.Instance,
+            AgentEffect.CreateFolder folder => folder.Assignment.Instance,
+            AgentEffect.Watch watch => watch.Run.Instance,
+            AgentEffect.Unwatch unwatch => unwatch.Instance,
+            AgentEffect.NotifyReload notify => notify.Run.Instance,
+            AgentEffect.Follow follow => follow.Assignment.Instance,
+            AgentEffect.ChangeRole change => change.Run.Instance,
+            _ => null,
+        };
 }

@@ -120,7 +120,8 @@ internal sealed partial class World
     public int Deletions { get; private set; }
 
     /// <summary>Returns the configuration of an assignment, or null while it cannot be read yet.</summary>
-    public Func<Assignment, Configuration?> ConfigurationOf { get; set; } = assignment => new Configuration { Generation = assignment.Generation, SpecVersion = assignment.SpecVersion };
+    public Func<Assignment, Configuration?> ConfigurationOf { get; set; } =
+        assignment => new Configuration { Generation = assignment.Generation, SpecVersion = assignment.SpecVersion };
 
     /// <summary>The changed files of each reload notification.</summary>
     public List<string> Notified { get; } = [];
@@ -163,17 +164,24 @@ internal sealed partial class World
 
     public void Apply() => Deliver(new AgentEvent.AssignmentsChanged(State()));
 
-    public NodeAssignments State() => new(
-        Epoch,
-        new LogIndex(Applied),
-        true,
-        _assignments.Values.SelectMany(Pryvd.Agent.Core.NodeAssignments.ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a),
-        _assignments.Values.SelectMany(PartAssignments.For).Where(a => _recorded.TryGetValue(a.Instance.Parent, out var status) && status.Generation == a.Generation).ToImmutableSortedDictionary(a => a.Instance, a => PartAggregator.StatusOfPart(_recorded[a.Instance.Parent], a)),
-        MaxLeaseMs)
-    {
-        RecordsNotes = true,
-        Unverified = Unverified,
-    };
+    public NodeAssignments State() =>
+        new(
+            Epoch,
+            new LogIndex(Applied),
+            true,
+            _assignments
+                .Values.SelectMany(Pryvd.Agent.Core.NodeAssignments.ProgramsOf)
+                .ToImmutableSortedDictionary(a => a.Instance, a => a),
+            _assignments
+                .Values.SelectMany(PartAssignments.For)
+                .Where(a => _recorded.TryGetValue(a.Instance.Parent, out var status) && status.Generation == a.Generation)
+                .ToImmutableSortedDictionary(a => a.Instance, a => PartAggregator.StatusOfPart(_recorded[a.Instance.Parent], a)),
+            MaxLeaseMs
+        )
+        {
+            RecordsNotes = true,
+            Unverified = Unverified,
+        };
 
     public void Deliver(AgentEvent agentEvent)
     {
@@ -201,7 +209,10 @@ internal sealed partial class World
     /// <summary>Runs the pending effect at the given position. Returns false if no effect is pending.</summary>
     public bool RunEffect(int position)
     {
-        var open = _pendingEffects.FindAll(effect => !BlocksStarts || !_pendingEffects.Exists(start => start is AgentEffect.Start && InstanceOf(start) == InstanceOf(effect)));
+        var open = _pendingEffects.FindAll(effect =>
+            !BlocksStarts
+            || !_pendingEffects.Exists(start => start is AgentEffect.Start && InstanceOf(start) == InstanceOf(effect))
+        );
         if (open.Count == 0)
         {
             return false;
@@ -243,7 +254,7 @@ internal sealed partial class World
     /// <summary>Advances time, waking the agent when it asks and running all its effects.</summary>
     public void RunFor(long ms)
     {
-        for (var until = Now + ms; Now < until;)
+        for (var until = Now + ms; Now < until; )
         {
             RunAllEffects();
             AdvanceTime(Math.Clamp(_core.NextWakeBootMs - Now, 1, Math.Min(1_000, until - Now)));
@@ -288,7 +299,8 @@ internal sealed partial class World
         RestartDaemon();
     }
 
-    private AgentCore NewCore() => new(new AgentSelf(Self, "run", "n1", "dc1", "10.0.0.1", "/run/pryvd/pryvd.sock", new AgentPaths("/data")), _memory);
+    private AgentCore NewCore() =>
+        new(new AgentSelf(Self, "run", "n1", "dc1", "10.0.0.1", "/run/pryvd/pryvd.sock", new AgentPaths("/data")), _memory);
 
     /// <summary>Simulates a change of the instances' configuration.</summary>
     public void ConfigureAll() => _configured.Values.ToList().ForEach(Configure);

@@ -115,7 +115,10 @@ public sealed class CopyCatalogTests : IDisposable
     [InlineData(InstanceState.Healthy, DeleteVerdict.Live, DeleteVerdict.Allowed)]
     [InlineData(InstanceState.CrashLoop, DeleteVerdict.Live, DeleteVerdict.LastGoodCopy)]
     public void An_operator_cannot_delete_the_live_home_and_is_warned_about_the_last_good_copy(
-        InstanceState health, DeleteVerdict ofHome, DeleteVerdict ofRetired)
+        InstanceState health,
+        DeleteVerdict ofHome,
+        DeleteVerdict ofRetired
+    )
     {
         var status = new InstanceStatus(Order.Instance, Order.Node, Order.Generation, 1, 0, health, "", 0, Order.Changed);
         var running = ComponentTables.Empty with
@@ -142,7 +145,10 @@ public sealed class CopyCatalogTests : IDisposable
         standby.Create();
         HomeMarker.Write(Directory.CreateDirectory(standby.TreeOf("a")).FullName, Cluster, Order, Now);
         HomeMarker.Write(Directory.CreateDirectory(standby.TreeOf("b")).FullName, Cluster, Order, Now);
-        File.WriteAllText($"{standby.Path}/whole", """{"Tree":"b","MomentMs":2000,"Kept":{"Tree":"a","MomentMs":1000,"Version":2}}""");
+        File.WriteAllText(
+            $"{standby.Path}/whole",
+            """{"Tree":"b","MomentMs":2000,"Kept":{"Tree":"a","MomentMs":1000,"Version":2}}"""
+        );
         return standby;
     }
 }

@@ -35,8 +35,12 @@ public sealed class CopyRetentionPropertyTests
         }
 
         world.Heal();
-        Assert.All(world.Copies(), copy => Assert.True(
-            copy.Role == CopyRole.Orphaned || copy.Folder == "core/0" || world.IsCurrentStandby(copy), $"{copy} has no end"));
+        Assert.All(world.Copies(), copy =>
+            Assert.True(
+                copy.Role == CopyRole.Orphaned || copy.Folder == "core/0" || world.IsCurrentStandby(copy),
+                $"{copy} has no end"
+            )
+        );
     }
 
     private sealed class World : IDisposable
@@ -49,7 +53,10 @@ public sealed class CopyRetentionPropertyTests
         private readonly Random _random;
         private readonly NodeId[] _nodeIds;
         private readonly List<string> _trace = [];
-        private ClusterState _cluster = ClusterState.Empty with { Nodes = Commands.ComponentCommandBuilder.Cluster().State.Nodes };
+        private ClusterState _cluster = ClusterState.Empty with
+        {
+            Nodes = Commands.ComponentCommandBuilder.Cluster().State.Nodes,
+        };
         private DateTimeOffset _now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
         private Assignment _assignment;
         private InstanceState _health = InstanceState.Healthy;
@@ -96,8 +103,21 @@ public sealed class CopyRetentionPropertyTests
         {
             Action[] operations =
             [
-                Write, Move, Move, InterruptMove, Restore, StandbyRound, LoseHome, LoseMarker, ToggleNode, ChangeHealth,
-                InterruptDeletion, AddStrayFolder, Wait, Wait, Wait,
+                Write,
+                Move,
+                Move,
+                InterruptMove,
+                Restore,
+                StandbyRound,
+                LoseHome,
+                LoseMarker,
+                ToggleNode,
+                ChangeHealth,
+                InterruptDeletion,
+                AddStrayFolder,
+                Wait,
+                Wait,
+                Wait,
             ];
             var operation = operations[_random.Next(operations.Length)];
             _trace.Add(operation.Method.Name);
@@ -108,7 +128,8 @@ public sealed class CopyRetentionPropertyTests
         {
             foreach (var node in _nodeIds.Where(node => Directory.Exists($"{Paths(node).Homes}/core")))
             {
-                var folders = new DirectoryInfo($"{Paths(node).Homes}/core").GetDirectories()
+                var folders = new DirectoryInfo($"{Paths(node).Homes}/core")
+                    .GetDirectories()
                     .Where(folder => folder.LinkTarget is null)
                     .Select(folder => $"core/{folder.Name}");
                 Assert.Equal(folders.Order(StringComparer.Ordinal), Catalog(node).Scan().Select(copy => copy.Folder));
@@ -176,7 +197,13 @@ public sealed class CopyRetentionPropertyTests
             var move = MoveJob.Create(Instance, null, (Job.From, _cluster.Nodes.Find(source)!.Name), (Job.Keep, Pick("0", "")));
             var job = AddJob(move, _health is InstanceState.Healthy or InstanceState.Stopped ? JobState.Done : JobState.Failed);
             CopyHome(CopiedHome.CreateStaging(Paths(target), Instance, job));
-            _assignment = _assignment with { Node = target, HomeJob = job, Generation = _assignment.Generation + 1, Standby = null };
+            _assignment = _assignment with
+            {
+                Node = target,
+                HomeJob = job,
+                Generation = _assignment.Generation + 1,
+                Standby = null,
+            };
             Homes(target).Ensure(_assignment);
             _unprovenSource = source;
         }
@@ -185,7 +212,9 @@ public sealed class CopyRetentionPropertyTests
         {
             if (OtherNode() is { } target)
             {
-                Directory.CreateDirectory(CopiedHome.CreateStaging(Paths(target), Instance, AddJob(MoveJob.Create(Instance, null), JobState.Failed)));
+                Directory.CreateDirectory(
+                    CopiedHome.CreateStaging(Paths(target), Instance, AddJob(MoveJob.Create(Instance, null), JobState.Failed))
+                );
             }
         }
 
@@ -258,7 +287,8 @@ public sealed class CopyRetentionPropertyTests
         {
             Wait();
             var node = Pick(_nodeIds);
-            var due = new CopyRetention(Catalog(node)).Plan(Catalog(node).Scan(), State, _now)
+            var due = new CopyRetention(Catalog(node))
+                .Plan(Catalog(node).Scan(), State, _now)
                 .Where(decision => decision.Action == RetentionAction.Delete && IsUp(node));
             foreach (var decision in due)
             {
@@ -266,18 +296,20 @@ public sealed class CopyRetentionPropertyTests
             }
         }
 
-        private void AddStrayFolder() => Directory.CreateDirectory($"{Paths(Pick(_nodeIds)).Homes}/core/{Pick("0.bak", "old", "7")}");
+        private void AddStrayFolder() =>
+            Directory.CreateDirectory($"{Paths(Pick(_nodeIds)).Homes}/core/{Pick("0.bak", "old", "7")}");
 
         private void Wait() => _now = _now.AddHours(Pick(1, 13, 25, 800));
 
         /// <summary>The data in all usable copies on a node, or on all nodes. Each write or restore has its own number.</summary>
         private HashSet<int> Contents(NodeId? node = null) =>
-        [
-            .. Copies().Where(copy => copy.IsComplete && copy.Role != CopyRole.Staging && (node is null || copy.Node == node))
-                .Select(copy => $"{Paths(copy.Node).Homes}/{copy.DataFolder}/data")
-                .Where(File.Exists)
-                .Select(file => int.Parse(File.ReadAllText(file), CultureInfo.InvariantCulture)),
-        ];
+            [
+                .. Copies()
+                    .Where(copy => copy.IsComplete && copy.Role != CopyRole.Staging && (node is null || copy.Node == node))
+                    .Select(copy => $"{Paths(copy.Node).Homes}/{copy.DataFolder}/data")
+                    .Where(File.Exists)
+                    .Select(file => int.Parse(File.ReadAllText(file), CultureInfo.InvariantCulture)),
+            ];
 
         private void CopyHome(string to)
         {

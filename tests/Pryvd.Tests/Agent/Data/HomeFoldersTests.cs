@@ -42,7 +42,15 @@ public sealed class HomeFoldersTests : IDisposable
     public void A_home_is_created_even_if_the_user_of_the_instance_does_not_exist()
     {
         var assignment = Make.Assignment(Make.Core0, 7);
-        Assert.Contains("no user nobody-has-this", Assert.Throws<IOException>(() => Folders.Ensure(assignment with { Spec = assignment.Spec with { User = "nobody-has-this" } })).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "no user nobody-has-this",
+            Assert
+                .Throws<IOException>(() =>
+                    Folders.Ensure(assignment with { Spec = assignment.Spec with { User = "nobody-has-this" } })
+                )
+                .Message,
+            StringComparison.Ordinal
+        );
         Assert.NotNull(HomeMarker.Read(Home));
         Assert.Null(Folders.Ensure(assignment));
     }
@@ -74,10 +82,22 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal((UnixFileMode)0b110_100_000, File.GetUnixFileMode(Path.Combine(Home, "data")));
 
         var other = CreateDataFolder("other");
-        Assert.Contains("has its data", Assert.Throws<IOException>(() => Folders.Adopt(assignment, other, _ => true, marker: null)).Message, StringComparison.Ordinal);
-        Assert.Contains("has its data", Assert.Throws<IOException>(() => Folders.ResetToEmpty(assignment)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "has its data",
+            Assert.Throws<IOException>(() => Folders.Adopt(assignment, other, _ => true, marker: null)).Message,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "has its data",
+            Assert.Throws<IOException>(() => Folders.ResetToEmpty(assignment)).Message,
+            StringComparison.Ordinal
+        );
         File.Delete(Path.Combine(Home, HomeMarker.FileName));
-        Assert.Contains("folders are never merged", Assert.Throws<IOException>(() => Folders.Adopt(assignment, other, _ => true, marker: null)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "folders are never merged",
+            Assert.Throws<IOException>(() => Folders.Adopt(assignment, other, _ => true, marker: null)).Message,
+            StringComparison.Ordinal
+        );
 
         // The files are there and only the marker is missing.
         Folders.Adopt(assignment, Home, _ => true, marker: null);
@@ -92,7 +112,13 @@ public sealed class HomeFoldersTests : IDisposable
         var assignment = Make.Assignment(Make.Core0, 7) with { HomeMade = true };
         var from = CreateDataFolder("moved");
         Assert.Null(Folders.MarkerOf(assignment, from));
-        foreach (var other in new[] { HomeMarker.Create("cluster-2", assignment, default), HomeMarker.Create("cluster-1", assignment with { Instance = new InstanceId("core", 1) }, default) })
+        foreach (
+            var other in new[]
+            {
+                HomeMarker.Create("cluster-2", assignment, default),
+                HomeMarker.Create("cluster-1", assignment with { Instance = new InstanceId("core", 1) }, default),
+            }
+        )
         {
             other.Write(from);
             Assert.Null(Folders.MarkerOf(assignment, from));
@@ -110,7 +136,11 @@ public sealed class HomeFoldersTests : IDisposable
         var assignment = Make.Assignment(Make.Core0, 7);
         Folders.Ensure(assignment);
         var later = assignment with { Generation = 20, HomeFrom = 20, HomeMade = true };
-        Assert.Contains($"'pryvd component adopt core/0 --from {Home}'", Assert.Throws<DataLostException>(() => Folders.Ensure(later)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"'pryvd component adopt core/0 --from {Home}'",
+            Assert.Throws<DataLostException>(() => Folders.Ensure(later)).Message,
+            StringComparison.Ordinal
+        );
         Assert.Null(Folders.Ensure(later.WithRole(InstanceRole.Follower, 21)));
         Assert.Throws<DataLostException>(() => Folders.Ensure(later));
 
@@ -151,7 +181,9 @@ public sealed class HomeFoldersTests : IDisposable
         Sh.Run($"mount --bind {Home} {Home}");
         try
         {
-            var failure = Assert.Throws<IOException>(() => Folders.Ensure(assignment with { Generation = 20, HomeFrom = 20, HomeMade = true }));
+            var failure = Assert.Throws<IOException>(() =>
+                Folders.Ensure(assignment with { Generation = 20, HomeFrom = 20, HomeMade = true })
+            );
             Assert.Contains($"'pryvd component adopt core/0 --from {Home}'", failure.Message, StringComparison.Ordinal);
         }
         finally
@@ -189,7 +221,11 @@ public sealed class HomeFoldersTests : IDisposable
         File.WriteAllText(DataFolder.Create(there.Data, null).LocalPath, "");
         foreach (var from in new[] { next, there.Homes, there.Data })
         {
-            Assert.Contains("belongs to another node", Assert.Throws<IOException>(() => folders.Adopt(assignment, from, _ => false, marker: null)).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "belongs to another node",
+                Assert.Throws<IOException>(() => folders.Adopt(assignment, from, _ => false, marker: null)).Message,
+                StringComparison.Ordinal
+            );
         }
 
         folders.Adopt(assignment, own, _ => false, marker: null);
@@ -207,7 +243,11 @@ public sealed class HomeFoldersTests : IDisposable
 
         _elsewhere = Directory.CreateDirectory($"{Memory}/{Path.GetFileName(_folder.Path)}").FullName;
         var assignment = Make.Assignment(Make.Core0, 7) with { HomeMade = true };
-        Assert.Contains($"'cp -aT {_elsewhere} {Home}.copy'", Assert.Throws<IOException>(() => Folders.Adopt(assignment, _elsewhere, _ => true, marker: null)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"'cp -aT {_elsewhere} {Home}.copy'",
+            Assert.Throws<IOException>(() => Folders.Adopt(assignment, _elsewhere, _ => true, marker: null)).Message,
+            StringComparison.Ordinal
+        );
         Assert.True(Directory.Exists(_elsewhere));
         Assert.False(Path.Exists(Home));
     }
@@ -233,7 +273,11 @@ public sealed class HomeFoldersTests : IDisposable
         try
         {
             var assignment = Make.Assignment(Make.Core0, 7) with { HomeMade = true };
-            Assert.Contains($"'mv -T {source} {Home}.copy'", Assert.Throws<IOException>(() => Folders.Adopt(assignment, source, _ => true, marker: null)).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                $"'mv -T {source} {Home}.copy'",
+                Assert.Throws<IOException>(() => Folders.Adopt(assignment, source, _ => true, marker: null)).Message,
+                StringComparison.Ordinal
+            );
             Assert.True(Directory.Exists(source));
         }
         finally
@@ -294,7 +338,11 @@ public sealed class HomeFoldersTests : IDisposable
     {
         Folders.Ensure(Make.Assignment(Make.Core0, 7));
         var other = new HomeFolders(Paths, "cluster-2", TimeProvider.System);
-        Assert.Contains("cluster-1", Assert.Throws<IOException>(() => other.Ensure(Make.Assignment(Make.Core0, 7))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "cluster-1",
+            Assert.Throws<IOException>(() => other.Ensure(Make.Assignment(Make.Core0, 7))).Message,
+            StringComparison.Ordinal
+        );
 
         File.WriteAllText(Path.Combine(Home, HomeMarker.FileName), "{ nonsense");
         Assert.Throws<IOException>(() => Folders.Ensure(Make.Assignment(Make.Core0, 7)));
@@ -319,7 +367,11 @@ public sealed class HomeFoldersTests : IDisposable
     {
         var assignment = Make.Assignment(Make.Core0, 7, Make.Spec("core") with { User = "pryvd-nobody-has-this" });
 
-        Assert.Contains("no user pryvd-nobody-has-this", Assert.Throws<IOException>(() => Folders.Ensure(assignment)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "no user pryvd-nobody-has-this",
+            Assert.Throws<IOException>(() => Folders.Ensure(assignment)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -350,11 +402,12 @@ public sealed class HomeFoldersTests : IDisposable
         Sh.Run($"cd {Home}; rm .pryvd-home; {script}");
 
         var (read, failed) = await Task.Run(() =>
-        {
-            var before = GC.GetAllocatedBytesForCurrentThread();
-            var failure = Record.Exception(() => Folders.Ensure(Make.Assignment(Make.Core0, 7)));
-            return (GC.GetAllocatedBytesForCurrentThread() - before, failure);
-        }).WaitAsync(TimeSpan.FromSeconds(20));
+            {
+                var before = GC.GetAllocatedBytesForCurrentThread();
+                var failure = Record.Exception(() => Folders.Ensure(Make.Assignment(Make.Core0, 7)));
+                return (GC.GetAllocatedBytesForCurrentThread() - before, failure);
+            })
+            .WaitAsync(TimeSpan.FromSeconds(20));
 
         Assert.Contains("cannot be read", Assert.IsType<IOException>(failed).Message, StringComparison.Ordinal);
         Assert.InRange(read, 0, 1 << 20);
@@ -364,7 +417,9 @@ public sealed class HomeFoldersTests : IDisposable
     public void Deleting_a_scratch_folder_handles_names_that_are_not_UTF_8_and_does_not_follow_links()
     {
         Folders.Ensure(Make.Assignment(Make.Core0, 7, Make.Spec("core", leased: true)));
-        Sh.Run($"mkdir {_folder.Path}/other; touch {_folder.Path}/other/kept; cd {Paths.Scratch(Make.Core0)}; ln -s {_folder.Path}/other link; mkdir $(printf 'a\\377b'); touch $(printf 'a\\377b/c\\376')");
+        Sh.Run(
+            $"mkdir {_folder.Path}/other; touch {_folder.Path}/other/kept; cd {Paths.Scratch(Make.Core0)}; ln -s {_folder.Path}/other link; mkdir $(printf 'a\\377b'); touch $(printf 'a\\377b/c\\376')"
+        );
 
         Folders.CleanUp(Make.Core0);
 
@@ -383,7 +438,9 @@ public sealed class HomeFoldersTests : IDisposable
         var (outside, linked) = (_folder.In("outside"), _folder.In("linked"));
         File.WriteAllText(outside, "of somebody else");
         File.WriteAllText(linked, "of somebody else");
-        Shell($"cd {Home} && mkdir -m 755 a && echo 1 >a/own && ln a/own a/again && echo 2 >a/daemons && chown 1:1 a/daemons && ln {outside} a/planted && ln -s {linked} a/link && : >\"$(printf 'a/\\377')\" && chmod 750 .");
+        Shell(
+            $"cd {Home} && mkdir -m 755 a && echo 1 >a/own && ln a/own a/again && echo 2 >a/daemons && chown 1:1 a/daemons && ln {outside} a/planted && ln -s {linked} a/link && : >\"$(printf 'a/\\377')\" && chmod 750 ."
+        );
 
         string Owners() => Shell($"cd {Home} && stat -c '%U' . a a/own a/again a/daemons a/link | tr '\\n' ' '; stat -c %a .");
         Folders.Ensure(assignment with { HomeMade = true, Spec = assignment.Spec with { User = "nobody" } });
@@ -416,7 +473,9 @@ public sealed class HomeFoldersTests : IDisposable
 
     private static string Shell(string script)
     {
-        using var shell = System.Diagnostics.Process.Start(new System.Diagnostics.ProcessStartInfo("sh", ["-c", script]) { RedirectStandardOutput = true })!;
+        using var shell = System.Diagnostics.Process.Start(
+            new System.Diagnostics.ProcessStartInfo("sh", ["-c", script]) { RedirectStandardOutput = true }
+        )!;
         var output = shell.StandardOutput.ReadToEnd();
         shell.WaitForExit();
         Assert.Equal(0, shell.ExitCode);
@@ -432,7 +491,15 @@ public sealed class HomeFoldersTests : IDisposable
         var assignment = Make.Assignment(Make.Core0, 7);
         Folders.Ensure(assignment);
         new UserAccount("app", 4_321, 4_322).Chown(Home, recursive: false);
-        foreach (var (user, owner) in new[] { (null, 4_321u), ("nobody", UserAccount.Find("nobody").User), ("daemon", UserAccount.Find("daemon").User), (null, 4_321u) })
+        foreach (
+            var (user, owner) in new[]
+            {
+                (null, 4_321u),
+                ("nobody", UserAccount.Find("nobody").User),
+                ("daemon", UserAccount.Find("daemon").User),
+                (null, 4_321u),
+            }
+        )
         {
             Folders.Ensure(assignment with { HomeMade = true, Spec = assignment.Spec with { User = user } });
             Assert.Equal(owner, UserAccount.OwnerOf(Home));

@@ -12,7 +12,10 @@ public sealed class HomeMarkerTests : IDisposable
     [Fact]
     public void A_marker_without_the_newer_fields_can_be_read()
     {
-        File.WriteAllText(_folder.In(HomeMarker.FileName), """{"ClusterId":"c1","Instance":"core/0","Generation":7,"MadeAt":"2026-01-01T00:00:00+00:00"}""");
+        File.WriteAllText(
+            _folder.In(HomeMarker.FileName),
+            """{"ClusterId":"c1","Instance":"core/0","Generation":7,"MadeAt":"2026-01-01T00:00:00+00:00"}"""
+        );
         var marker = HomeMarker.Read(_folder.Path)!;
         Assert.Equal(("core/0", 7, "", false), (marker.Instance, marker.Generation, marker.Left, marker.IsReturned));
     }
@@ -23,10 +26,16 @@ public sealed class HomeMarkerTests : IDisposable
     [Fact]
     public void S9_a_home_keeps_its_creation_time_when_it_moves()
     {
-        var (created, moved) = (new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero), new DateTimeOffset(2026, 2, 1, 0, 0, 0, TimeSpan.Zero));
+        var (created, moved) = (
+            new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero),
+            new DateTimeOffset(2026, 2, 1, 0, 0, 0, TimeSpan.Zero)
+        );
         var assignment = Make.Assignment(Make.Core0, 7);
 
-        Assert.Equal(created, HomeMarker.ForRestoredCopy("c1", assignment, moved, HomeMarker.Create("c1", assignment, created)).MadeAt);
+        Assert.Equal(
+            created,
+            HomeMarker.ForRestoredCopy("c1", assignment, moved, HomeMarker.Create("c1", assignment, created)).MadeAt
+        );
         Assert.Equal(moved, HomeMarker.ForRestoredCopy("c1", assignment, moved, copied: null).MadeAt);
     }
 

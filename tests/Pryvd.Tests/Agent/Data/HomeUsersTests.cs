@@ -44,7 +44,20 @@ public sealed class HomeUsersTests
 
         private readonly Random _random = new(seed);
         private readonly MemoryRecords _records = Cluster();
-        private readonly Home[] _homes = [.. Enumerable.Range(0, Homes).Select(_ => new Home(new HomeMarker("c1", "core/0", 1, DateTimeOffset.UnixEpoch) { Given = UserTombstoneRow.Position(Epoch.First, LogIndex.Zero) }, ImmutableSortedDictionary<string, int>.Empty, Runs: true, IsLate: false))];
+        private readonly Home[] _homes =
+        [
+            .. Enumerable
+                .Range(0, Homes)
+                .Select(_ => new Home(
+                    new HomeMarker("c1", "core/0", 1, DateTimeOffset.UnixEpoch)
+                    {
+                        Given = UserTombstoneRow.Position(Epoch.First, LogIndex.Zero),
+                    },
+                    ImmutableSortedDictionary<string, int>.Empty,
+                    Runs: true,
+                    IsLate: false
+                )),
+        ];
         private readonly List<(int Ordinal, Home Home)> _copies = [];
 
         /// <summary>The older disk with which the node of each home last restarted, if any.</summary>
@@ -64,7 +77,15 @@ public sealed class HomeUsersTests
                     if (!home.Runs || !home.Data.ContainsKey(name))
                     {
                         _persons[name] = _persons.GetValueOrDefault(name) + 1;
-                        Apply($"{name} is given to person {_persons[name]} in {ordinal}", envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = name, Home = ordinal } } });
+                        Apply($"{name} is given to person {_persons[name]} in {ordinal}", envelope => envelope.AddUsers =
+                                new AddUsers
+                                {
+                                    Component = "core",
+                                    Users =
+                                    {
+                                        new UserRecord { Name = name, Home = ordinal },
+                                    },
+                                });
                         _homes[ordinal] = home with { IsLate = true };
                         Write(name);
                     }
@@ -77,10 +98,16 @@ public sealed class HomeUsersTests
                         _homes[user.Home] = source with { Data = source.Data.Remove(name) };
                     }
 
-                    Apply($"{name} is removed from {user.Home}", envelope => envelope.RemoveUsers = new RemoveUsers { Component = "core", Keys = { name } });
+                    Apply($"{name} is removed from {user.Home}", envelope =>
+                        envelope.RemoveUsers = new RemoveUsers { Component = "core", Keys = { name } }
+                    );
                     break;
                 case 3 when user is not null && user.Home != ordinal && _homes[user.Home].Runs && home.Runs:
-                    _homes[ordinal] = home with { Data = home.Data.SetItem(name, _homes[user.Home].Data.GetValueOrDefault(name, _persons[name])), IsLate = true };
+                    _homes[ordinal] = home with
+                    {
+                        Data = home.Data.SetItem(name, _homes[user.Home].Data.GetValueOrDefault(name, _persons[name])),
+                        IsLate = true,
+                    };
                     _homes[user.Home] = _homes[user.Home] with { Data = _homes[user.Home].Data.Remove(name) };
                     Move(name, user.Home, ordinal);
                     break;
@@ -98,7 +125,11 @@ public sealed class HomeUsersTests
                     _trace.Add($"copy {number} becomes the home of {copy.Ordinal}{(isOfDisk ? " with an older disk" : "")}");
                     Record(copy.Ordinal, "crash_loop");
                     _disks[copy.Ordinal] = isOfDisk ? new OldDisk(1, 1, _records.Applied) : _disks[copy.Ordinal];
-                    _homes[copy.Ordinal] = copy.Home with { Marker = isOfDisk ? copy.Home.Marker : copy.Home.Marker with { IsReturned = true }, Runs = false };
+                    _homes[copy.Ordinal] = copy.Home with
+                    {
+                        Marker = isOfDisk ? copy.Home.Marker : copy.Home.Marker with { IsReturned = true },
+                        Runs = false,
+                    };
                     Start(copy.Ordinal, copy.Home);
                     break;
                 case 7 when home.Runs:
@@ -109,10 +140,23 @@ public sealed class HomeUsersTests
                 case 8 when !home.Runs:
                     Start(ordinal, home);
                     break;
-                case 9 when RemovedFrom(ordinal).Where(user => !user.IsUnnamed && !(home.Runs && string.CompareOrdinal(user.RemovedAt, home.Marker.Left) > 0)).Take(2).ToList() is { Count: > 0 } old:
+                case 9
+                    when RemovedFrom(ordinal)
+                        .Where(user =>
+                            !user.IsUnnamed && !(home.Runs && string.CompareOrdinal(user.RemovedAt, home.Marker.Left) > 0)
+                        )
+                        .Take(2)
+                        .ToList()
+                        is { Count: > 0 } old:
                     // Skip removals that a running home has not processed yet. In production they are processed long before they
                     // are pruned.
-                    Apply($"{old.Count} who left {ordinal} are forgotten", envelope => envelope.RemoveUsers = new RemoveUsers { Former = { old.Select(UserTombstoneRow.Key) }, FormerBeforeMs = long.MaxValue });
+                    Apply($"{old.Count} who left {ordinal} are forgotten", envelope =>
+                        envelope.RemoveUsers = new RemoveUsers
+                        {
+                            Former = { old.Select(UserTombstoneRow.Key) },
+                            FormerBeforeMs = long.MaxValue,
+                        }
+                    );
                     break;
             }
         }
@@ -123,7 +167,9 @@ public sealed class HomeUsersTests
             records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: Homes)));
             for (var ordinal = 0; ordinal < Homes; ordinal++)
             {
-                records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(records, "place", "core", ordinal, "n1")));
+                records.Apply(
+                    ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(records, "place", "core", ordinal, "n1"))
+                );
                 records.Apply(ComponentCommandBuilder.Status("id1", records.Assigned("core", ordinal), "healthy"));
             }
 
@@ -139,11 +185,21 @@ public sealed class HomeUsersTests
             Record(ordinal, "healthy");
             foreach (var (name, person) in _homes[ordinal].Data)
             {
-                Check(_records.FindUser("core", name) is { } now && now.Home == ordinal && _persons[name] == person, $"{ordinal} serves the data of person {person} as {name}");
+                Check(
+                    _records.FindUser("core", name) is { } now && now.Home == ordinal && _persons[name] == person,
+                    $"{ordinal} serves the data of person {person} as {name}"
+                );
             }
 
             // The copy's data of current users must survive, except for users who arrived since the last poll.
-            foreach (var (name, person) in from.Data.Where(item => !from.IsLate && _records.FindUser("core", item.Key) is { } now && now.Home == ordinal && _persons[item.Key] == item.Value))
+            foreach (
+                var (name, person) in from.Data.Where(item =>
+                    !from.IsLate
+                    && _records.FindUser("core", item.Key) is { } now
+                    && now.Home == ordinal
+                    && _persons[item.Key] == item.Value
+                )
+            )
             {
                 Check(_homes[ordinal].Data.ContainsKey(name), $"{ordinal} has lost the data of person {person}, who is {name}");
             }
@@ -174,14 +230,27 @@ public sealed class HomeUsersTests
         private void DeleteRemovedUsers(int ordinal)
         {
             var users = UsersOf(ordinal);
-            var data = _homes[ordinal].Data.RemoveRange(users.UsersToDelete.SelectMany(user => user.IsUnnamed ? Names.Select(name => users.Named(user, name, name)).Where(users.ShouldDelete) : [user]).Select(user => user.Key));
+            var data = _homes[ordinal]
+                .Data.RemoveRange(
+                    users
+                        .UsersToDelete.SelectMany(user =>
+                            user.IsUnnamed
+                                ? Names.Select(name => users.Named(user, name, name)).Where(users.ShouldDelete)
+                                : [user]
+                        )
+                        .Select(user => user.Key)
+                );
             _homes[ordinal] = _homes[ordinal] with { Data = data, Marker = users.MarkerAfterCleanup(Now, Now) };
         }
 
         /// <summary>Simulates a write by the user, if the user's instance is running.</summary>
         private void Write(string name)
         {
-            if (_records.FindUser("core", name) is { } user && _homes[user.Home] is { Runs: true } home && !home.Data.ContainsKey(name))
+            if (
+                _records.FindUser("core", name) is { } user
+                && _homes[user.Home] is { Runs: true } home
+                && !home.Data.ContainsKey(name)
+            )
             {
                 _homes[user.Home] = home with { Data = home.Data.SetItem(name, _persons[name]) };
             }
@@ -192,32 +261,63 @@ public sealed class HomeUsersTests
         private HomeUsers UsersOf(int ordinal)
         {
             var marker = _homes[ordinal].Marker.AdjustForOldDisk(_disks[ordinal]);
-            return new HomeUsers(marker, [.. RemovedFrom(ordinal).Where(user => string.CompareOrdinal(user.RemovedAt, marker.Left) > 0)], key => _records.FindUser("core", key), _ => false);
+            return new HomeUsers(
+                marker,
+                [.. RemovedFrom(ordinal).Where(user => string.CompareOrdinal(user.RemovedAt, marker.Left) > 0)],
+                key => _records.FindUser("core", key),
+                _ => false
+            );
         }
 
-        private IEnumerable<UserTombstone> RemovedFrom(int ordinal) => _records.Rows[Tables.UserTombstones].Select(row => UserTombstoneRow.Read(row.Key, Encoding.UTF8.GetString(row.Value)))
-            .Where(user => user.Instance.Ordinal == ordinal).OrderBy(user => user.RemovedAt, StringComparer.Ordinal);
+        private IEnumerable<UserTombstone> RemovedFrom(int ordinal) =>
+            _records
+                .Rows[Tables.UserTombstones]
+                .Select(row => UserTombstoneRow.Read(row.Key, Encoding.UTF8.GetString(row.Value)))
+                .Where(user => user.Instance.Ordinal == ordinal)
+                .OrderBy(user => user.RemovedAt, StringComparer.Ordinal);
 
-        private void Move(string name, int from, int to) => Apply($"{name} moves from {from} to {to}", envelope => envelope.PutJob = new PutJob
-        {
-            Job = new JobRecord { Kind = "drain", Step = "leave", State = "done", Subjects = { $"user/core/{name}" } },
-            Users = { new UserChange { Component = "core", Key = name, From = from, FromGeneration = _records.Assigned("core", from).Generation, To = to, ToGeneration = _records.Assigned("core", to).Generation } },
-        });
+        private void Move(string name, int from, int to) =>
+            Apply($"{name} moves from {from} to {to}", envelope => envelope.PutJob = new PutJob
+                {
+                    Job = new JobRecord
+                    {
+                        Kind = "drain",
+                        Step = "leave",
+                        State = "done",
+                        Subjects = { $"user/core/{name}" },
+                    },
+                    Users =
+                    {
+                        new UserChange
+                        {
+                            Component = "core",
+                            Key = name,
+                            From = from,
+                            FromGeneration = _records.Assigned("core", from).Generation,
+                            To = to,
+                            ToGeneration = _records.Assigned("core", to).Generation,
+                        },
+                    },
+                });
 
-        private void Record(int ordinal, string state) => _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", ordinal), state));
+        private void Record(int ordinal, string state) =>
+            _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", ordinal), state));
 
         private void Apply(string what, Action<CommandEnvelope> fill)
         {
-            var reply = _records.Apply(Make.Envelope(envelope =>
-            {
-                envelope.Version = CommandVersions.Known;
-                fill(envelope);
-            }));
+            var reply = _records.Apply(
+                Make.Envelope(envelope =>
+                {
+                    envelope.Version = CommandVersions.Known;
+                    fill(envelope);
+                })
+            );
             _trace.Add($"{what}: {reply.Code}");
             Assert.True(reply.Code == "ok", reply.Message);
         }
 
-        private void Check(bool isRight, string wrong) => Assert.True(isRight, $"seed {seed}: {wrong}\n{string.Join('\n', _trace)}");
+        private void Check(bool isRight, string wrong) =>
+            Assert.True(isRight, $"seed {seed}: {wrong}\n{string.Join('\n', _trace)}");
     }
 
     /// <param name="Data">For each name, the sequence number of the owner whose data is in the home.</param>

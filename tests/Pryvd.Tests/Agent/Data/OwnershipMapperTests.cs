@@ -15,11 +15,16 @@ public sealed class OwnershipMapperTests : IDisposable
     [ProgramFact("chown", asRoot: true)]
     public void Files_of_the_user_of_the_component_get_the_local_ids_of_that_user()
     {
-        Run("mkdir -p sub && touch own sub/own group other && ln -s /etc/passwd link && chown -hR 4711:4712 . && chown 4713:4712 group && chown 4713:4713 other");
+        Run(
+            "mkdir -p sub && touch own sub/own group other && ln -s /etc/passwd link && chown -hR 4711:4712 . && chown 4713:4712 group && chown 4713:4713 other"
+        );
 
         OwnershipMapper.Remap(_folder.Path, AssignmentFor("daemon"));
 
-        Assert.Equal("1:1 .|1:1 ./link|1:1 ./own|1:1 ./sub|1:1 ./sub/own|4713:1 ./group|4713:4713 ./other", Run("find . -printf '%U:%G %p\\n' | sort | paste -sd '|'"));
+        Assert.Equal(
+            "1:1 .|1:1 ./link|1:1 ./own|1:1 ./sub|1:1 ./sub/own|4713:1 ./group|4713:4713 ./other",
+            Run("find . -printf '%U:%G %p\\n' | sort | paste -sd '|'")
+        );
         Assert.Equal("0:0", Run("stat -c %u:%g /etc/passwd"));
     }
 
@@ -31,7 +36,11 @@ public sealed class OwnershipMapperTests : IDisposable
         OwnershipMapper.Remap(_folder.Path, AssignmentFor(null));
 
         Assert.Equal("4711:4712", Run("stat -c %u:%g own"));
-        Assert.Contains("no user nobody-has-this", Assert.Throws<IOException>(() => OwnershipMapper.RequireUsers(AssignmentFor("nobody-has-this"))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "no user nobody-has-this",
+            Assert.Throws<IOException>(() => OwnershipMapper.RequireUsers(AssignmentFor("nobody-has-this"))).Message,
+            StringComparison.Ordinal
+        );
     }
 
     public void Dispose() => _folder.Dispose();
@@ -40,14 +49,20 @@ public sealed class OwnershipMapperTests : IDisposable
     {
         var records = ComponentCommandBuilder.Cluster();
         Assert.Equal("ok", records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("a"))).Code);
-        Assert.Empty(records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(records, "place", "a", 0, "n1"))).Refused);
+        Assert.Empty(
+            records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(records, "place", "a", 0, "n1")))
+                .Refused
+        );
         var assignment = records.Assigned("a", 0);
         return assignment with { Spec = assignment.Spec with { User = user } };
     }
 
     private string Run(string script)
     {
-        using var shell = Process.Start(new ProcessStartInfo("/bin/sh", ["-c", script]) { WorkingDirectory = _folder.Path, RedirectStandardOutput = true })!;
+        using var shell = Process.Start(
+            new ProcessStartInfo("/bin/sh", ["-c", script]) { WorkingDirectory = _folder.Path, RedirectStandardOutput = true }
+        )!;
         var output = shell.StandardOutput.ReadToEnd();
         shell.WaitForExit();
         Assert.Equal(0, shell.ExitCode);

@@ -24,7 +24,10 @@ public sealed class PurgedHomesTests : IDisposable
         Assert.True(Directory.Exists(old));
 
         Assert.Single(Run("cluster-1", State(emptyFrom: 10)));
-        Assert.Equal((false, true, true, true), (Directory.Exists(old), Directory.Exists(young), Directory.Exists(other), Directory.Exists($"{Paths.Homes}/core/2")));
+        Assert.Equal(
+            (false, true, true, true),
+            (Directory.Exists(old), Directory.Exists(young), Directory.Exists(other), Directory.Exists($"{Paths.Homes}/core/2"))
+        );
     }
 
     /// <summary>The component is created again before its node has deleted the old data.</summary>
@@ -108,8 +111,15 @@ public sealed class PurgedHomesTests : IDisposable
         return Paths.Home(instance);
     }
 
-    private static ClusterState State(long emptyFrom) => ClusterState.Empty with
-    {
-        Running = ComponentTables.Empty with { Deleted = ComponentTables.Empty.Deleted.Add("core", new DeletedComponent("core", 1, new(9)) { EmptyFrom = emptyFrom }) },
-    };
+    private static ClusterState State(long emptyFrom) =>
+        ClusterState.Empty with
+        {
+            Running = ComponentTables.Empty with
+            {
+                Deleted = ComponentTables.Empty.Deleted.Add(
+                    "core",
+                    new DeletedComponent("core", 1, new(9)) { EmptyFrom = emptyFrom }
+                ),
+            },
+        };
 }

@@ -28,7 +28,10 @@ public sealed class StandbyFolderTests : IDisposable
 
         standby.ReleasePreUpdateCopy();
         Round(standby, "a");
-        Assert.Equal(["a", "c"], Directory.GetDirectories(standby.Path).Select(Path.GetFileName).Where(name => name!.Length == 1).Order());
+        Assert.Equal(
+            ["a", "c"],
+            Directory.GetDirectories(standby.Path).Select(Path.GetFileName).Where(name => name!.Length == 1).Order()
+        );
     }
 
     public void Dispose() => _folder.Dispose();

@@ -33,11 +33,19 @@ public sealed class CommandTests : IAsyncLifetime
     [Fact]
     public async Task Output_is_kept_up_to_the_limit()
     {
-        var complete = await (Command("head -c 300000 /dev/zero | tr '\\0' x; echo end") with { MaxOutput = 1 << 20 }).RunAsync(CancellationToken.None);
+        var complete = await (Command("head -c 300000 /dev/zero | tr '\\0' x; echo end") with { MaxOutput = 1 << 20 }).RunAsync(
+            CancellationToken.None
+        );
         Assert.Equal((300_004, true), (complete.Output.Length, complete.Output.EndsWith("xend\n", StringComparison.Ordinal)));
 
         var file = Path.Combine(_lab.Folder, "output");
-        await (Command("echo out; echo err >&2; head -c 300000 /dev/zero") with { MaxOutput = 1_000, OutputFile = file }).RunAsync(CancellationToken.None);
+        await (
+            Command("echo out; echo err >&2; head -c 300000 /dev/zero") with
+            {
+                MaxOutput = 1_000,
+                OutputFile = file,
+            }
+        ).RunAsync(CancellationToken.None);
         Assert.Equal(1_000, new FileInfo(file).Length);
         Assert.Equal(["out", "err"], File.ReadLines(file).Take(2));
     }
@@ -51,20 +59,37 @@ public sealed class CommandTests : IAsyncLifetime
         GuardCommand request;
         using (var pipe = File.Create(pipePath))
         {
-            request = GuardMessages.CommandOf(new CommandRequest(["/bin/echo", "said"], new Dictionary<string, string>(), "/", null, 1_000, $"/proc/{Environment.ProcessId}/fd/{pipe.SafeFileHandle.DangerousGetHandle()}", "/dev/null"));
+            request = GuardMessages.CommandOf(
+                new CommandRequest(
+                    ["/bin/echo", "said"],
+                    new Dictionary<string, string>(),
+                    "/",
+                    null,
+                    1_000,
+                    $"/proc/{Environment.ProcessId}/fd/{pipe.SafeFileHandle.DangerousGetHandle()}",
+                    "/dev/null"
+                )
+            );
         }
 
         Assert.NotEqual(0UL, request.OutputInode);
         using var handle = File.OpenHandle(other, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         request.Output = $"/proc/{Environment.ProcessId}/fd/{handle.DangerousGetHandle()}";
-        Assert.Contains("the caller is gone", Assert.Throws<GuardException>(() => Spawner.Spawn(request, [])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "the caller is gone",
+            Assert.Throws<GuardException>(() => Spawner.Spawn(request, [])).Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal("precious", File.ReadAllText(other));
     }
 
     [Fact]
     public async Task At_its_timeout_a_command_is_killed_with_all_its_descendants()
     {
-        var command = Command("sleep 100 & echo $! > child; setsid sleep 100 & echo $! > stray; exec sleep 100") with { Timeout = TimeSpan.FromSeconds(1) };
+        var command = Command("sleep 100 & echo $! > child; setsid sleep 100 & echo $! > stray; exec sleep 100") with
+        {
+            Timeout = TimeSpan.FromSeconds(1),
+        };
 
         Assert.Null((await command.RunAsync(CancellationToken.None)).ExitCode);
         var (child, stray) = (await _lab.PidWritten("child"), await _lab.PidWritten("stray"));
@@ -74,7 +99,12 @@ public sealed class CommandTests : IAsyncLifetime
     [RootFact]
     public async Task A_command_runs_as_its_user_with_all_rights_of_that_user()
     {
-        var result = await (Command("id -un; grep NoNewPrivs /proc/self/status; echo again > /dev/stdout", folder: "/") with { User = "nobody" }).RunAsync(CancellationToken.None);
+        var result = await (
+            Command("id -un; grep NoNewPrivs /proc/self/status; echo again > /dev/stdout", folder: "/") with
+            {
+                User = "nobody",
+            }
+        ).RunAsync(CancellationToken.None);
 
         Assert.Equal(["nobody", "NoNewPrivs:\t0", "again"], result.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
@@ -108,7 +138,10 @@ public sealed class CommandTests : IAsyncLifetime
     [Fact]
     public async Task Many_hanging_commands_block_neither_each_other_nor_other_calls()
     {
-        var hanging = Enumerable.Range(0, 50).Select(_ => (Command("exec sleep 100") with { Timeout = TimeSpan.FromSeconds(2) }).RunAsync(CancellationToken.None)).ToList();
+        var hanging = Enumerable
+            .Range(0, 50)
+            .Select(_ => (Command("exec sleep 100") with { Timeout = TimeSpan.FromSeconds(2) }).RunAsync(CancellationToken.None))
+            .ToList();
         var request = _lab.Shell("exec sleep 100");
         await _lab.StartAsync(request);
         Assert.Equal(0, (await Command("exit 0").RunAsync(CancellationToken.None)).ExitCode);
@@ -120,6 +153,8 @@ public sealed class CommandTests : IAsyncLifetime
     private BoundedCommand Command(string script, bool viaGuard = true, string? folder = null) =>
         new(["/bin/sh", "-c", script], new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, folder ?? _lab.Folder)
         {
-            Driver = viaGuard ? _lab.Driver : null, Timeout = TimeSpan.FromSeconds(30), MaxOutput = 4_096,
+            Driver = viaGuard ? _lab.Driver : null,
+            Timeout = TimeSpan.FromSeconds(30),
+            MaxOutput = 4_096,
         };
 }

@@ -5,7 +5,8 @@ namespace Pryvd.Tests.Agent.Drivers;
 /// <summary>Additional requirements for drivers that run programs of the host instead of images.</summary>
 public abstract class DriverContract : RunContract
 {
-    private const string SavesOnTerm = "trap 'sleep 0.5; echo saved >> saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done";
+    private const string SavesOnTerm =
+        "trap 'sleep 0.5; echo saved >> saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done";
 
     /// <summary>
     /// As with 'npm start': the server process also gets the signal, but the start script does not wait for it.
@@ -40,7 +41,9 @@ public abstract class DriverContract : RunContract
     [Fact]
     public async Task Processes_that_outlive_the_start_script_and_the_grace_period_are_killed()
     {
-        var request = Lab.Shell("(trap '' TERM; echo up > up; while :; do sleep 0.1; done) & echo $! > child; setsid sh -c \"trap '' TERM; echo up > out; while :; do sleep 0.1; done\" & echo $! > stray; wait");
+        var request = Lab.Shell(
+            "(trap '' TERM; echo up > up; while :; do sleep 0.1; done) & echo $! > child; setsid sh -c \"trap '' TERM; echo up > out; while :; do sleep 0.1; done\" & echo $! > stray; wait"
+        );
         await Lab.StartAsync(request);
         await Lab.Written("up");
         await Lab.Written("out");
@@ -56,7 +59,12 @@ public abstract class DriverContract : RunContract
     public async Task A_program_gets_its_folder_and_nothing_but_its_environment()
     {
         var request = Lab.Shell("pwd > folder; env | sort > env; cat <&0 > input; echo done > done");
-        await Lab.StartAsync(request with { Environment = new Dictionary<string, string> { ["OWN"] = "a b=c\nd", ["PATH"] = "/usr/bin:/bin" } });
+        await Lab.StartAsync(
+            request with
+            {
+                Environment = new Dictionary<string, string> { ["OWN"] = "a b=c\nd", ["PATH"] = "/usr/bin:/bin" },
+            }
+        );
         await Lab.Written("done");
 
         Assert.Equal(Lab.Folder, await Lab.Written("folder"));
@@ -70,10 +78,16 @@ public abstract class DriverContract : RunContract
     [Fact]
     public async Task A_program_starts_with_default_signals_and_no_inherited_files()
     {
-        await Lab.StartAsync(Lab.Shell("grep -E '^Sig(Blk|Ign)' /proc/self/status > signals; ls /proc/self/fd > files; umask > mask; ps -o sid= -p $$ > session; echo $$ > pid"));
+        await Lab.StartAsync(
+            Lab.Shell(
+                "grep -E '^Sig(Blk|Ign)' /proc/self/status > signals; ls /proc/self/fd > files; umask > mask; ps -o sid= -p $$ > session; echo $$ > pid"
+            )
+        );
         var pid = await Lab.PidWritten("pid");
 
-        Assert.All((await Lab.Written("signals")).Split('\n'), line => Assert.Equal(0UL, Convert.ToUInt64(line.Split('\t')[1], 16) & 0x7fffffff));
+        Assert.All((await Lab.Written("signals")).Split('\n'), line =>
+            Assert.Equal(0UL, Convert.ToUInt64(line.Split('\t')[1], 16) & 0x7fffffff)
+        );
         Assert.Equal(["0", "1", "2", "3"], (await Lab.Written("files")).Split('\n'));
         Assert.Equal("0022", await Lab.Written("mask"));
         Assert.Equal(pid, await Lab.PidWritten("session"));
@@ -82,7 +96,11 @@ public abstract class DriverContract : RunContract
     [Fact]
     public async Task A_program_has_the_soft_limit_of_open_files_that_a_login_has_and_may_raise_it()
     {
-        await Lab.StartAsync(Lab.Shell("ulimit -Sn > soft; ulimit -Sn 4096; ulimit -Sn > raised; ulimit -Sn 1024; cat /proc/self/oom_score_adj > score"));
+        await Lab.StartAsync(
+            Lab.Shell(
+                "ulimit -Sn > soft; ulimit -Sn 4096; ulimit -Sn > raised; ulimit -Sn 1024; cat /proc/self/oom_score_adj > score"
+            )
+        );
 
         Assert.Equal(("1024", "4096", "0"), (await Lab.Written("soft"), await Lab.Written("raised"), await Lab.Written("score")));
     }
@@ -121,20 +139,34 @@ public abstract class DriverContract : RunContract
         File.Copy("/bin/sleep", secret);
         File.SetUnixFileMode(secret, UnixFileMode.UserRead);
 
-        var forbidden = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(Lab.Shell("") with { Command = [secret, "1"], User = "nobody", WorkingDirectory = "/" }));
+        var forbidden = await Assert.ThrowsAsync<DriverException>(() =>
+            Lab.StartAsync(Lab.Shell("") with { Command = [secret, "1"], User = "nobody", WorkingDirectory = "/" })
+        );
         Assert.Contains("permission denied", forbidden.Message, StringComparison.OrdinalIgnoreCase);
-        var missing = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(Lab.Shell("") with { User = "no-such-user" }));
+        var missing = await Assert.ThrowsAsync<DriverException>(() =>
+            Lab.StartAsync(Lab.Shell("") with { User = "no-such-user" })
+        );
         Assert.Contains("no-such-user", missing.Message, StringComparison.Ordinal);
     }
 
     [RootFact]
     public async Task A_program_that_is_not_root_has_only_the_requested_capabilities()
     {
-        var request = Lab.Shell("grep CapEff /proc/self/status | cut -f 2 > /tmp/$OUT; sleep 100") with { User = "nobody", WorkingDirectory = "/", Capabilities = ["NET_BIND_SERVICE", "SYS_NICE"] };
+        var request = Lab.Shell("grep CapEff /proc/self/status | cut -f 2 > /tmp/$OUT; sleep 100") with
+        {
+            User = "nobody",
+            WorkingDirectory = "/",
+            Capabilities = ["NET_BIND_SERVICE", "SYS_NICE"],
+        };
         var file = Path.Combine("/tmp", Path.GetRandomFileName());
         try
         {
-            await Lab.StartAsync(request with { Environment = new Dictionary<string, string>(request.Environment) { ["OUT"] = Path.GetFileName(file) } });
+            await Lab.StartAsync(
+                request with
+                {
+                    Environment = new Dictionary<string, string>(request.Environment) { ["OUT"] = Path.GetFileName(file) },
+                }
+            );
             await DriverLab.Until("it has written", () => File.Exists(file) && File.ReadAllText(file).EndsWith('\n'));
             Assert.Equal($"{(1 << 10) | (1 << 23):x16}\n", await File.ReadAllTextAsync(file));
         }
@@ -147,7 +179,9 @@ public abstract class DriverContract : RunContract
     [Fact]
     public async Task A_missing_folder_is_a_clear_error()
     {
-        var error = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(Lab.Shell("") with { WorkingDirectory = "/nowhere" }));
+        var error = await Assert.ThrowsAsync<DriverException>(() =>
+            Lab.StartAsync(Lab.Shell("") with { WorkingDirectory = "/nowhere" })
+        );
         Assert.Contains("/nowhere", error.Message, StringComparison.Ordinal);
     }
 }

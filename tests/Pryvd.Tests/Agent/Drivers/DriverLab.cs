@@ -33,24 +33,25 @@ public abstract class DriverLab : IAsyncDisposable
     public abstract Task EndDaemonAsync();
 
     /// <summary>Creates a start request for a shell script. Each request has a higher run number than the one before.</summary>
-    public virtual StartRequest Shell(string script, InstanceId? instance = null, long? leaseEnd = null) => new()
-    {
-        Instance = instance ?? new InstanceId("core", 0),
-        Generation = 7,
-        Run = Interlocked.Increment(ref _lastRun),
-        SpecVersion = 3,
-        Restart = 2,
-        Command = ["/bin/sh", "-c", script],
-        Environment = new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin", ["OUT"] = Folder },
-        WorkingDirectory = Folder,
-        User = null,
-        Stop = StopPolicy.Default,
-        Driver = Kind,
-        Limits = ResourceLimits.None,
-        LogFolder = Path.Combine(Folder, "logs", $"{instance?.Component ?? "core"}.{instance?.Ordinal ?? 0}"),
-        Logs = LogPolicy.Default,
-        LeaseEndBootMs = leaseEnd,
-    };
+    public virtual StartRequest Shell(string script, InstanceId? instance = null, long? leaseEnd = null) =>
+        new()
+        {
+            Instance = instance ?? new InstanceId("core", 0),
+            Generation = 7,
+            Run = Interlocked.Increment(ref _lastRun),
+            SpecVersion = 3,
+            Restart = 2,
+            Command = ["/bin/sh", "-c", script],
+            Environment = new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin", ["OUT"] = Folder },
+            WorkingDirectory = Folder,
+            User = null,
+            Stop = StopPolicy.Default,
+            Driver = Kind,
+            Limits = ResourceLimits.None,
+            LogFolder = Path.Combine(Folder, "logs", $"{instance?.Component ?? "core"}.{instance?.Ordinal ?? 0}"),
+            Logs = LogPolicy.Default,
+            LeaseEndBootMs = leaseEnd,
+        };
 
     public virtual Task<DriverInstance> StartAsync(StartRequest request) => Driver.StartAsync(request, CancellationToken.None);
 
@@ -58,13 +59,17 @@ public abstract class DriverLab : IAsyncDisposable
         Driver.StopAsync(request.Instance, request.Run, new StopPolicy(signal, graceMs), CancellationToken.None);
 
     public async Task<DriverInstance?> FindAsync(StartRequest request) =>
-        (await Driver.ListAsync(CancellationToken.None)).SingleOrDefault(i => i.Instance == request.Instance && i.Run == request.Run);
+        (await Driver.ListAsync(CancellationToken.None)).SingleOrDefault(i =>
+            i.Instance == request.Instance && i.Run == request.Run
+        );
 
     /// <summary>Waits until the run has ended.</summary>
     public async Task<RunEnd> EndOf(StartRequest request)
     {
         RunEnd? end = null;
-        await Until($"{request.Instance} run {request.Run} ends", async () => (end = (await FindAsync(request))?.End) is not null);
+        await Until($"{request.Instance} run {request.Run} ends", async () =>
+            (end = (await FindAsync(request))?.End) is not null
+        );
         return end!;
     }
 
@@ -85,7 +90,10 @@ public abstract class DriverLab : IAsyncDisposable
         var started = Stopwatch.GetTimestamp();
         while (!await condition())
         {
-            Assert.True(Stopwatch.GetElapsedTime(started) < WaitTimeout, $"timed out after {WaitTimeout.TotalSeconds} s waiting until: {what}");
+            Assert.True(
+                Stopwatch.GetElapsedTime(started) < WaitTimeout,
+                $"timed out after {WaitTimeout.TotalSeconds} s waiting until: {what}"
+            );
             await Task.Delay(10);
         }
     }

@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Pryvd.Guard.Native;
 using Pryvd.Agent.Checks;
 using Pryvd.Agent.Core;
+using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
 using Pryvd.Tests.Agent.Core;
 using Pryvd.Tests.Api;
@@ -14,7 +14,8 @@ namespace Pryvd.Tests.Agent.Drivers;
 /// <summary>H1: a foreign process that listens on the port of an instance does not make the instance healthy.</summary>
 public sealed class ForeignListenerTests : IAsyncLifetime
 {
-    private const string Listen = "perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(LocalAddr => \"127.0.0.1\", LocalPort => $ARGV[0], Listen => 5, ReuseAddr => 1) or die; sleep 100' ";
+    private const string Listen =
+        "perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(LocalAddr => \"127.0.0.1\", LocalPort => $ARGV[0], Listen => 5, ReuseAddr => 1) or die; sleep 100' ";
     private readonly GuardLab _lab = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -30,7 +31,11 @@ public sealed class ForeignListenerTests : IAsyncLifetime
         var change = await FirstHealthChangeAsync("exec sleep 100", ((IPEndPoint)other.LocalEndpoint).Port);
 
         Assert.False(change.Healthy);
-        Assert.Contains($"(pid {Environment.ProcessId}), which was there before this instance", change.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            $"(pid {Environment.ProcessId}), which was there before this instance",
+            change.Detail,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -55,15 +60,26 @@ public sealed class ForeignListenerTests : IAsyncLifetime
                 changes.Enqueue(change);
                 return ValueTask.CompletedTask;
             },
-            BootClock.NowMs);
+            BootClock.NowMs
+        );
         var run = await _lab.StartAsync(_lab.Shell(script));
         var check = new CheckSpec("up", CheckKind.Tcp, "main", "", [], 100, 5_000, 100, 1, 0);
         var once = check with { Failures = script.Contains(Listen, StringComparison.Ordinal) ? 100 : 1 };
-        runner.Watch(run, Make.Assignment(run.Instance, run.Generation, Make.Spec("core") with { Checks = [once] }), new ProbeTarget(
-            () => "127.0.0.1", new Dictionary<string, int> { ["main"] = port }, new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, "/", "/nowhere", null)
-        {
-            Driver = _lab.Driver,
-        });
+        runner.Watch(
+            run,
+            Make.Assignment(run.Instance, run.Generation, Make.Spec("core") with { Checks = [once] }),
+            new ProbeTarget(
+                () => "127.0.0.1",
+                new Dictionary<string, int> { ["main"] = port },
+                new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" },
+                "/",
+                "/nowhere",
+                null
+            )
+            {
+                Driver = _lab.Driver,
+            }
+        );
         await Within.UntilAsync(() => !changes.IsEmpty);
         return changes.First();
     }

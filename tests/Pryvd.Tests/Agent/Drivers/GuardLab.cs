@@ -63,7 +63,12 @@ public class GuardLab : DriverLab
         var guardId = GuardFolder.GetOrCreateMarker();
         foreach (var key in GuardFolder.RunFiles().Select(f => RunKey.Parse(Path.GetFileName(f))!))
         {
-            foreach (var (pid, _) in ProcessTable.WithVariable(Runs.MarkerVariable, new HashSet<string> { $"{Runs.MarkerVariable}={guardId}.{key.FileName}" }))
+            foreach (
+                var (pid, _) in ProcessTable.WithVariable(
+                    Runs.MarkerVariable,
+                    new HashSet<string> { $"{Runs.MarkerVariable}={guardId}.{key.FileName}" }
+                )
+            )
             {
                 _ = Sys.Kill(pid, PosixSignals.Kill);
             }

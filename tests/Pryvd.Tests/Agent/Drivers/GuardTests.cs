@@ -29,7 +29,9 @@ public sealed class GuardTests : IAsyncLifetime
         var child = await _lab.PidWritten("child");
         await _lab.EndDaemonAsync();
         await _lab.KillGuardAsync();
-        await DriverLab.Until("the leased one is dead without any guard", () => !DriverLab.IsAlive(leasedRun.Pid) && !DriverLab.IsAlive(child));
+        await DriverLab.Until("the leased one is dead without any guard", () =>
+            !DriverLab.IsAlive(leasedRun.Pid) && !DriverLab.IsAlive(child)
+        );
 
         await _lab.RestartDaemonAsync();
         Assert.Equal(RunEndCause.Lost, (await _lab.EndOf(leased)).Cause);
@@ -49,13 +51,25 @@ public sealed class GuardTests : IAsyncLifetime
         using var bus = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         bus.Bind(new UnixDomainSocketEndPoint(path));
         bus.Listen();
-        await using var driver = new GuardDriver(_lab.Folder, ["/usr/bin/env", $"DBUS_SYSTEM_BUS_ADDRESS=unix:path={path}", GuardLab.Executable]);
+        await using var driver = new GuardDriver(
+            _lab.Folder,
+            ["/usr/bin/env", $"DBUS_SYSTEM_BUS_ADDRESS=unix:path={path}", GuardLab.Executable]
+        );
         var end = DriverLab.BootMs() + 5_000;
-        var (renewed, expiring) = (_lab.Shell("exec sleep 100", leaseEnd: end), _lab.Shell("exec sleep 100", _other, leaseEnd: end));
+        var (renewed, expiring) = (
+            _lab.Shell("exec sleep 100", leaseEnd: end),
+            _lab.Shell("exec sleep 100", _other, leaseEnd: end)
+        );
         var run = await driver.StartAsync(renewed, CancellationToken.None);
         await driver.StartAsync(expiring, CancellationToken.None);
 
-        var unit = driver.StartAsync(_lab.Shell("exec sleep 100", new InstanceId("unit", 0)) with { Driver = Driver.Systemd }, CancellationToken.None);
+        var unit = driver.StartAsync(
+            _lab.Shell("exec sleep 100", new InstanceId("unit", 0)) with
+            {
+                Driver = Driver.Systemd,
+            },
+            CancellationToken.None
+        );
         using var caller = await bus.AcceptAsync().WaitAsync(DriverLab.WaitTimeout);
         await driver.SetLeaseAsync(renewed.Instance, renewed.Run, end + 60_000, CancellationToken.None);
         var fenced = await _lab.EndOf(expiring);
@@ -96,7 +110,9 @@ public sealed class GuardTests : IAsyncLifetime
     [Fact]
     public async Task Children_of_a_run_that_exited_without_a_guard_get_time_to_save_their_data()
     {
-        var request = _lab.Shell("(trap 'sleep 0.3; echo saved > saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done) & while ! [ -e go ]; do sleep 0.02; done");
+        var request = _lab.Shell(
+            "(trap 'sleep 0.3; echo saved > saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done) & while ! [ -e go ]; do sleep 0.02; done"
+        );
         var run = await _lab.StartAsync(request);
         await _lab.Written("ready");
         await _lab.KillGuardAsync();
@@ -114,7 +130,11 @@ public sealed class GuardTests : IAsyncLifetime
         var requests = new List<StartRequest>();
         for (var round = 0; round < 25; round++)
         {
-            var request = _lab.Shell("exec sleep 1000", new InstanceId("core", round % 3), round % 2 == 0 ? null : DriverLab.BootMs() + 60_000);
+            var request = _lab.Shell(
+                "exec sleep 1000",
+                new InstanceId("core", round % 3),
+                round % 2 == 0 ? null : DriverLab.BootMs() + 60_000
+            );
             requests.Add(request);
             var starting = Try(() => _lab.StartAsync(request));
             await Task.Delay(random.Next(30));
@@ -129,7 +149,9 @@ public sealed class GuardTests : IAsyncLifetime
 
         var known = await _lab.Driver.ListAsync(CancellationToken.None);
         var alive = known.Where(i => i.End is null).ToList();
-        await DriverLab.Until("what is said to run runs, and nothing else", () => AliveOf(requests).SetEquals(alive.Where(i => DriverLab.IsAlive(i.Pid)).Select(i => i.Pid)));
+        await DriverLab.Until("what is said to run runs, and nothing else", () =>
+            AliveOf(requests).SetEquals(alive.Where(i => DriverLab.IsAlive(i.Pid)).Select(i => i.Pid))
+        );
         Assert.Equal(alive.Count, alive.DistinctBy(i => i.Instance).Count());
     }
 
@@ -141,7 +163,9 @@ public sealed class GuardTests : IAsyncLifetime
         var first = 0;
         await DriverLab.Until("there is one", () => (first = DeathWatchOf(_lab.GuardPid)) > 0);
         DriverLab.Signal(first, PosixSignals.Kill);
-        await DriverLab.Until("there is another one", () => DeathWatchOf(_lab.GuardPid) is var second && second > 0 && second != first);
+        await DriverLab.Until("there is another one", () =>
+            DeathWatchOf(_lab.GuardPid) is var second && second > 0 && second != first
+        );
         await _lab.EndDaemonAsync();
         await _lab.KillGuardAsync();
 
@@ -162,7 +186,11 @@ public sealed class GuardTests : IAsyncLifetime
         await _lab.EndDaemonAsync();
         await _lab.KillGuardAsync();
         var (file, record) = RunFile.Open(_lab.GuardFolder.RunFiles().Single());
-        (record!.BootId, record.Run.StartedBootMs, record.Run.End.EndedBootMs) = ("another", record.Run.StartedBootMs + longUp, record.Run.End.EndedBootMs + longUp);
+        (record!.BootId, record.Run.StartedBootMs, record.Run.End.EndedBootMs) = (
+            "another",
+            record.Run.StartedBootMs + longUp,
+            record.Run.End.EndedBootMs + longUp
+        );
         file.Write(record);
 
         await _lab.RestartDaemonAsync();
@@ -183,7 +211,10 @@ public sealed class GuardTests : IAsyncLifetime
         var unleasedRun = await _lab.StartAsync(unleased);
         await _lab.EndDaemonAsync();
         await _lab.KillGuardAsync();
-        var (file, record) = _lab.GuardFolder.RunFiles().Select(RunFile.Open).Single(found => found.Record!.Run.HasLeaseEndBootMs);
+        var (file, record) = _lab
+            .GuardFolder.RunFiles()
+            .Select(RunFile.Open)
+            .Single(found => found.Record!.Run.HasLeaseEndBootMs);
         (record!.BootId, record.Run.Pid, record.Run.LeaseEndBootMs) = ("another", unleasedRun.Pid, 1);
         file.Write(record);
 
@@ -197,7 +228,10 @@ public sealed class GuardTests : IAsyncLifetime
     [Fact]
     public async Task A_guard_that_gets_SIGTERM_stops_leased_instances_and_leaves_the_others()
     {
-        var leased = _lab.Shell("trap 'echo asked > asked; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done", leaseEnd: DriverLab.BootMs() + 60_000);
+        var leased = _lab.Shell(
+            "trap 'echo asked > asked; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done",
+            leaseEnd: DriverLab.BootMs() + 60_000
+        );
         var unleased = _lab.Shell("exec sleep 100", _other);
         await _lab.StartAsync(leased);
         var unleasedRun = await _lab.StartAsync(unleased);
@@ -226,7 +260,9 @@ public sealed class GuardTests : IAsyncLifetime
         {
             // The last answer may have come from a guard that was already exiting.
             var guard = 0;
-            await DriverLab.Until("there is a guard", async () => await _lab.FindAsync(request) is not null && (guard = _lab.GuardPid) > 0);
+            await DriverLab.Until("there is a guard", async () =>
+                await _lab.FindAsync(request) is not null && (guard = _lab.GuardPid) > 0
+            );
             DriverLab.Signal(guard, signal);
             await DriverLab.Until("a guard answers", async () => await _lab.FindAsync(request) is not null);
         }
@@ -258,7 +294,9 @@ public sealed class GuardTests : IAsyncLifetime
     public async Task A_second_guard_for_the_same_folder_refuses_to_start()
     {
         await _lab.Driver.ListAsync(CancellationToken.None);
-        using var second = Process.Start(new ProcessStartInfo(GuardLab.Executable, ["guard", "--data-dir", _lab.Folder]) { RedirectStandardError = true })!;
+        using var second = Process.Start(
+            new ProcessStartInfo(GuardLab.Executable, ["guard", "--data-dir", _lab.Folder]) { RedirectStandardError = true }
+        )!;
         var error = await second.StandardError.ReadToEndAsync();
         await second.WaitForExitAsync();
 
@@ -273,8 +311,13 @@ public sealed class GuardTests : IAsyncLifetime
         await _lab.StartAsync(request);
         byte[][] hostile =
         [
-            [0xff, 0xff, 0xff, 0x7f], [0xff, 0xff, 0xff, 0xff, 1, 2, 3], [4, 0, 0, 0, 0xff, 0xff, 0xff, 0xff], [0, 0, 0, 0],
-            "GET / HTTP/1.1\r\n\r\n"u8.ToArray(), RandomNumberGenerator.GetBytes(100_000), [200, 0, 0, 0, 1],
+            [0xff, 0xff, 0xff, 0x7f],
+            [0xff, 0xff, 0xff, 0xff, 1, 2, 3],
+            [4, 0, 0, 0, 0xff, 0xff, 0xff, 0xff],
+            [0, 0, 0, 0],
+            "GET / HTTP/1.1\r\n\r\n"u8.ToArray(),
+            RandomNumberGenerator.GetBytes(100_000),
+            [200, 0, 0, 0, 1],
         ];
         foreach (var bytes in hostile)
         {
@@ -297,7 +340,9 @@ public sealed class GuardTests : IAsyncLifetime
     [Fact]
     public async Task Long_lines_are_split_and_logs_rotate()
     {
-        var request = _lab.Shell("printf é; head -c 150000 /dev/zero | tr '\\0' x; echo; echo err >&2; printf 'a\\000b\\r\\n'; i=0; while [ $i -lt 400 ]; do echo $i; i=$((i+1)); done; printf end");
+        var request = _lab.Shell(
+            "printf é; head -c 150000 /dev/zero | tr '\\0' x; echo; echo err >&2; printf 'a\\000b\\r\\n'; i=0; while [ $i -lt 400 ]; do echo $i; i=$((i+1)); done; printf end"
+        );
         await _lab.StartAsync(request with { Logs = new LogPolicy(16 << 10, 9) });
         await _lab.EndOf(request);
 
@@ -305,7 +350,10 @@ public sealed class GuardTests : IAsyncLifetime
         await DriverLab.Until("all is written", () => _lab.Output(request).Intersect(["end", "err"]).Count() == 2);
 
         var all = Directory.GetFiles(request.LogFolder).Order().SelectMany(File.ReadAllLines).ToList();
-        Assert.Equal("é" + new string('x', 150_000), string.Concat(all.Where(line => line.Contains('x')).Select(line => line.Split(' ')[2])));
+        Assert.Equal(
+            "é" + new string('x', 150_000),
+            string.Concat(all.Where(line => line.Contains('x')).Select(line => line.Split(' ')[2]))
+        );
         Assert.Contains(all, line => line.EndsWith(" stderr err", StringComparison.Ordinal));
         Assert.Contains(all, line => line.EndsWith(" a\0b", StringComparison.Ordinal));
         Assert.Equal(400, all.Count(line => int.TryParse(line.Split(' ')[2], out _)));
@@ -333,9 +381,11 @@ public sealed class GuardTests : IAsyncLifetime
         }
     }
 
-    private static int DeathWatchOf(int guard) => Directory.EnumerateDirectories("/proc")
-        .Select(path => int.TryParse(Path.GetFileName(path), out var pid) ? pid : 0)
-        .FirstOrDefault(pid => pid > 0 && DriverLab.IsAlive(pid) && IsDeathWatch(pid, guard));
+    private static int DeathWatchOf(int guard) =>
+        Directory
+            .EnumerateDirectories("/proc")
+            .Select(path => int.TryParse(Path.GetFileName(path), out var pid) ? pid : 0)
+            .FirstOrDefault(pid => pid > 0 && DriverLab.IsAlive(pid) && IsDeathWatch(pid, guard));
 
     private static bool IsDeathWatch(int pid, int guard)
     {

@@ -68,7 +68,13 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
     {
         var run = await StartAsync();
         await FreezeAsync(run, DriverLab.WaitTimeout);
-        var cleanupShell = ProcessTable.All().Single(process => process.Facts.Parent == _lab.GuardPid && File.ReadAllText($"/proc/{process.Pid}/cmdline").Contains("pryvd-guard-hold", StringComparison.Ordinal)).Pid;
+        var cleanupShell = ProcessTable
+            .All()
+            .Single(process =>
+                process.Facts.Parent == _lab.GuardPid
+                && File.ReadAllText($"/proc/{process.Pid}/cmdline").Contains("pryvd-guard-hold", StringComparison.Ordinal)
+            )
+            .Pid;
         DriverLab.Signal(cleanupShell, PosixSignals.Kill);
         await _lab.KillGuardAsync();
         Assert.True(ProcessTable.IsStopped(run.Pid));
@@ -115,7 +121,9 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
     [Fact]
     public async Task An_instance_that_constantly_starts_programs_is_frozen_quickly()
     {
-        var run = await _lab.StartAsync(_lab.Shell("exec python3 -c 'import subprocess\nwhile True: subprocess.run([\"/bin/true\"], close_fds=False)'"));
+        var run = await _lab.StartAsync(
+            _lab.Shell("exec python3 -c 'import subprocess\nwhile True: subprocess.run([\"/bin/true\"], close_fds=False)'")
+        );
         for (var round = 0; round < 50; round++)
         {
             Assert.Null((await (await FreezeAsync(run, DriverLab.WaitTimeout)).ThawAsync()).Error);
@@ -132,12 +140,39 @@ public sealed class ProcessFreezerTests : IAsyncLifetime
                 transitions.Enqueue(transition);
                 return ValueTask.CompletedTask;
             },
-            BootClock.NowMs);
+            BootClock.NowMs
+        );
         var request = _lab.Shell("while :; do touch alive; sleep 0.01; done");
         var run = await _lab.StartAsync(request);
-        string[] command = ["/bin/sh", "-c", "echo >> looks; rm alive; for i in 1 2 3 4 5 6 7 8 9 10; do [ -e alive ] && exit 0; sleep 0.02; done; exit 1"];
-        var check = new CheckSpec("up", CheckKind.Command, "", "", command, IntervalMs: 1, TimeoutMs: 20_000, Failures: 1, Successes: 1, StartupMs: 0);
-        var target = new ProbeTarget(() => "127.0.0.1", new Dictionary<string, int>(), request.Environment, _lab.Folder, "/nowhere", null) { Driver = _lab.Driver };
+        string[] command =
+        [
+            "/bin/sh",
+            "-c",
+            "echo >> looks; rm alive; for i in 1 2 3 4 5 6 7 8 9 10; do [ -e alive ] && exit 0; sleep 0.02; done; exit 1",
+        ];
+        var check = new CheckSpec(
+            "up",
+            CheckKind.Command,
+            "",
+            "",
+            command,
+            IntervalMs: 1,
+            TimeoutMs: 20_000,
+            Failures: 1,
+            Successes: 1,
+            StartupMs: 0
+        );
+        var target = new ProbeTarget(
+            () => "127.0.0.1",
+            new Dictionary<string, int>(),
+            request.Environment,
+            _lab.Folder,
+            "/nowhere",
+            null
+        )
+        {
+            Driver = _lab.Driver,
+        };
         runner.Watch(run, Make.Assignment(run.Instance, run.Generation, Make.Spec("core") with { Checks = [check] }), target);
         await DriverLab.Until("it is healthy", () => !transitions.IsEmpty);
 

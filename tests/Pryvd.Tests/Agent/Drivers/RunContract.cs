@@ -30,7 +30,10 @@ public abstract class RunContract : IAsyncLifetime
         var started = await Lab.StartAsync(request);
 
         Assert.Equal(started, await Lab.FindAsync(request));
-        Assert.Equal((request.Generation, request.SpecVersion, request.Restart), (started.Generation, started.SpecVersion, started.Restart));
+        Assert.Equal(
+            (request.Generation, request.SpecVersion, request.Restart),
+            (started.Generation, started.SpecVersion, started.Restart)
+        );
         Assert.Null(started.End);
         Assert.Equal(await Lab.PidWritten("pid"), started.Pid);
         Assert.InRange(started.StartedBootMs, DriverLab.BootMs() - 30_000, DriverLab.BootMs());
@@ -110,7 +113,10 @@ public abstract class RunContract : IAsyncLifetime
     public async Task The_output_shows_where_the_next_run_begins()
     {
         string[] output = [];
-        foreach (var (script, written) in ((string, string)[])[("echo one; exit 1", "one"), ("exit 1", "one"), ("echo two; exit 1", "two")])
+        foreach (
+            var (script, written) in ((string, string)[])
+                [("echo one; exit 1", "one"), ("exit 1", "one"), ("echo two; exit 1", "two")]
+        )
         {
             var request = Lab.Shell(script);
             await Lab.StartAsync(request);
@@ -143,7 +149,9 @@ public abstract class RunContract : IAsyncLifetime
         var request = Lab.Shell("exec sleep 100");
         await Lab.StartAsync(request);
 
-        await Assert.ThrowsAsync<DriverException>(() => Lab.Driver.ForgetAsync(request.Instance, request.Run, CancellationToken.None));
+        await Assert.ThrowsAsync<DriverException>(() =>
+            Lab.Driver.ForgetAsync(request.Instance, request.Run, CancellationToken.None)
+        );
         Assert.NotNull(await Lab.FindAsync(request));
     }
 
@@ -193,7 +201,9 @@ public abstract class RunContract : IAsyncLifetime
     [Fact]
     public async Task A_repeated_stop_sends_its_signal_once()
     {
-        var request = Lab.Shell("trap 'echo asked >> asked' INT; trap 'exit 3' TERM; echo ready > ready; while :; do sleep 0.02; done");
+        var request = Lab.Shell(
+            "trap 'echo asked >> asked' INT; trap 'exit 3' TERM; echo ready > ready; while :; do sleep 0.02; done"
+        );
         await Lab.StartAsync(request);
         await Lab.Written("ready");
         await Lab.StopAsync(request, signal: "SIGINT");
@@ -208,7 +218,9 @@ public abstract class RunContract : IAsyncLifetime
     [Fact]
     public async Task After_the_grace_period_the_whole_process_group_is_killed()
     {
-        var request = Lab.Shell("trap '' TERM; (trap '' TERM; while :; do sleep 1; done) & echo $! > child; echo $$ > pid; while :; do sleep 1; done");
+        var request = Lab.Shell(
+            "trap '' TERM; (trap '' TERM; while :; do sleep 1; done) & echo $! > child; echo $$ > pid; while :; do sleep 1; done"
+        );
         await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
         await Lab.PidWritten("pid");
@@ -217,14 +229,19 @@ public abstract class RunContract : IAsyncLifetime
         var end = await Lab.EndOf(request);
 
         Assert.Equal((RunEndCause.Stopped, 9), (end.Cause, end.Signal));
-        Assert.True(end.EndedBootMs >= stopRequestedMs + 300, $"it was killed after {end.EndedBootMs - stopRequestedMs} ms of 300");
+        Assert.True(
+            end.EndedBootMs >= stopRequestedMs + 300,
+            $"it was killed after {end.EndedBootMs - stopRequestedMs} ms of 300"
+        );
         await DriverLab.Until("the child is dead", () => !DriverLab.IsAlive(child));
     }
 
     [Fact]
     public async Task When_the_main_process_exits_its_descendants_are_killed()
     {
-        var request = Lab.Shell("sleep 100 & echo $! > child; setsid sleep 100 & echo $! > stray; while ! [ -e seen ]; do sleep 0.02; done; exit 0");
+        var request = Lab.Shell(
+            "sleep 100 & echo $! > child; setsid sleep 100 & echo $! > stray; while ! [ -e seen ]; do sleep 0.02; done; exit 0"
+        );
         await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
         var stray = await Lab.PidWritten("stray");
@@ -238,7 +255,10 @@ public abstract class RunContract : IAsyncLifetime
     [Fact]
     public async Task An_expired_lease_fences_the_run_without_a_daemon()
     {
-        var request = Lab.Shell("trap '' TERM; sleep 100 & echo $! > child; echo $$ > pid; wait", leaseEnd: DriverLab.BootMs() + Lab.ShortLeaseMs);
+        var request = Lab.Shell(
+            "trap '' TERM; sleep 100 & echo $! > child; echo $$ > pid; wait",
+            leaseEnd: DriverLab.BootMs() + Lab.ShortLeaseMs
+        );
         var started = await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
         await Lab.EndDaemonAsync();
@@ -269,7 +289,10 @@ public abstract class RunContract : IAsyncLifetime
     [Fact]
     public async Task A_lease_can_be_shortened_explicitly_and_expires_at_the_new_time()
     {
-        var request = Lab.Shell("trap '' TERM; sleep 100 & echo $! > child; echo $$ > pid; wait", leaseEnd: DriverLab.BootMs() + 60_000);
+        var request = Lab.Shell(
+            "trap '' TERM; sleep 100 & echo $! > child; echo $$ > pid; wait",
+            leaseEnd: DriverLab.BootMs() + 60_000
+        );
         await Lab.StartAsync(request);
         var child = await Lab.PidWritten("child");
         await Lab.RestartDaemonAsync();
@@ -285,7 +308,9 @@ public abstract class RunContract : IAsyncLifetime
 
     [Fact]
     public async Task A_start_with_an_expired_lease_is_rejected() =>
-        await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(Lab.Shell("exec sleep 100", leaseEnd: DriverLab.BootMs() - 1)));
+        await Assert.ThrowsAsync<DriverException>(() =>
+            Lab.StartAsync(Lab.Shell("exec sleep 100", leaseEnd: DriverLab.BootMs() - 1))
+        );
 
     [Fact]
     public async Task All_processes_of_an_instance_stay_frozen_until_they_are_thawed()
@@ -333,5 +358,6 @@ public abstract class RunContract : IAsyncLifetime
         }
     }
 
-    private long SizeOf(string file) => new FileInfo(Path.Combine(Lab.Folder, file)) is { Exists: true, Length: var length } ? length : 0;
+    private long SizeOf(string file) =>
+        new FileInfo(Path.Combine(Lab.Folder, file)) is { Exists: true, Length: var length } ? length : 0;
 }

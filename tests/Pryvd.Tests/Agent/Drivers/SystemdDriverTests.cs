@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Text;
 using Pryvd.Agent.Drivers;
-using Pryvd.LogCollection;
 using Pryvd.Guard.Units;
+using Pryvd.LogCollection;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Drivers;
@@ -21,11 +21,37 @@ public sealed class SystemdDriverTests : DriverContract
     [Fact]
     public async Task A_unit_has_its_slice_its_limits_and_its_name()
     {
-        var request = Lab.Shell("exec sleep 100") with { Limits = new ResourceLimits(1500, 64, 12), Stop = new StopPolicy("SIGQUIT", 7_000) };
+        var request = Lab.Shell("exec sleep 100") with
+        {
+            Limits = new ResourceLimits(1500, 64, 12),
+            Stop = new StopPolicy("SIGQUIT", 7_000),
+        };
         await Lab.StartAsync(request);
 
-        string[] names = ["Slice", "MemoryMax", "CPUQuotaPerSecUSec", "TasksMax", "KillSignal", "TimeoutStopUSec", "Description", "ActiveState", "LogExtraFields"];
-        string[] expected = [Units.Slice, "67108864", "1.500000s", "12", "3", "7s", $"core/0 (run {request.Run}) of pryvd", "active", "PRYVD_INSTANCE=core/0"];
+        string[] names =
+        [
+            "Slice",
+            "MemoryMax",
+            "CPUQuotaPerSecUSec",
+            "TasksMax",
+            "KillSignal",
+            "TimeoutStopUSec",
+            "Description",
+            "ActiveState",
+            "LogExtraFields",
+        ];
+        string[] expected =
+        [
+            Units.Slice,
+            "67108864",
+            "1.500000s",
+            "12",
+            "3",
+            "7s",
+            $"core/0 (run {request.Run}) of pryvd",
+            "active",
+            "PRYVD_INSTANCE=core/0",
+        ];
         Assert.Equal(expected, names.Select(name => Units.ShowProperty(request, name)));
     }
 
@@ -34,11 +60,24 @@ public sealed class SystemdDriverTests : DriverContract
     {
         const string secret = "a \"b\" '$HOME' `c` \\d\ne %n #;=";
         var request = Lab.Shell("printf %s \"$SECRET\" > secret; echo >> secret; exec sleep 100");
-        await Lab.StartAsync(request with { Environment = new Dictionary<string, string>(request.Environment) { ["SECRET"] = secret } });
+        await Lab.StartAsync(
+            request with
+            {
+                Environment = new Dictionary<string, string>(request.Environment) { ["SECRET"] = secret },
+            }
+        );
 
         Assert.Equal(secret, await Lab.Written("secret"));
-        Assert.DoesNotContain("$HOME", SystemdLab.RunCommand("systemctl", "show", Units.UnitOf(request)), StringComparison.Ordinal);
-        Assert.DoesNotContain("$HOME", SystemdLab.RunCommand("systemctl", "cat", Units.UnitOf(request)), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "$HOME",
+            SystemdLab.RunCommand("systemctl", "show", Units.UnitOf(request)),
+            StringComparison.Ordinal
+        );
+        Assert.DoesNotContain(
+            "$HOME",
+            SystemdLab.RunCommand("systemctl", "cat", Units.UnitOf(request)),
+            StringComparison.Ordinal
+        );
         Assert.Empty(Directory.GetFiles(Path.Combine(Lab.Folder, "guard", "units")));
     }
 
@@ -56,8 +95,12 @@ public sealed class SystemdDriverTests : DriverContract
         {
             Unit =
             [
-                "Type=forking", $"PIDFile={Lab.Folder}/pid", "KillMode=process", "ProtectSystem=strict",
-                $"ExecStartPre=+/bin/sh -c 'sleep 0.2; echo \"$SAID\" > {Lab.Folder}/before'", $"ExecStopPost=/bin/sh -c 'echo \"$SAID\" > {Lab.Folder}/after'",
+                "Type=forking",
+                $"PIDFile={Lab.Folder}/pid",
+                "KillMode=process",
+                "ProtectSystem=strict",
+                $"ExecStartPre=+/bin/sh -c 'sleep 0.2; echo \"$SAID\" > {Lab.Folder}/before'",
+                $"ExecStopPost=/bin/sh -c 'echo \"$SAID\" > {Lab.Folder}/after'",
             ],
             Environment = new Dictionary<string, string>(plain.Environment) { ["SAID"] = "a b", ["PRYVD_DATA"] = Lab.Folder },
         };
@@ -81,13 +124,18 @@ public sealed class SystemdDriverTests : DriverContract
     [Fact]
     public async Task A_unit_without_a_known_main_process_runs_until_its_last_process_exits()
     {
-        var request = Lab.Shell("sleep 200 & echo $! > one; sleep 201 & echo $! > two") with { Unit = ["Type=forking", "GuessMainPID=no"] };
+        var request = Lab.Shell("sleep 200 & echo $! > one; sleep 201 & echo $! > two") with
+        {
+            Unit = ["Type=forking", "GuessMainPID=no"],
+        };
         await Lab.StartAsync(request);
         await DriverLab.Until("it runs", async () => await Lab.FindAsync(request) is { IsStarting: false });
         var (one, two) = (await Lab.PidWritten("one"), await Lab.PidWritten("two"));
 
         Process.GetProcessById(one).Kill();
-        await DriverLab.Until("the other stands for it", async () => await Lab.FindAsync(request) is { End: null } run && run.Pid == two);
+        await DriverLab.Until("the other stands for it", async () =>
+            await Lab.FindAsync(request) is { End: null } run && run.Pid == two
+        );
         Process.GetProcessById(two).Kill();
         Assert.Equal(RunEndCause.Lost, (await Lab.EndOf(request)).Cause);
     }
@@ -107,14 +155,20 @@ public sealed class SystemdDriverTests : DriverContract
         var request = Lab.Shell("exec sleep 100");
         await Lab.StartAsync(request);
 
-        Assert.Equal(["infinity", "infinity"], new[] { "MemoryMax", "CPUQuotaPerSecUSec" }.Select(name => Units.ShowProperty(request, name)));
+        Assert.Equal(
+            ["infinity", "infinity"],
+            new[] { "MemoryMax", "CPUQuotaPerSecUSec" }.Select(name => Units.ShowProperty(request, name))
+        );
     }
 
     [Fact]
     public async Task Arguments_reach_the_program_as_they_are()
     {
         string[] arguments = ["$HOME", "${OUT}", "%n", "a b", "\"'\\", "ü\n;", ""];
-        var request = Lab.Shell("") with { Command = ["/bin/sh", "-c", "printf '%s|' \"$@\" > words; echo >> words", "sh", .. arguments] };
+        var request = Lab.Shell("") with
+        {
+            Command = ["/bin/sh", "-c", "printf '%s|' \"$@\" > words; echo >> words", "sh", .. arguments],
+        };
         await Lab.StartAsync(request);
 
         Assert.Equal(string.Join('|', arguments) + "|", await Lab.Written("words"));
@@ -146,7 +200,9 @@ public sealed class SystemdDriverTests : DriverContract
         var child = await Lab.PidWritten("child");
         await Lab.EndDaemonAsync();
         await Units.KillGuardAsync();
-        await DriverLab.Until("all of the leased one is dead without any guard", () => !DriverLab.IsAlive(run.Pid) && !DriverLab.IsAlive(child));
+        await DriverLab.Until("all of the leased one is dead without any guard", () =>
+            !DriverLab.IsAlive(run.Pid) && !DriverLab.IsAlive(child)
+        );
 
         await Lab.RestartDaemonAsync();
         Assert.Equal((RunEndCause.Exited, 9), ((await Lab.EndOf(leased)).Cause, (await Lab.EndOf(leased)).Signal));
@@ -159,7 +215,10 @@ public sealed class SystemdDriverTests : DriverContract
         using var bus = new HangingBus(Path.Combine(Lab.Folder, "bus"));
         await using var driver = DriverOn(bus);
         var end = DriverLab.BootMs() + 5_000;
-        var run = await driver.StartAsync(Lab.Shell("setsid sleep 100 & echo $! > child; wait", leaseEnd: end), CancellationToken.None);
+        var run = await driver.StartAsync(
+            Lab.Shell("setsid sleep 100 & echo $! > child; wait", leaseEnd: end),
+            CancellationToken.None
+        );
         var child = await Lab.PidWritten("child");
         bus.Hang();
         Assert.True(DriverLab.BootMs() < end && DriverLab.IsAlive(run.Pid) && DriverLab.IsAlive(child));
@@ -175,7 +234,9 @@ public sealed class SystemdDriverTests : DriverContract
         using var bus = new HangingBus(Path.Combine(Lab.Folder, "bus"));
         await using var driver = DriverOn(bus);
         bus.HangAfter("StartTransientUnit");
-        await Assert.ThrowsAsync<DriverException>(() => driver.StartAsync(Lab.Shell("echo $$ > main; setsid sleep 100 & echo $! > child; wait"), CancellationToken.None));
+        await Assert.ThrowsAsync<DriverException>(() =>
+            driver.StartAsync(Lab.Shell("echo $$ > main; setsid sleep 100 & echo $! > child; wait"), CancellationToken.None)
+        );
         var (main, child) = (await Lab.PidWritten("main"), await Lab.PidWritten("child"));
 
         await DriverLab.Until("all of it is dead", () => !DriverLab.IsAlive(main) && !DriverLab.IsAlive(child));
@@ -183,7 +244,8 @@ public sealed class SystemdDriverTests : DriverContract
     }
 
     /// <summary>Starts the lab's first guard, which talks to systemd over the given bus.</summary>
-    private GuardDriver DriverOn(HangingBus bus) => new(Lab.Folder, ["/usr/bin/env", $"DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus.Path}", GuardLab.Executable]);
+    private GuardDriver DriverOn(HangingBus bus) =>
+        new(Lab.Folder, ["/usr/bin/env", $"DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus.Path}", GuardLab.Executable]);
 
     [Fact]
     public async Task A_restarted_guard_stops_and_fences_the_units_it_adopted()
@@ -212,7 +274,11 @@ public sealed class SystemdDriverTests : DriverContract
     [Fact]
     public async Task Runs_follow_each_other_without_a_pause()
     {
-        foreach (var script in Enumerable.Repeat<string[]>(["exit 0", "exit 1", "kill -9 $$", "sleep 100 & exit 0"], 3).SelectMany(s => s))
+        foreach (
+            var script in Enumerable
+                .Repeat<string[]>(["exit 0", "exit 1", "kill -9 $$", "sleep 100 & exit 0"], 3)
+                .SelectMany(s => s)
+        )
         {
             var request = Lab.Shell(script);
             await Lab.StartAsync(request);
@@ -239,7 +305,17 @@ public sealed class SystemdDriverTests : DriverContract
     {
         var request = Lab.Shell("exec sleep 100");
         await Lab.Driver.ListAsync(CancellationToken.None);
-        SystemdLab.RunCommand("systemd-run", "-q", "--unit", Units.UnitOf(request), "--slice", Units.Slice, "sh", "-c", $"trap '' TERM; echo $$$$ > {Lab.Folder}/pid; while :; do sleep 1; done");
+        SystemdLab.RunCommand(
+            "systemd-run",
+            "-q",
+            "--unit",
+            Units.UnitOf(request),
+            "--slice",
+            Units.Slice,
+            "sh",
+            "-c",
+            $"trap '' TERM; echo $$$$ > {Lab.Folder}/pid; while :; do sleep 1; done"
+        );
         var orphan = await Lab.PidWritten("pid");
 
         Assert.Null((await Lab.StartAsync(request)).End);
@@ -253,7 +329,10 @@ public sealed class SystemdDriverTests : DriverContract
         await Lab.StartAsync(request with { Limits = new ResourceLimits(0, 64, 0) });
         SystemdLab.RunCommand("systemctl", "daemon-reload");
 
-        Assert.Equal(["loaded", Units.Slice, "67108864"], new[] { "LoadState", "Slice", "MemoryMax" }.Select(name => Units.ShowProperty(request, name)));
+        Assert.Equal(
+            ["loaded", Units.Slice, "67108864"],
+            new[] { "LoadState", "Slice", "MemoryMax" }.Select(name => Units.ShowProperty(request, name))
+        );
         File.WriteAllText(Path.Combine(Lab.Folder, "go"), "");
         Assert.Equal(5, (await Lab.EndOf(request)).ExitCode);
 
@@ -267,7 +346,9 @@ public sealed class SystemdDriverTests : DriverContract
     [Fact]
     public async Task Its_output_is_read_from_the_journal_and_followed()
     {
-        var request = Lab.Shell("i=0; while [ $i -lt 300 ]; do echo out $i; i=$((i+1)); done; echo err >&2; printf 'a\\377b\\n'; echo said > said; while ! [ -e go ]; do sleep 0.02; done; echo last");
+        var request = Lab.Shell(
+            "i=0; while [ $i -lt 300 ]; do echo out $i; i=$((i+1)); done; echo err >&2; printf 'a\\377b\\n'; echo said > said; while ! [ -e go ]; do sleep 0.02; done; echo last"
+        );
         await Lab.StartAsync(request);
         await Lab.Written("said");
         await DriverLab.Until("all is there", async () => (await ReadAsync(request, 0)).Count == 302);
@@ -306,7 +387,8 @@ public sealed class SystemdDriverTests : DriverContract
     public async Task A_line_too_long_for_the_collector_does_not_block_the_next()
     {
         // journald can only determine the unit of a process that is still running.
-        const string longLine = """perl -MSocket -e 'socket(S, PF_UNIX, SOCK_DGRAM, 0); send(S, "MESSAGE=" . "x" x 100000 . "\n", 0, sockaddr_un("/run/systemd/journal/socket")); sleep 100'""";
+        const string longLine =
+            """perl -MSocket -e 'socket(S, PF_UNIX, SOCK_DGRAM, 0); send(S, "MESSAGE=" . "x" x 100000 . "\n", 0, sockaddr_un("/run/systemd/journal/socket")); sleep 100'""";
         var request = Lab.Shell($"echo first; {longLine} & while ! [ -e go ]; do sleep 0.02; done; echo last; wait");
         await Lab.StartAsync(request);
         await DriverLab.Until("the long line is there", () => Lab.Output(request).Length == 2);

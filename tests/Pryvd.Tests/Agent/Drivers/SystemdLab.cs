@@ -13,15 +13,23 @@ public sealed class SystemdLab : GuardLab
 
     public string Slice => UnitNames.For(GuardFolder).Slice;
 
-    public string UnitOf(StartRequest request) => UnitNames.For(GuardFolder).Unit(request.Instance.Component, request.Instance.Ordinal);
+    public string UnitOf(StartRequest request) =>
+        UnitNames.For(GuardFolder).Unit(request.Instance.Component, request.Instance.Ordinal);
 
     internal JournalReader Journal(StartRequest request) => new(UnitOf(request));
 
     public override string[] Output(StartRequest request) =>
-        [.. new JournalReader(UnitOf(request)).ReadAsync(0, follow: false, "", CancellationToken.None).ToBlockingEnumerable().SelectMany(lines => lines.Lines).Select(line => line.Text.ToStringUtf8())];
+        [
+            .. new JournalReader(UnitOf(request))
+                .ReadAsync(0, follow: false, "", CancellationToken.None)
+                .ToBlockingEnumerable()
+                .SelectMany(lines => lines.Lines)
+                .Select(line => line.Text.ToStringUtf8()),
+        ];
 
     /// <summary>Returns one property of the unit, as 'systemctl show' prints it.</summary>
-    public string ShowProperty(StartRequest request, string property) => RunCommand("systemctl", "show", "--value", "-p", property, UnitOf(request)).Trim();
+    public string ShowProperty(StartRequest request, string property) =>
+        RunCommand("systemctl", "show", "--value", "-p", property, UnitOf(request)).Trim();
 
     public static string RunCommand(string program, params string[] arguments)
     {

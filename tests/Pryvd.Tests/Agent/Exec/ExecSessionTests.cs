@@ -42,11 +42,20 @@ public sealed class ExecSessionTests : IAsyncLifetime
     public async Task A_terminal_has_its_size_and_takes_keys()
     {
         var client = new FakeClient();
-        var running = RunAsync(client, "test -t 0 && test -t 1 && test -t 2 && tty < /dev/tty > /dev/null && stty size; trap 'stty size; exit 4' WINCH; trap 'echo interrupted' INT; echo ready; while :; do sleep 0.1; done", Small);
+        var running = RunAsync(
+            client,
+            "test -t 0 && test -t 1 && test -t 2 && tty < /dev/tty > /dev/null && stty size; trap 'stty size; exit 4' WINCH; trap 'echo interrupted' INT; echo ready; while :; do sleep 0.1; done",
+            Small
+        );
         await DriverLab.Until("it is ready", () => client.Output.Contains("ready", StringComparison.Ordinal));
         client.Type("\u0003");
         await DriverLab.Until("Ctrl-C reaches it", () => client.Output.Contains("interrupted", StringComparison.Ordinal));
-        client.Send(new ProgramInput { Size = new TerminalSize { Columns = 120, Rows = 40 } });
+        client.Send(
+            new ProgramInput
+            {
+                Size = new TerminalSize { Columns = 120, Rows = 40 },
+            }
+        );
         await running;
 
         Assert.StartsWith("31 90\r\n", client.Output, StringComparison.Ordinal);
@@ -64,7 +73,12 @@ public sealed class ExecSessionTests : IAsyncLifetime
     {
         using var disconnected = new CancellationTokenSource();
         var trap = isIgnored ? "trap '' HUP TERM" : "trap 'echo $? > hung; exit 0' HUP";
-        var running = RunAsync(new FakeClient(), $"{trap}; echo $$ > pid; while :; do sleep 0.1; done", hasTerminal ? Small : null, disconnected.Token);
+        var running = RunAsync(
+            new FakeClient(),
+            $"{trap}; echo $$ > pid; while :; do sleep 0.1; done",
+            hasTerminal ? Small : null,
+            disconnected.Token
+        );
         var pid = await _lab.PidWritten("pid");
         await disconnected.CancelAsync();
         await running;
@@ -86,15 +100,31 @@ public sealed class ExecSessionTests : IAsyncLifetime
     public async Task A_background_process_that_keeps_writing_is_not_waited_for()
     {
         var client = new FakeClient();
-        await RunAsync(client, "setsid sh -c 'touch begun; while echo more; do sleep 0.1; done' & until test -e begun; do sleep 0.01; done; echo said");
+        await RunAsync(
+            client,
+            "setsid sh -c 'touch begun; while echo more; do sleep 0.1; done' & until test -e begun; do sleep 0.01; done; echo said"
+        );
 
         Assert.Contains("said\n", client.Output, StringComparison.Ordinal);
         Assert.Equal(0, client.End!.ExitCode);
     }
 
-    private async Task RunAsync(FakeClient client, string script, TerminalSize? size = null, CancellationToken disconnected = default)
+    private async Task RunAsync(
+        FakeClient client,
+        string script,
+        TerminalSize? size = null,
+        CancellationToken disconnected = default
+    )
     {
-        var request = new CommandRequest(["/bin/sh", "-c", script], new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, _lab.Folder, null, int.MaxValue, NullDevice.Path, NullDevice.Path);
+        var request = new CommandRequest(
+            ["/bin/sh", "-c", script],
+            new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" },
+            _lab.Folder,
+            null,
+            int.MaxValue,
+            NullDevice.Path,
+            NullDevice.Path
+        );
         using var program = new ExecSession(_lab.Driver, client);
         await program.RunAsync(request, size, client, disconnected).WaitAsync(DriverLab.WaitTimeout);
     }
@@ -115,7 +145,8 @@ public sealed class ExecSessionTests : IAsyncLifetime
 
         public WriteOptions? WriteOptions { get; set; }
 
-        public void Send(ProgramInput input) => Assert.True(SpinWait.SpinUntil(() => _input.Writer.TryWrite(input), DriverLab.WaitTimeout));
+        public void Send(ProgramInput input) =>
+            Assert.True(SpinWait.SpinUntil(() => _input.Writer.TryWrite(input), DriverLab.WaitTimeout));
 
         public void Type(string keys) => Send(new ProgramInput { Data = ByteString.CopyFromUtf8(keys) });
 

@@ -22,7 +22,12 @@ public sealed class ConfigurationLoaderTests : IDisposable
     public async Task Another_instance_of_a_component_changes_the_file_that_lists_them()
     {
         Run(ComponentCommandBuilder.Spec("core", 2, new PortSpec("http", null)));
-        var registry = Run(Templated("registry", "{% for core in instances.core %}{{ core.id }}={{ core.address }}:{{ core.ports.http }} {% endfor %}"));
+        var registry = Run(
+            Templated(
+                "registry",
+                "{% for core in instances.core %}{{ core.id }}={{ core.address }}:{{ core.ports.http }} {% endfor %}"
+            )
+        );
         var loader = CreateLoader(registry);
         Assert.Equal($"core/0=10.0.0.1:{Port(0)} core/1=10.0.0.1:{Port(1)} ", await Text(loader));
 
@@ -36,8 +41,14 @@ public sealed class ConfigurationLoaderTests : IDisposable
     [Fact]
     public async Task A_file_that_lists_routes_follows_healthy_instances()
     {
-        const string template = "{% for route in routes %}{{ route.host }}{% for target in route.targets %} {{ target.instance }}={{ target.address }}:{{ target.port }}{% endfor %}{% endfor %}";
-        var core = Run(ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null)) with { Routes = [new RouteSpec("core.example", "http")] });
+        const string template =
+            "{% for route in routes %}{{ route.host }}{% for target in route.targets %} {{ target.instance }}={{ target.address }}:{{ target.port }}{% endfor %}{% endfor %}";
+        var core = Run(
+            ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null)) with
+            {
+                Routes = [new RouteSpec("core.example", "http")],
+            }
+        );
         var proxy = Run(Templated("proxy", template));
         var loader = CreateLoader(proxy);
         Assert.Equal("core.example", await Text(loader));
@@ -52,14 +63,20 @@ public sealed class ConfigurationLoaderTests : IDisposable
     {
         Set("cluster", "only", "1");
         Set("cluster", "common", "2");
-        var loaders = Enumerable.Range(0, 20).Select(i => CreateLoader(Run(Templated($"c{i}", i == 7 ? "{{ var.only }}" : "{{ var.common }}")))).ToList();
+        var loaders = Enumerable
+            .Range(0, 20)
+            .Select(i => CreateLoader(Run(Templated($"c{i}", i == 7 ? "{{ var.only }}" : "{{ var.common }}"))))
+            .ToList();
         foreach (var loader in loaders)
         {
             await Text(loader);
         }
 
         Set("cluster", "only", "3");
-        Assert.Equal("c7", Assert.Single(loaders, loader => !loader.IsUpToDate(CurrentTemplateData())).Assignment.Instance.Component);
+        Assert.Equal(
+            "c7",
+            Assert.Single(loaders, loader => !loader.IsUpToDate(CurrentTemplateData())).Assignment.Instance.Component
+        );
 
         // Overriding the variable in the scope of the component also counts as a change.
         Set("component/c3", "common", "4");
@@ -72,7 +89,10 @@ public sealed class ConfigurationLoaderTests : IDisposable
     [InlineData("{% if var contains 'smtp.host' %}a{% endif %}{% if var contains 'smtp' %}b{% endif %}", "a")]
     [InlineData("{{ var.key }}", "hush")]
     [InlineData("{{ instance.id }} {{ instance.node }} {{ instance.component }}", "a/0 n1 a")]
-    [InlineData("{% for node in nodes %}{{ node.name }}{% if node.tags.gpu %}!{% endif %}{% endfor %}{{ instances.nobody.size }}", "n1n2n30")]
+    [InlineData(
+        "{% for node in nodes %}{{ node.name }}{% if node.tags.gpu %}!{% endif %}{% endfor %}{{ instances.nobody.size }}",
+        "n1n2n30"
+    )]
     public async Task A_template_sees_variables_its_instance_and_the_cluster(string template, string text)
     {
         SetUp();
@@ -114,10 +134,28 @@ public sealed class ConfigurationLoaderTests : IDisposable
         _decrypt = () => "\"hu'sh\"";
         foreach (var filter in new TemplateOptionsBuilder().Build().Filters.Select(filter => filter.Key))
         {
-            foreach (var use in (string[])["{{ var.key | F }}", "{{ 1 | F: var.key }}", "{{ var.key | F: var.key, var.key }}", "{{ instances.a | F: var.key, 1 }}", "{% assign a = var.key | F: 'x' %}{{ a.b }}{{ var[a] }}"])
+            foreach (
+                var use in (string[])
+                    [
+                        "{{ var.key | F }}",
+                        "{{ 1 | F: var.key }}",
+                        "{{ var.key | F: var.key, var.key }}",
+                        "{{ instances.a | F: var.key, 1 }}",
+                        "{% assign a = var.key | F: 'x' %}{{ a.b }}{{ var[a] }}",
+                    ]
+            )
             {
-                var configuration = await Configure(CreateLoader(Run(Templated("a", use.Replace("F", filter, StringComparison.Ordinal)))));
-                Assert.DoesNotContain("sh", configuration.Error.Replace("has", "", StringComparison.Ordinal).Replace("shows", "", StringComparison.Ordinal).Replace(filter, "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase);
+                var configuration = await Configure(
+                    CreateLoader(Run(Templated("a", use.Replace("F", filter, StringComparison.Ordinal))))
+                );
+                Assert.DoesNotContain(
+                    "sh",
+                    configuration
+                        .Error.Replace("has", "", StringComparison.Ordinal)
+                        .Replace("shows", "", StringComparison.Ordinal)
+                        .Replace(filter, "", StringComparison.Ordinal),
+                    StringComparison.OrdinalIgnoreCase
+                );
             }
         }
     }
@@ -149,7 +187,11 @@ public sealed class ConfigurationLoaderTests : IDisposable
 
         SetSecret("key");
         var loader = CreateLoader(assignment, secrets);
-        Assert.Contains("secret key cannot be decrypted now: there is no leader", (await Configure(loader)).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "secret key cannot be decrypted now: there is no leader",
+            (await Configure(loader)).Error,
+            StringComparison.Ordinal
+        );
         Assert.True(loader.MayRetry);
     }
 
@@ -157,11 +199,13 @@ public sealed class ConfigurationLoaderTests : IDisposable
     public async Task A_template_that_timed_out_is_retried_after_a_delay()
     {
         SetUp();
-        var slow = new SecretCache(async (_, stop) =>
-        {
-            await Task.Delay(TemplateRenderer.Timeout * 1.1, stop);
-            return ["\"late\""];
-        });
+        var slow = new SecretCache(
+            async (_, stop) =>
+            {
+                await Task.Delay(TemplateRenderer.Timeout * 1.1, stop);
+                return ["\"late\""];
+            }
+        );
         _ = await TemplateRenderer.RunAsync("the first of a process may take longer", [], CancellationToken.None);
         var loader = CreateLoader(Run(Templated("a", "{{ var.key }}{% for i in (1..9) %}{{ i }}{% endfor %}")), slow);
         Assert.Contains("it takes longer than 2 s", (await Configure(loader)).Error, StringComparison.Ordinal);
@@ -173,7 +217,13 @@ public sealed class ConfigurationLoaderTests : IDisposable
     {
         SetUp();
         var file = new FileSpec("f", "{{ var.smtp.host }}", FileSpec.DefaultMode, null, FileChange.Signal, "SIGHUP", []);
-        var assignment = Run(ComponentCommandBuilder.Spec("a") with { Command = ["/bin/a", "${var.limits}"], Files = [file, file with { Path = "g", OnChange = FileChange.Nothing, Signal = "" }] });
+        var assignment = Run(
+            ComponentCommandBuilder.Spec("a") with
+            {
+                Command = ["/bin/a", "${var.limits}"],
+                Files = [file, file with { Path = "g", OnChange = FileChange.Nothing, Signal = "" }],
+            }
+        );
         var first = (await Configure(CreateLoader(assignment))).ContentHashes;
         Assert.Equal(["", "f"], first.Keys);
 
@@ -190,7 +240,10 @@ public sealed class ConfigurationLoaderTests : IDisposable
     private RenderedFiles Folder => new(new AgentPaths(_folder.Path));
 
     private static ComponentSpec Templated(string name, string template) =>
-        ComponentCommandBuilder.Spec(name) with { Files = [new FileSpec("f", template, FileSpec.DefaultMode, null, FileChange.Nothing, "", [])] };
+        ComponentCommandBuilder.Spec(name) with
+        {
+            Files = [new FileSpec("f", template, FileSpec.DefaultMode, null, FileChange.Nothing, "", [])],
+        };
 
     private Order Run(ComponentSpec spec)
     {
@@ -205,7 +258,13 @@ public sealed class ConfigurationLoaderTests : IDisposable
     private void Place(string component, int ordinal, ComponentSpec spec)
     {
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(spec)).Code);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", component, ordinal, "n1"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(
+                    ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", component, ordinal, "n1"))
+                )
+                .Refused
+        );
     }
 
     private int Port(int ordinal) => _records.Assigned("core", ordinal).Ports["http"];
@@ -217,7 +276,8 @@ public sealed class ConfigurationLoaderTests : IDisposable
         SetSecret("key");
     }
 
-    private void Set(string scope, string key, string json) => Assert.Equal("ok", _records.Apply(Commands.Make.Set(scope, key, json)).Code);
+    private void Set(string scope, string key, string json) =>
+        Assert.Equal("ok", _records.Apply(Commands.Make.Set(scope, key, json)).Code);
 
     private void SetSecret(string key)
     {
@@ -230,11 +290,19 @@ public sealed class ConfigurationLoaderTests : IDisposable
     private TemplateData CurrentTemplateData()
     {
         var node = _records.State.Nodes.FindActive("n1")!;
-        return _templateData = new TemplateData(_records.State, new AgentSelf(node.Id, "run", node.Name, "dc1", "10.0.0.1", "/run/pryvd.sock", new AgentPaths(_folder.Path)), _templateData);
+        return _templateData = new TemplateData(
+            _records.State,
+            new AgentSelf(node.Id, "run", node.Name, "dc1", "10.0.0.1", "/run/pryvd.sock", new AgentPaths(_folder.Path)),
+            _templateData
+        );
     }
 
     private ConfigurationLoader CreateLoader(Order assignment, SecretCache? secrets = null) =>
-        new(assignment, CurrentTemplateData(), secrets ?? new SecretCache((_, _) => Task.FromResult<IReadOnlyList<string>>([_decrypt()])));
+        new(
+            assignment,
+            CurrentTemplateData(),
+            secrets ?? new SecretCache((_, _) => Task.FromResult<IReadOnlyList<string>>([_decrypt()]))
+        );
 
     private Task<Configuration> Configure(ConfigurationLoader loader) => loader.RunAsync(Folder, CancellationToken.None);
 

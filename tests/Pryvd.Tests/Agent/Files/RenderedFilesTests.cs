@@ -54,7 +54,11 @@ public sealed class RenderedFilesTests : IDisposable
         var elsewhere = Directory.CreateDirectory($"{_folder.Path}/elsewhere").FullName;
         Directory.CreateDirectory(Files);
         Directory.CreateSymbolicLink($"{Files}/conf.d", elsewhere);
-        Assert.Contains("is a link", Assert.Throws<IOException>(() => Folder.Put(CoreAssignment, Site, "x")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "is a link",
+            Assert.Throws<IOException>(() => Folder.Put(CoreAssignment, Site, "x")).Message,
+            StringComparison.Ordinal
+        );
         Assert.Empty(Directory.GetFiles(elsewhere));
     }
 
@@ -99,7 +103,16 @@ public sealed class RenderedFilesTests : IDisposable
     [RootFact]
     public void File_access_follows_the_user_of_the_component_when_it_is_added_or_removed()
     {
-        var (open, named) = (Site with { Mode = Convert.ToInt32("644", 8) }, CoreAssignment with { Spec = CoreAssignment.Spec with { User = "nobody" } });
+        var (open, named) = (
+            Site with
+            {
+                Mode = Convert.ToInt32("644", 8),
+            },
+            CoreAssignment with
+            {
+                Spec = CoreAssignment.Spec with { User = "nobody" },
+            }
+        );
         var nobody = UserAccount.Find("nobody").User;
         Folder.Put(CoreAssignment, open with { Owner = "root" }, "text");
         Folder.Put(named, open with { Owner = "root" }, "text");

@@ -22,12 +22,16 @@ public sealed class TemplateRendererTests
     [InlineData("{% for i in (1..100000) %}{% for j in (1..100000) %}{% endfor %}{% endfor %}", "steps")]
     [InlineData("{% for i in (1..10000000) %}x{% endfor %}", "100000 items")]
     [InlineData("{% for i in (1..100000) %}0123456789012345678901234567890123456789{% endfor %}", "output size of 1048576")]
-    [InlineData("{% assign s = '0123456789' %}{% for i in (1..60) %}{% assign s = s | append: s %}{% endfor %}{{ s | size }}", "output size of 1048576")]
+    [InlineData(
+        "{% assign s = '0123456789' %}{% for i in (1..60) %}{% assign s = s | append: s %}{% endfor %}{{ s | size }}",
+        "output size of 1048576"
+    )]
     public async Task An_invalid_template_fails_with_its_cause(string template, string cause)
     {
         var failure = await Assert.ThrowsAsync<ConfigurationException>(() => Render(template));
         Assert.Contains(cause, failure.Message, StringComparison.Ordinal);
     }
 
-    private static Task<string> Render(string template) => TemplateRenderer.RunAsync(template, [("name", StringValue.Create("pryvd"))], CancellationToken.None);
+    private static Task<string> Render(string template) =>
+        TemplateRenderer.RunAsync(template, [("name", StringValue.Create("pryvd"))], CancellationToken.None);
 }

@@ -18,7 +18,15 @@ public sealed class TagPluginsTests : IDisposable
 
         await plugins.RunAllAsync(CancellationToken.None);
 
-        Assert.Equal(new Dictionary<string, string> { ["region"] = "eu-1", ["zone"] = "b", ["rack"] = "r 7" }.OrderBy(t => t.Key), plugins.Tags.OrderBy(t => t.Key));
+        Assert.Equal(
+            new Dictionary<string, string>
+            {
+                ["region"] = "eu-1",
+                ["zone"] = "b",
+                ["rack"] = "r 7",
+            }.OrderBy(t => t.Key),
+            plugins.Tags.OrderBy(t => t.Key)
+        );
         Assert.Equal(40, plugins.Score);
         Assert.Empty(_warnings);
     }

@@ -31,7 +31,11 @@ public sealed class ContainerFolderTests : IDisposable
 
         var error = Assert.Throws<IOException>(() => NodeImages.FolderOf(Request, target, ImageWithUser(0)));
 
-        Assert.Contains($"{_folder.In("home/data/sub")} is a link to {_folder.In("machine")}", error.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{_folder.In("home/data/sub")} is a link to {_folder.In("machine")}",
+            error.Message,
+            StringComparison.Ordinal
+        );
         Assert.Empty(Directory.GetFileSystemEntries(_folder.In("machine")));
     }
 
@@ -39,7 +43,9 @@ public sealed class ContainerFolderTests : IDisposable
     public void The_user_of_a_version_owns_all_files_and_a_rollback_restores_the_previous_owners()
     {
         var data = Directory.CreateDirectory(_folder.In("home/data")).FullName;
-        Sh.Run($"cd {data}; mkdir -p a/b $(printf 'x\\377'); touch log a/roots a/b/roots $(printf 'x\\377/y\\376'); chown -R {App}:{App} .; chown 0:7 a/roots a/b/roots x*/y*");
+        Sh.Run(
+            $"cd {data}; mkdir -p a/b $(printf 'x\\377'); touch log a/roots a/b/roots $(printf 'x\\377/y\\376'); chown -R {App}:{App} .; chown 0:7 a/roots a/b/roots x*/y*"
+        );
         var before = Owners(data);
 
         foreach (var user in new[] { Other, Other, App + 10 })
@@ -60,7 +66,10 @@ public sealed class ContainerFolderTests : IDisposable
     [RootFact]
     public void Restoring_owners_does_not_follow_links()
     {
-        var (data, machine) = (Directory.CreateDirectory(_folder.In("home/data/a")).Parent!.FullName, Directory.CreateDirectory(_folder.In("machine")).FullName);
+        var (data, machine) = (
+            Directory.CreateDirectory(_folder.In("home/data/a")).Parent!.FullName,
+            Directory.CreateDirectory(_folder.In("machine")).FullName
+        );
         File.WriteAllText($"{machine}/secret", "");
         Sh.Run($"cd {data}; touch a/secret; chown {App} a/secret");
         NodeImages.FolderOf(Request, "/data", ImageWithUser(Other));
@@ -80,10 +89,15 @@ public sealed class ContainerFolderTests : IDisposable
     {
         Directory.CreateDirectory(_folder.In("files"));
         Directory.CreateDirectory(_folder.In("home"));
-        var (text, request) = (_folder.In("files/state.json"), Request with
-        {
-            Files = _folder.In("files"), WritableFiles = ["state.json"], Folders = new Dictionary<string, string> { ["/app/state.json"] = "state.json" },
-        });
+        var (text, request) = (
+            _folder.In("files/state.json"),
+            Request with
+            {
+                Files = _folder.In("files"),
+                WritableFiles = ["state.json"],
+                Folders = new Dictionary<string, string> { ["/app/state.json"] = "state.json" },
+            }
+        );
 
         Assert.Equal("first", Start("first"));
         Assert.Equal("second", Start("second"));
@@ -99,15 +113,34 @@ public sealed class ContainerFolderTests : IDisposable
     }
 
     [Fact]
-    public void A_folder_within_another_one_is_a_mount_of_its_own() => Assert.Equal(
-        ["/files", "/files/in"],
-        NodeImages.Targets(["/files", "/files/in", "/files/own"], [], new Dictionary<string, string> { ["/files"] = "files", ["/files/in"] = "files/incoming", ["/files/own"] = "own" }));
+    public void A_folder_within_another_one_is_a_mount_of_its_own() =>
+        Assert.Equal(
+            ["/files", "/files/in"],
+            NodeImages.Targets(
+                ["/files", "/files/in", "/files/own"],
+                [],
+                new Dictionary<string, string>
+                {
+                    ["/files"] = "files",
+                    ["/files/in"] = "files/incoming",
+                    ["/files/own"] = "own",
+                }
+            )
+        );
 
     private static ImageInfo ImageWithUser(uint user) => new("id", user, user, [], [], IsOurs: false);
 
     private static string[] Owners(string folder)
     {
-        using var find = System.Diagnostics.Process.Start(new System.Diagnostics.ProcessStartInfo("sh", ["-c", "cd \"$1\"; find . -printf '%U %G %p\\n' | sort -k3 | cat -v", "sh", folder]) { RedirectStandardOutput = true })!;
+        using var find = System.Diagnostics.Process.Start(
+            new System.Diagnostics.ProcessStartInfo(
+                "sh",
+                ["-c", "cd \"$1\"; find . -printf '%U %G %p\\n' | sort -k3 | cat -v", "sh", folder]
+            )
+            {
+                RedirectStandardOutput = true,
+            }
+        )!;
         return find.StandardOutput.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 }

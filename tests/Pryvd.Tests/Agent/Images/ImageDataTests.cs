@@ -25,9 +25,27 @@ public sealed class ImageDataTests : IDisposable
     {
         var home = CreateHome(
             "/srv/app",
-            [Entry("srv/"), Entry("./srv/app/", mode: 0b111_101_000, user: 1234), Entry("srv/app/old", "1"), Entry("srv/app/kept", "1", user: 7), Entry("srv/app/sub/"), Entry("srv/app/sub/a", "a"), Entry("srv/other", "x")],
-            [Entry("srv/app/.wh.old"), Entry("srv/app/new", "2"), Entry("srv/app/kept", "2"), Link("srv/app/link", "/etc/passwd")],
-            [Entry("srv/app/sub/.wh..wh..opq"), Entry("srv/app/sub/b", "b"), Link("srv/app/again", "srv/app/new", TarEntryType.HardLink)]);
+            [
+                Entry("srv/"),
+                Entry("./srv/app/", mode: 0b111_101_000, user: 1234),
+                Entry("srv/app/old", "1"),
+                Entry("srv/app/kept", "1", user: 7),
+                Entry("srv/app/sub/"),
+                Entry("srv/app/sub/a", "a"),
+                Entry("srv/other", "x"),
+            ],
+            [
+                Entry("srv/app/.wh.old"),
+                Entry("srv/app/new", "2"),
+                Entry("srv/app/kept", "2"),
+                Link("srv/app/link", "/etc/passwd"),
+            ],
+            [
+                Entry("srv/app/sub/.wh..wh..opq"),
+                Entry("srv/app/sub/b", "b"),
+                Link("srv/app/again", "srv/app/new", TarEntryType.HardLink),
+            ]
+        );
 
         Assert.Equal(["again", "kept", "link", "new", "sub", "sub/b"], Names(home));
         Assert.Equal(("2", "2"), (File.ReadAllText(Path.Combine(home, "kept")), File.ReadAllText(Path.Combine(home, "again"))));
@@ -38,8 +56,19 @@ public sealed class ImageDataTests : IDisposable
     [RootFact]
     public void A_whiteout_above_the_folder_deletes_its_contents()
     {
-        Assert.Empty(Names(CreateHome("/srv/app", [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")], [Entry(".wh.srv")])));
-        Assert.Equal(["b"], Names(CreateHome("/srv/app", [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")], [Entry("srv/.wh..wh..opq"), Entry("srv/app/"), Entry("srv/app/b", "b")])));
+        Assert.Empty(
+            Names(CreateHome("/srv/app", [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")], [Entry(".wh.srv")]))
+        );
+        Assert.Equal(
+            ["b"],
+            Names(
+                CreateHome(
+                    "/srv/app",
+                    [Entry("srv/"), Entry("srv/app/"), Entry("srv/app/a", "a")],
+                    [Entry("srv/.wh..wh..opq"), Entry("srv/app/"), Entry("srv/app/b", "b")]
+                )
+            )
+        );
     }
 
     [RootFact]
@@ -49,8 +78,15 @@ public sealed class ImageDataTests : IDisposable
         Directory.CreateDirectory(outside);
         var home = CreateHome(
             "/data",
-            [Entry("data/"), Link("data/way", outside), Entry("data/way/planted", "x"), Entry("data/../../planted", "x"), Link("data/stolen", "/etc/shadow", TarEntryType.HardLink)],
-            [Entry("data/way/.wh..wh..opq"), Entry("data/way/later", "x")]);
+            [
+                Entry("data/"),
+                Link("data/way", outside),
+                Entry("data/way/planted", "x"),
+                Entry("data/../../planted", "x"),
+                Link("data/stolen", "/etc/shadow", TarEntryType.HardLink),
+            ],
+            [Entry("data/way/.wh..wh..opq"), Entry("data/way/later", "x")]
+        );
 
         Assert.Empty(Directory.GetFileSystemEntries(outside));
         Assert.Equal(["way"], Names(home));
@@ -77,7 +113,12 @@ public sealed class ImageDataTests : IDisposable
                 image.WriteEntry(Link("link.tar", "0.tar"));
                 image.WriteEntry(Entry("0.tar", Layer(Entry("data/"), Entry("data/a", "a"))));
                 image.WriteEntry(Entry("1.tar", Layer(Entry("data/.wh.a"), Entry("data/b", "b"))));
-                image.WriteEntry(Entry("manifest.json", $$"""[{"Config":"{{new string('0', 64)}}.json","Layers":["0.tar","1.tar","{{again}}"]}]"""));
+                image.WriteEntry(
+                    Entry(
+                        "manifest.json",
+                        $$"""[{"Config":"{{new string('0', 64)}}.json","Layers":["0.tar","1.tar","{{again}}"]}]"""
+                    )
+                );
             }
 
             Directory.CreateDirectory(Version);
@@ -108,10 +149,33 @@ public sealed class ImageDataTests : IDisposable
     [RootFact]
     public void Links_in_the_image_are_resolved_when_a_home_is_filled()
     {
-        Assert.Equal(["a"], Names(CreateHome("/data/app", [Link("data", "var/lib"), Entry("var/"), Link("var/lib", "/srv/deep/../real"), Entry("srv/real/app/"), Entry("srv/real/app/a", "a")])));
+        Assert.Equal(
+            ["a"],
+            Names(
+                CreateHome(
+                    "/data/app",
+                    [
+                        Link("data", "var/lib"),
+                        Entry("var/"),
+                        Link("var/lib", "/srv/deep/../real"),
+                        Entry("srv/real/app/"),
+                        Entry("srv/real/app/a", "a"),
+                    ]
+                )
+            )
+        );
 
         // A folder in a higher layer replaces the link.
-        Assert.Equal(["b"], Names(CreateHome("/data", [Link("data", "/srv"), Entry("srv/"), Entry("srv/a", "a")], [Entry("data/"), Entry("data/b", "b")])));
+        Assert.Equal(
+            ["b"],
+            Names(
+                CreateHome(
+                    "/data",
+                    [Link("data", "/srv"), Entry("srv/"), Entry("srv/a", "a")],
+                    [Entry("data/"), Entry("data/b", "b")]
+                )
+            )
+        );
         Assert.Empty(Names(CreateHome("/data", [Link("data", "loop"), Link("loop", "data"), Entry("srv/a", "a")])));
     }
 
@@ -119,7 +183,11 @@ public sealed class ImageDataTests : IDisposable
     private string CreateHome(string target, params TarEntry[][] layers)
     {
         var (archive, home) = (Path.Combine(_folder, "image.tar"), Path.Combine(_folder, Guid.NewGuid().ToString("N")));
-        using (var image = new TarWriter(_isArchiveCompressed ? new GZipStream(File.Create(archive), CompressionLevel.Fastest) : File.Create(archive)))
+        using (
+            var image = new TarWriter(
+                _isArchiveCompressed ? new GZipStream(File.Create(archive), CompressionLevel.Fastest) : File.Create(archive)
+            )
+        )
         {
             // Only the manifest defines the order of the layers, so write them in reverse.
             for (var i = layers.Length - 1; i >= 0; i--)
@@ -128,7 +196,12 @@ public sealed class ImageDataTests : IDisposable
                 image.WriteEntry(Entry($"{i}.tar", _areLayersCompressed ? Compress(layer) : layer));
             }
 
-            image.WriteEntry(Entry("manifest.json", $$"""[{"Config":"{{new string('0', 64)}}.json","Layers":[{{string.Join(',', layers.Select((_, i) => $"\"{i}.tar\""))}}]}]"""));
+            image.WriteEntry(
+                Entry(
+                    "manifest.json",
+                    $$"""[{"Config":"{{new string('0', 64)}}.json","Layers":[{{string.Join(',', layers.Select((_, i) => $"\"{i}.tar\""))}}]}]"""
+                )
+            );
         }
 
         if (Directory.Exists(Version))
@@ -165,14 +238,28 @@ public sealed class ImageDataTests : IDisposable
     }
 
     private static IEnumerable<string> Names(string home) =>
-        Directory.GetFileSystemEntries(home, "*", new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.None }).Select(path => Path.GetRelativePath(home, path)).Order(StringComparer.Ordinal);
+        Directory
+            .GetFileSystemEntries(
+                home,
+                "*",
+                new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.None }
+            )
+            .Select(path => Path.GetRelativePath(home, path))
+            .Order(StringComparer.Ordinal);
 
-    private static PaxTarEntry Entry(string name, string content = "", int mode = 0b110_100_100, int user = 0) => name.EndsWith('/')
-        ? new PaxTarEntry(TarEntryType.Directory, name) { Mode = (UnixFileMode)(mode | 0b001_001_000), Uid = user }
-        : Entry(name, Encoding.UTF8.GetBytes(content), mode, user);
+    private static PaxTarEntry Entry(string name, string content = "", int mode = 0b110_100_100, int user = 0) =>
+        name.EndsWith('/')
+            ? new PaxTarEntry(TarEntryType.Directory, name) { Mode = (UnixFileMode)(mode | 0b001_001_000), Uid = user }
+            : Entry(name, Encoding.UTF8.GetBytes(content), mode, user);
 
     private static PaxTarEntry Entry(string name, byte[] content, int mode = 0b110_100_100, int user = 0) =>
-        new(TarEntryType.RegularFile, name) { DataStream = new MemoryStream(content), Mode = (UnixFileMode)mode, Uid = user };
+        new(TarEntryType.RegularFile, name)
+        {
+            DataStream = new MemoryStream(content),
+            Mode = (UnixFileMode)mode,
+            Uid = user,
+        };
 
-    private static PaxTarEntry Link(string name, string to, TarEntryType type = TarEntryType.SymbolicLink) => new(type, name) { LinkName = to };
+    private static PaxTarEntry Link(string name, string to, TarEntryType type = TarEntryType.SymbolicLink) =>
+        new(type, name) { LinkName = to };
 }

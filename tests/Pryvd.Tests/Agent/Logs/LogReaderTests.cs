@@ -60,7 +60,9 @@ public sealed class LogReaderTests : IDisposable
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var writing = Task.Run(() => Write(0, count, files: 1000, linesPerFlush: 50), timeout.Token);
         var received = new List<int>();
-        await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: true, after: null, timeout.Token))
+        await foreach (
+            var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: true, after: null, timeout.Token)
+        )
         {
             received.AddRange(lines.Lines.Select(Number));
             if (received.Count >= count)
@@ -79,7 +81,9 @@ public sealed class LogReaderTests : IDisposable
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         Write(0, 10, files: 2);
         var received = new List<LogLine>();
-        await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(5, follow: true, after: null, timeout.Token))
+        await foreach (
+            var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(5, follow: true, after: null, timeout.Token)
+        )
         {
             if (received.Count == 0)
             {
@@ -99,7 +103,11 @@ public sealed class LogReaderTests : IDisposable
             }
         }
 
-        Assert.Contains("were skipped here", Assert.Single(received, line => line.Stream == "pryvd").Text.ToStringUtf8(), StringComparison.Ordinal);
+        Assert.Contains(
+            "were skipped here",
+            Assert.Single(received, line => line.Stream == "pryvd").Text.ToStringUtf8(),
+            StringComparison.Ordinal
+        );
         Assert.InRange(received.Count, 10, 1_000);
     }
 
@@ -111,7 +119,14 @@ public sealed class LogReaderTests : IDisposable
         for (var round = 0; round < 40; round++)
         {
             Write(round * 25, 25, files: 1000);
-            await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: false, after, CancellationToken.None))
+            await foreach (
+                var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(
+                    0,
+                    follow: false,
+                    after,
+                    CancellationToken.None
+                )
+            )
             {
                 received.AddRange(lines.Lines.Select(Number));
                 Assert.True(OutputPosition.TryParse(lines.Position, out after));
@@ -119,7 +134,9 @@ public sealed class LogReaderTests : IDisposable
             }
         }
 
-        await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: false, after, CancellationToken.None))
+        await foreach (
+            var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: false, after, CancellationToken.None)
+        )
         {
             received.AddRange(lines.Lines.Select(Number));
         }
@@ -134,14 +151,23 @@ public sealed class LogReaderTests : IDisposable
     {
         Write(0, 10, files);
         OutputPosition? after = null;
-        await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: false, after: null, CancellationToken.None))
+        await foreach (
+            var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(
+                0,
+                follow: false,
+                after: null,
+                CancellationToken.None
+            )
+        )
         {
             Assert.True(OutputPosition.TryParse(lines.Position, out after));
         }
 
         Write(10, 990, files, secondsLater: 1);
         var all = new List<LogLine>();
-        await foreach (var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: false, after, CancellationToken.None))
+        await foreach (
+            var lines in new LogReader(_folder, TimeProvider.System).ReadAsync(0, follow: false, after, CancellationToken.None)
+        )
         {
             all.AddRange(lines.Lines);
         }

@@ -13,7 +13,9 @@ public sealed class MeterTests
     [Fact]
     public void A_process_is_read_whatever_its_name_is()
     {
-        var process = ProcessTreeMeter.Parse("17 (a) b (c) S 5 17 16 0 -1 4194560 100 0 0 0 150 50 25 75 20 0 1 0 1000 2000 300\n"u8);
+        var process = ProcessTreeMeter.Parse(
+            "17 (a) b (c) S 5 17 16 0 -1 4194560 100 0 0 0 150 50 25 75 20 0 1 0 1000 2000 300\n"u8
+        );
         Assert.Equal(new ProcessTreeMeter.Process(5, 16, 3), process);
         Assert.Null(ProcessTreeMeter.Parse(default));
     }
@@ -27,13 +29,18 @@ public sealed class MeterTests
 
         rates.StartRound();
         Assert.Equal(0, rates.PerSecondFromZero("host/old", MetricKind.Requests, 1_000));
-        Assert.InRange(rates.PerSecondFromZero("host/new", MetricKind.Requests, 50) * Stopwatch.GetElapsedTime(began).TotalSeconds, 50, double.MaxValue);
+        Assert.InRange(
+            rates.PerSecondFromZero("host/new", MetricKind.Requests, 50) * Stopwatch.GetElapsedTime(began).TotalSeconds,
+            50,
+            double.MaxValue
+        );
     }
 
     [Fact]
     public void Devices_are_summed_up()
     {
-        var devices = "Inter-|   Receive  |  Transmit\n face |bytes packets|bytes packets\n    lo:  900 9 0 0 0 0 0 0 900 9 0 0 0 0 0 0\n  eth0: 1000 1 0 0 0 0 0 0  234 1 0 0 0 0 0 0\n"u8;
+        var devices =
+            "Inter-|   Receive  |  Transmit\n face |bytes packets|bytes packets\n    lo:  900 9 0 0 0 0 0 0 900 9 0 0 0 0 0 0\n  eth0: 1000 1 0 0 0 0 0 0  234 1 0 0 0 0 0 0\n"u8;
         Assert.Equal(1_234, NetworkMeter.Bytes(devices, name => name != "lo"));
     }
 
@@ -54,7 +61,10 @@ public sealed class MeterTests
         Write("machine.slice/a.scope/memory.stat", "anon 1\ninactive_file 1000\n");
         var groups = new ControlGroups(new ProcFile(), folder.In("."), folder.In("."));
         Assert.Equal(new Usage(2.5, 4_000, double.NaN), groups.Read(17));
-        Write("machine.slice/a.scope/io.stat", "8:0 rbytes=1 wbytes=10 rios=7 wios=7 dbytes=0 dios=0\n8:16 rbytes=100 wbytes=0 rios=1\n");
+        Write(
+            "machine.slice/a.scope/io.stat",
+            "8:0 rbytes=1 wbytes=10 rios=7 wios=7 dbytes=0 dios=0\n8:16 rbytes=100 wbytes=0 rios=1\n"
+        );
         Assert.Equal(new Usage(2.5, 4_000, 111), groups.Read(17));
         Assert.Null(groups.Read(18));
         Assert.Null(groups.Read(19));
@@ -64,7 +74,12 @@ public sealed class MeterTests
     [Fact]
     public async Task A_process_is_measured_with_its_descendants()
     {
-        using var shell = Process.Start(new ProcessStartInfo("setsid", ["sh", "-c", "head -c 50m /dev/zero | tail | (sleep 60; cat) & wait"]) { RedirectStandardOutput = true })!;
+        using var shell = Process.Start(
+            new ProcessStartInfo("setsid", ["sh", "-c", "head -c 50m /dev/zero | tail | (sleep 60; cat) & wait"])
+            {
+                RedirectStandardOutput = true,
+            }
+        )!;
         try
         {
             var run = new DriverInstance(InstanceId.FromNumber("web", 0), 1, 1, 1, 0, shell.Id, 0, null, null);
@@ -84,7 +99,12 @@ public sealed class MeterTests
         }
         finally
         {
-            foreach (var pid in Pryvd.Guard.Native.ProcessTable.All().Where(one => one.Facts.Session == shell.Id).Select(one => one.Pid))
+            foreach (
+                var pid in Pryvd
+                    .Guard.Native.ProcessTable.All()
+                    .Where(one => one.Facts.Session == shell.Id)
+                    .Select(one => one.Pid)
+            )
             {
                 _ = Pryvd.Guard.Native.Sys.Kill(pid, 9);
             }

@@ -49,15 +49,35 @@ public sealed class MetricHistoryTests : IDisposable
     [Fact]
     public void Running_subjects_are_listed_with_one_value_and_exited_ones_are_not()
     {
-        _history.Add(Noon, [new("instance/web/0", MetricKind.Cpu, 0.5), new("instance/web/0", MetricKind.Memory, 1e9), new("instance/web/1", MetricKind.Cpu, 1), new("host/web.example", MetricKind.Requests, 7)], default);
-        _history.Add(Noon.AddSeconds(10), [new("instance/web/0", MetricKind.Cpu, 0.25), new("instance/web/0", MetricKind.Disk, double.NaN), new("node/n1", MetricKind.Cpu, 2)], (8, 16e9, 1e12));
+        _history.Add(
+            Noon,
+            [
+                new("instance/web/0", MetricKind.Cpu, 0.5),
+                new("instance/web/0", MetricKind.Memory, 1e9),
+                new("instance/web/1", MetricKind.Cpu, 1),
+                new("host/web.example", MetricKind.Requests, 7),
+            ],
+            default
+        );
+        _history.Add(
+            Noon.AddSeconds(10),
+            [
+                new("instance/web/0", MetricKind.Cpu, 0.25),
+                new("instance/web/0", MetricKind.Disk, double.NaN),
+                new("node/n1", MetricKind.Cpu, 2),
+            ],
+            (8, 16e9, 1e12)
+        );
 
         var metrics = _history.Read(new GetFiguresRequest()).Figures;
 
         Assert.Equal(["instance/web/0", "node/n1"], metrics.Select(item => item.Subject).Order());
         Assert.Equal([0.25f], metrics.Single(item => item.Subject == "instance/web/0").Cpu);
         Assert.Equal(8, metrics.Single(item => item.Subject == "node/n1").CpuMost);
-        Assert.Equal(360, Assert.Single(_history.Read(new GetFiguresRequest { Subject = "host/web.example" }).Figures).Requests.Count);
+        Assert.Equal(
+            360,
+            Assert.Single(_history.Read(new GetFiguresRequest { Subject = "host/web.example" }).Figures).Requests.Count
+        );
     }
 
     /// <summary>Adding up latencies would make two fast proxies look like one slow proxy.</summary>
@@ -65,7 +85,16 @@ public sealed class MetricHistoryTests : IDisposable
     public void Requests_of_several_proxies_are_summed_up_and_their_times_are_those_of_the_slowest()
     {
         var other = new MetricHistory();
-        _history.Add(Noon, [new("host/a.example", MetricKind.Requests, 5), new("host/a.example", MetricKind.Late, 0.5), new("host/b.example", MetricKind.Requests, 1), new("node/n1", MetricKind.Cpu, 1)], default);
+        _history.Add(
+            Noon,
+            [
+                new("host/a.example", MetricKind.Requests, 5),
+                new("host/a.example", MetricKind.Late, 0.5),
+                new("host/b.example", MetricKind.Requests, 1),
+                new("node/n1", MetricKind.Cpu, 1),
+            ],
+            default
+        );
         other.Add(Noon, [new("host/a.example", MetricKind.Requests, 2), new("host/a.example", MetricKind.Late, 0.25)], default);
         var request = new GetFiguresRequest { Subject = "host/" };
         var sum = MetricMerger.Merge([_history.Read(request), other.Read(request)], isCurrent: false);
@@ -80,11 +109,23 @@ public sealed class MetricHistoryTests : IDisposable
     {
         for (var round = 0; round < 5; round++)
         {
-            _history.Add(Noon.AddSeconds(10 * round), [.. Enumerable.Range(round * 5_000, 5_000).Select(number => new MetricSample($"instance/web/{number}", MetricKind.Cpu, 1))], default);
+            _history.Add(
+                Noon.AddSeconds(10 * round),
+                [
+                    .. Enumerable
+                        .Range(round * 5_000, 5_000)
+                        .Select(number => new MetricSample($"instance/web/{number}", MetricKind.Cpu, 1)),
+                ],
+                default
+            );
         }
 
         MetricFile.Save(_folder.In("figures"), "prod", _history);
-        Assert.InRange(new FileInfo(_folder.In("figures")).Length, 5_000 * MetricRingBuffer.Bytes, MetricHistory.MaxSeries * (MetricRingBuffer.Bytes + 30));
+        Assert.InRange(
+            new FileInfo(_folder.In("figures")).Length,
+            5_000 * MetricRingBuffer.Bytes,
+            MetricHistory.MaxSeries * (MetricRingBuffer.Bytes + 30)
+        );
         Assert.Equal(5_000, _history.Read(new GetFiguresRequest()).Figures.Count);
     }
 
@@ -96,11 +137,22 @@ public sealed class MetricHistoryTests : IDisposable
         MetricFile.Save(path, "prod", _history);
         var loaded = new MetricHistory();
         Assert.True(MetricFile.Load(path, "prod", loaded));
-        Assert.Equal(_history.Read(new GetFiguresRequest { Subject = "node/n1" }), loaded.Read(new GetFiguresRequest { Subject = "node/n1" }));
+        Assert.Equal(
+            _history.Read(new GetFiguresRequest { Subject = "node/n1" }),
+            loaded.Read(new GetFiguresRequest { Subject = "node/n1" })
+        );
 
         Assert.False(MetricFile.Load(path, "test", new MetricHistory()));
         var intact = File.ReadAllBytes(path);
-        foreach (var damaged in (byte[][])[[], intact[..10], intact[..^1], [.. intact[..100], (byte)(intact[100] + 1), .. intact[101..]]])
+        foreach (
+            var damaged in (byte[][])
+                [
+                    [],
+                    intact[..10],
+                    intact[..^1],
+                    [.. intact[..100], (byte)(intact[100] + 1), .. intact[101..]],
+                ]
+        )
         {
             File.WriteAllBytes(path, damaged);
             Assert.False(MetricFile.Load(path, "prod", new MetricHistory()));
@@ -110,7 +162,16 @@ public sealed class MetricHistoryTests : IDisposable
     [Fact]
     public void An_instance_that_moved_and_a_host_with_two_proxies_are_one_line_each()
     {
-        GetFiguresReply Reply(long end, params float[] values) => new() { EndMs = end, StepMs = 10, Figures = { new SubjectFigures { Subject = "host/a", Requests = { values } } } };
+        GetFiguresReply Reply(long end, params float[] values) =>
+            new()
+            {
+                EndMs = end,
+                StepMs = 10,
+                Figures =
+                {
+                    new SubjectFigures { Subject = "host/a", Requests = { values } },
+                },
+            };
 
         var sum = MetricMerger.Merge([Reply(30, 1, 1, -1), Reply(20, 5, -1, 7), new GetFiguresReply()], isCurrent: false);
 
@@ -119,7 +180,8 @@ public sealed class MetricHistoryTests : IDisposable
     }
 
     [Fact]
-    public void An_unresponsive_node_has_no_metrics() => Assert.Empty(MetricMerger.Merge([new GetFiguresReply()], isCurrent: false).Figures);
+    public void An_unresponsive_node_has_no_metrics() =>
+        Assert.Empty(MetricMerger.Merge([new GetFiguresReply()], isCurrent: false).Figures);
 
     private void Add(DateTimeOffset time, double value) => _history.Add(time, [new("node/n1", MetricKind.Cpu, value)], default);
 

@@ -14,8 +14,19 @@ public sealed class MetricSamplerTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task A_hanging_guard_blocks_neither_metrics_nor_the_end_of_a_session()
     {
         using var folder = new TemporaryFolder();
-        var (session, history, ended, hangs) = (cluster.Node.Host.Session!, new MetricHistory(), new TaskCompletionSource(), new TaskCompletionSource<IReadOnlyList<DriverInstance>>());
-        var running = new MetricSampler(session, _ => hangs.Task, history, new TrafficStats(TimeProvider.System), folder.Path).RunAsync(ended.Task);
+        var (session, history, ended, hangs) = (
+            cluster.Node.Host.Session!,
+            new MetricHistory(),
+            new TaskCompletionSource(),
+            new TaskCompletionSource<IReadOnlyList<DriverInstance>>()
+        );
+        var running = new MetricSampler(
+            session,
+            _ => hangs.Task,
+            history,
+            new TrafficStats(TimeProvider.System),
+            folder.Path
+        ).RunAsync(ended.Task);
 
         await Within.UntilAsync(() => history.Read(new GetFiguresRequest()).Figures is [{ Memory: [> 0], CpuMost: > 0 }]);
         ended.SetResult();

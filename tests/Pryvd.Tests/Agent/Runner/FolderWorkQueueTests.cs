@@ -25,7 +25,9 @@ public sealed class FolderWorkQueueTests
         await Task.WhenAll(first, second).WaitAsync(WaitTimeout);
         Assert.Equal(["core/1", "core/0 first", "core/0 second"], done);
 
-        await Assert.ThrowsAsync<InvalidOperationException>(() => queue.Enqueue("core/0", () => throw new InvalidOperationException())());
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            queue.Enqueue("core/0", () => throw new InvalidOperationException())()
+        );
         await queue.Enqueue("core/0", () => MarkDone("after a failure"))().WaitAsync(WaitTimeout);
 
         Task MarkDone(string name)

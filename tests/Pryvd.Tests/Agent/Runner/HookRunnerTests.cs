@@ -18,7 +18,10 @@ public sealed class HookRunnerTests : IDisposable
     public async Task A_hook_has_the_environment_of_its_instance_and_its_output_is_a_result()
     {
         Assert.Equal("ok", _records.Apply(Make.Set("cluster", "word", "\"hush\"")).Code);
-        var outcome = await Run("echo $PRYVD_HOOK $PRYVD_INSTANCE $PRYVD_USER ${var.word} $(basename $PWD); echo no result >&2", readsOutput: true);
+        var outcome = await Run(
+            "echo $PRYVD_HOOK $PRYVD_INSTANCE $PRYVD_USER ${var.word} $(basename $PWD); echo no result >&2",
+            readsOutput: true
+        );
 
         Assert.Equal((null, "export a/0 ana hush 0\n"), (outcome.Error, outcome.Output));
     }
@@ -34,12 +37,19 @@ public sealed class HookRunnerTests : IDisposable
 
     [Fact]
     public async Task A_missing_program_is_named() =>
-        Assert.Contains("There is no program /no/such", (await Run(new HookSpec(["/no/such"], 1_000), readsOutput: false)).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "There is no program /no/such",
+            (await Run(new HookSpec(["/no/such"], 1_000), readsOutput: false)).Error,
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("echo 'login as hush-hush failed' >&2; exit 3", "hook export exited with code 3: login as ${var.word} failed")]
     [InlineData("head -c 65530 /dev/zero | tr '\\0' x; printf hush-hush; exit 3", "hook export exited with code 3: xxx")]
-    [InlineData("head -c 150 /dev/zero | tr '\\0' x; echo hush-hush$(head -c 195 /dev/zero | tr '\\0' y); exit 3", "hook export exited with code 3: word}yyy")]
+    [InlineData(
+        "head -c 150 /dev/zero | tr '\\0' x; echo hush-hush$(head -c 195 /dev/zero | tr '\\0' y); exit 3",
+        "hook export exited with code 3: word}yyy"
+    )]
     public async Task The_output_of_a_hook_that_failed_has_no_secret(string line, string error)
     {
         SetSecret("word");
@@ -66,17 +76,36 @@ public sealed class HookRunnerTests : IDisposable
         Assert.Equal("ok", _records.Apply(set).Code);
     }
 
-    private Task<HookOutcome> Run(string line, bool readsOutput) => Run(new HookSpec(["/bin/sh", "-c", line], 1_000), readsOutput);
+    private Task<HookOutcome> Run(string line, bool readsOutput) =>
+        Run(new HookSpec(["/bin/sh", "-c", line], 1_000), readsOutput);
 
     private Task<HookOutcome> Run(HookSpec hook, bool readsOutput)
     {
-        var spec = ComponentCommandBuilder.Spec("a") with { Hooks = new Dictionary<string, HookSpec> { [HookNames.Export] = hook } };
+        var spec = ComponentCommandBuilder.Spec("a") with
+        {
+            Hooks = new Dictionary<string, HookSpec> { [HookNames.Export] = hook },
+        };
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(spec)).Code);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "a", 0, "n1"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "a", 0, "n1")))
+                .Refused
+        );
         var (assignment, node) = (_records.Assigned("a", 0), _records.State.Nodes.FindActive("n1")!);
         var self = new AgentSelf(node.Id, "run", node.Name, "dc1", "10.0.0.1", "/run/pryvd.sock", new AgentPaths(_folder.Path));
         Directory.CreateDirectory(self.Paths.DataOf(assignment));
-        var runner = new HookRunner(() => _records.State, () => self, new SecretCache((_, _) => Task.FromResult<IReadOnlyList<string>>(["\"hush-hush\""])), driver: null);
-        return runner.RunAsync(assignment, HookNames.Export, new Dictionary<string, string> { [InstanceVariables.User] = "ana" }, readsOutput, CancellationToken.None);
+        var runner = new HookRunner(
+            () => _records.State,
+            () => self,
+            new SecretCache((_, _) => Task.FromResult<IReadOnlyList<string>>(["\"hush-hush\""])),
+            driver: null
+        );
+        return runner.RunAsync(
+            assignment,
+            HookNames.Export,
+            new Dictionary<string, string> { [InstanceVariables.User] = "ana" },
+            readsOutput,
+            CancellationToken.None
+        );
     }
 }

@@ -26,13 +26,26 @@ public sealed class OlderGuardTests : IDisposable
     {
         var answering = AnswerAsync();
         await using var driver = new GuardDriver(_folder.Path, ["/bin/false"]);
-        var program = new BoundedCommand(["/bin/sh", "-c", script], new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, "/") { Timeout = TimeSpan.FromMinutes(1) };
+        var program = new BoundedCommand(
+            ["/bin/sh", "-c", script],
+            new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" },
+            "/"
+        )
+        {
+            Timeout = TimeSpan.FromMinutes(1),
+        };
         var received = new MemoryStream();
 
         var end = await new PipedProcess(program, driver).RunAsync(
-            (input, cancel) => input.WriteAsync("word\n"u8.ToArray(), cancel).AsTask(), (output, cancel) => output.CopyToAsync(received, cancel), CancellationToken.None);
+            (input, cancel) => input.WriteAsync("word\n"u8.ToArray(), cancel).AsTask(),
+            (output, cancel) => output.CopyToAsync(received, cancel),
+            CancellationToken.None
+        );
 
-        Assert.Equal((exitCode, exitCode == 3 ? "gone" : "", "word\n"), (end.ExitCode, end.StderrTail, Encoding.UTF8.GetString(received.ToArray())));
+        Assert.Equal(
+            (exitCode, exitCode == 3 ? "gone" : "", "word\n"),
+            (end.ExitCode, end.StderrTail, Encoding.UTF8.GetString(received.ToArray()))
+        );
         Assert.Equal("0.1.0", driver.OtherRelease);
         _guard.Dispose();
         await Assert.ThrowsAnyAsync<Exception>(() => answering);
@@ -67,7 +80,15 @@ public sealed class OlderGuardTests : IDisposable
             await stream.ReadExactlyAsync(header);
             var body = new byte[BinaryPrimitives.ReadInt32LittleEndian(header)];
             await stream.ReadExactlyAsync(body);
-            await stream.WriteAsync(GuardFrames.Encode(new GuardReply { Id = GuardRequest.Parser.ParseFrom(body).Id, Welcome = new GuardWelcome { Version = 1, Release = "0.1.0" } }));
+            await stream.WriteAsync(
+                GuardFrames.Encode(
+                    new GuardReply
+                    {
+                        Id = GuardRequest.Parser.ParseFrom(body).Id,
+                        Welcome = new GuardWelcome { Version = 1, Release = "0.1.0" },
+                    }
+                )
+            );
         }
     }
 }

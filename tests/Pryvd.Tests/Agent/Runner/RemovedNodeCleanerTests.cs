@@ -14,7 +14,8 @@ public sealed class RemovedNodeCleanerTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
-    private RemovedNodeCleaner Removed => new(new CopyCatalog(new AgentPaths(_folder.Path), "cluster-1", new("n1")), _folder.In("hours"));
+    private RemovedNodeCleaner Removed =>
+        new(new CopyCatalog(new AgentPaths(_folder.Path), "cluster-1", new("n1")), _folder.In("hours"));
 
     [Fact]
     public void A_removed_machine_also_deletes_standbys_and_retired_homes_but_no_orphans()

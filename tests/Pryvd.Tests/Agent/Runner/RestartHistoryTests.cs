@@ -26,7 +26,10 @@ public sealed class RestartHistoryTests
         var restarted = new RestartHistory(reopened, clock);
         restarted.Count(Core0 with { Part = "db" }, 2, "exit code 2");
         var report = Assert.Single(restarted.Reports());
-        Assert.Equal(("core", 0, 2, "db: exit code 2", clock.Now.ToUnixTimeMilliseconds()), (report.Component, report.Ordinal, report.Count, report.Last, report.LastMs));
+        Assert.Equal(
+            ("core", 0, 2, "db: exit code 2", clock.Now.ToUnixTimeMilliseconds()),
+            (report.Component, report.Ordinal, report.Count, report.Last, report.LastMs)
+        );
 
         clock.Now += TimeSpan.FromHours(5);
         Assert.Equal(1, Assert.Single(restarted.Reports()).Count);

@@ -28,11 +28,36 @@ public sealed class ServedCertificatesTests
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var serving = ServeAsync(listener, Certificate(Now.AddDays(remainingDays - lifetimeDays), Now.AddDays(remainingDays), Names("www.example.com", "*.shop.example.com")));
+        var serving = ServeAsync(
+            listener,
+            Certificate(
+                Now.AddDays(remainingDays - lifetimeDays),
+                Now.AddDays(remainingDays),
+                Names("www.example.com", "*.shop.example.com")
+            )
+        );
 
-        var found = await ServedCertificates.CheckAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, ["elsewhere.example.com", "under_score.example.com", "www.example.com", "{user}.shop.example.com"], Now, Task.Delay(Timeout.Infinite));
+        var found = await ServedCertificates.CheckAsync(
+            "127.0.0.1",
+            ((IPEndPoint)listener.LocalEndpoint).Port,
+            ["elsewhere.example.com", "under_score.example.com", "www.example.com", "{user}.shop.example.com"],
+            Now,
+            Task.Delay(Timeout.Infinite)
+        );
 
-        Assert.Equal(isReported ? [new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, "www.example.com", Now.AddDays(remainingDays).ToUnixTimeSeconds() * 1_000)] : [], found);
+        Assert.Equal(
+            isReported
+                ?
+                [
+                    new NodeWarning(
+                        NodeWarningKind.HttpsCertificateExpiring,
+                        "www.example.com",
+                        Now.AddDays(remainingDays).ToUnixTimeSeconds() * 1_000
+                    ),
+                ]
+                : [],
+            found
+        );
         listener.Stop();
         await Assert.ThrowsAnyAsync<Exception>(() => serving);
     }
@@ -43,9 +68,20 @@ public sealed class ServedCertificatesTests
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var serving = ServeAsync(listener, Certificate(Now.AddDays(-80), Now.AddDays(1), new X509Extension("2.5.29.17", [0x30, 0x7f, 0x01], critical: false)));
+        var serving = ServeAsync(
+            listener,
+            Certificate(Now.AddDays(-80), Now.AddDays(1), new X509Extension("2.5.29.17", [0x30, 0x7f, 0x01], critical: false))
+        );
 
-        Assert.Empty(await ServedCertificates.CheckAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, ["www.example.com"], Now, Task.Delay(Timeout.Infinite)));
+        Assert.Empty(
+            await ServedCertificates.CheckAsync(
+                "127.0.0.1",
+                ((IPEndPoint)listener.LocalEndpoint).Port,
+                ["www.example.com"],
+                Now,
+                Task.Delay(Timeout.Infinite)
+            )
+        );
         listener.Stop();
         await Assert.ThrowsAnyAsync<Exception>(() => serving);
     }

@@ -16,7 +16,9 @@ public sealed class TrafficTests
     [Fact]
     public void T3_a_line_of_nginx_is_understood()
     {
-        var line = Parse("""{"time":1734.5,"host":"core.example","upstream":"10.0.0.1:80, [::1]:8001","status":502,"bytes":1234,"seconds":0.25,"more":{"a":[1]}}""");
+        var line = Parse(
+            """{"time":1734.5,"host":"core.example","upstream":"10.0.0.1:80, [::1]:8001","status":502,"bytes":1234,"seconds":0.25,"more":{"a":[1]}}"""
+        );
         Assert.Equal(new AccessLine("core.example", "[::1]:8001", 502, 1234, 0.25, 1734.5), line);
         Assert.Equal(200, Parse("""{"status":"200","host":["a"],"bytes":-5,"seconds":"soon"}""")!.Value.Status);
     }
@@ -51,7 +53,10 @@ public sealed class TrafficTests
         Assert.InRange(traffic.MedianSeconds, 0.010, 0.012);
         Assert.InRange(traffic.SlowSeconds, 2, 2.4);
         var (host, median, late, slow) = Assert.Single(stats.Latencies());
-        Assert.Equal(("core.example", traffic.MedianSeconds, traffic.LateSeconds, traffic.SlowSeconds), (host, median, late, slow));
+        Assert.Equal(
+            ("core.example", traffic.MedianSeconds, traffic.LateSeconds, traffic.SlowSeconds),
+            (host, median, late, slow)
+        );
 
         _clock.Advance(TimeSpan.FromSeconds(60));
         traffic = Assert.Single(stats.Read());
@@ -68,10 +73,18 @@ public sealed class TrafficTests
     {
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(1_000, 1_000), host: "n1.example");
-        world.PutComponent(ComponentCommandBuilder.Spec("web", 1, new PortSpec("http", 8000)) with { Routes = [new RouteSpec("web.example", "http")] });
+        world.PutComponent(
+            ComponentCommandBuilder.Spec("web", 1, new PortSpec("http", 8000)) with
+            {
+                Routes = [new RouteSpec("web.example", "http")],
+            }
+        );
         world.Settle();
 
-        var names = new TrafficNames(world.State, new Dictionary<string, IPAddress> { ["n1.example"] = IPAddress.Parse("10.1.2.3") });
+        var names = new TrafficNames(
+            world.State,
+            new Dictionary<string, IPAddress> { ["n1.example"] = IPAddress.Parse("10.1.2.3") }
+        );
 
         Assert.Equal(instance, names.Instance($"{upstream}:8000"));
     }

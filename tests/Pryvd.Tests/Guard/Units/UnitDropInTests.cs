@@ -18,9 +18,13 @@ public sealed class UnitDropInTests
 
         Assert.Equal(
             "[Service]\nKillMode=process\nProtectSystem=strict\nExecStop=/bin/a\n[Unit]\nRequiresMountsFor=/srv\n[Service]\nReadWritePaths=\"-/data/b\" \"-/data/100%% \\\"a\\\"\"\n",
-            UnitDropIn.TextOf(request));
+            UnitDropIn.TextOf(request)
+        );
         Assert.Equal(("process", true), (UnitDropIn.KillModeOf(request), UnitDropIn.HasStop(request)));
-        Assert.Equal(("", "control-group"), (UnitDropIn.KillModeOf(new GuardUnitOrder()), UnitDropIn.KillModeOf(new GuardUnitOrder { Settings = { "Nice=5" } })));
+        Assert.Equal(
+            ("", "control-group"),
+            (UnitDropIn.KillModeOf(new GuardUnitOrder()), UnitDropIn.KillModeOf(new GuardUnitOrder { Settings = { "Nice=5" } }))
+        );
     }
 
     [Theory]

@@ -11,7 +11,14 @@ public sealed class UnitStateTests
     [InlineData("signal", 2, 9, null, 9, false)]
     [InlineData("core-dump", 3, 11, null, 11, false)]
     [InlineData("oom-kill", 2, 9, null, 9, true)]
-    public void An_exit_has_a_code_or_a_signal_and_out_of_memory_is_detected(string result, int code, int status, int? exitCode, int signal, bool isOutOfMemory)
+    public void An_exit_has_a_code_or_a_signal_and_out_of_memory_is_detected(
+        string result,
+        int code,
+        int status,
+        int? exitCode,
+        int signal,
+        bool isOutOfMemory
+    )
     {
         var state = new UnitState("failed", "failed", result, true, 77, code, status);
 
@@ -26,7 +33,11 @@ public sealed class UnitStateTests
     [InlineData(217, "user")]
     [InlineData(226, "status 226")]
     public void A_failed_step_before_the_program_is_a_start_failure(int status, string expected) =>
-        Assert.Contains(expected, new UnitState("failed", "failed", "exit-code", false, 77, 1, status).StartFailure, StringComparison.Ordinal);
+        Assert.Contains(
+            expected,
+            new UnitState("failed", "failed", "exit-code", false, 77, 1, status).StartFailure,
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("start-limit-hit")]

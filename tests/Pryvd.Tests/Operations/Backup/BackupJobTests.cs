@@ -17,7 +17,9 @@ public sealed class BackupJobTests
         _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 3)));
         for (var ordinal = 0; ordinal < 3; ordinal++)
         {
-            _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1")));
+            _records.Apply(
+                ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1"))
+            );
             _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", ordinal), "healthy", homeMade: true));
         }
     }
@@ -63,7 +65,10 @@ public sealed class BackupJobTests
             Step(TimeSpan.FromMinutes(waited));
         }
 
-        Assert.Equal((JobState.Failed, "saved 2 of 3; not saved: core/1: job 2 (move) is working on it"), (Job.State, Job.Message));
+        Assert.Equal(
+            (JobState.Failed, "saved 2 of 3; not saved: core/1: job 2 (move) is working on it"),
+            (Job.State, Job.Message)
+        );
     }
 
     [Fact]
@@ -116,7 +121,9 @@ public sealed class BackupJobTests
         var names = Enumerable.Range(0, 200).Select(ordinal => $"many/{ordinal}").ToList();
         for (var ordinal = 0; ordinal < names.Count; ordinal++)
         {
-            _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "many", ordinal, "n1")));
+            _records.Apply(
+                ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "many", ordinal, "n1"))
+            );
         }
 
         Assert.Equal("ok", Start(BackupJob.Create(_records.State, [.. names, "core/0"])));
@@ -157,7 +164,15 @@ public sealed class BackupJobTests
 
     private void Step(TimeSpan waited = default)
     {
-        var input = new StepInput { State = _records.State, Waited = waited, Leader = new("id1"), IsResponsive = _ => true, HasStopped = _ => _hasStopped, ResultOf = work => _results.GetValueOrDefault(work.Id) };
+        var input = new StepInput
+        {
+            State = _records.State,
+            Waited = waited,
+            Leader = new("id1"),
+            IsResponsive = _ => true,
+            HasStopped = _ => _hasStopped,
+            ResultOf = work => _results.GetValueOrDefault(work.Id),
+        };
         if (JobRules.Next(Job, input) is { } change)
         {
             Assert.Equal("ok", Put(change));
@@ -166,7 +181,9 @@ public sealed class BackupJobTests
 
     private string Start(Job job) => Put(new JobChange(job, []));
 
-    private void CompleteJob(long id) => Assert.Equal("ok", Put(new JobChange(_records.State.Jobs[id] with { State = JobState.Done }, [])));
+    private void CompleteJob(long id) =>
+        Assert.Equal("ok", Put(new JobChange(_records.State.Jobs[id] with { State = JobState.Done }, [])));
 
-    private string Put(JobChange change) => _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change)))).Code;
+    private string Put(JobChange change) =>
+        _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change)))).Code;
 }

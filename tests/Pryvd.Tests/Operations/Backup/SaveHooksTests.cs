@@ -24,11 +24,19 @@ public sealed class SaveHooksTests : IDisposable
     [Fact]
     public async Task Writes_resume_when_the_freeze_fails_or_the_repository_hangs()
     {
-        var refused = await Assert.ThrowsAsync<ResticException>(() => CreateHooks("echo busy; false").DuringAsync(null, _ => SaveAsync(), default));
+        var refused = await Assert.ThrowsAsync<ResticException>(() =>
+            CreateHooks("echo busy; false").DuringAsync(null, _ => SaveAsync(), default)
+        );
         Assert.Equal("hook freeze exited with code 1: busy", refused.Message);
         var hangs = CreateHooks("true") with { Longest = TimeSpan.FromMilliseconds(300) };
-        var late = await Assert.ThrowsAsync<ResticException>(() => hangs.DuringAsync(null, async stop => $"{await Task.Delay(-1, stop).ContinueWith(_ => 0, stop)}", default));
-        Assert.Contains("backup of core/0 was stopped because its writes were frozen for the maximum of 0.3 s", late.Message, StringComparison.Ordinal);
+        var late = await Assert.ThrowsAsync<ResticException>(() =>
+            hangs.DuringAsync(null, async stop => $"{await Task.Delay(-1, stop).ContinueWith(_ => 0, stop)}", default)
+        );
+        Assert.Contains(
+            "backup of core/0 was stopped because its writes were frozen for the maximum of 0.3 s",
+            late.Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal(["freeze", "thaw", "freeze", "thaw"], await LogAsync());
     }
 
@@ -46,17 +54,34 @@ public sealed class SaveHooksTests : IDisposable
     {
         var hooks = CreateHooks("true") with { Moment = TimeSpan.FromMilliseconds(300) };
         Assert.Null(await hooks.HoldAsync(null!, _ => SaveAsync(), default));
-        Assert.Contains("0.3 s (pryvd.hold_ms)", await hooks.HoldAsync(null!, stop => Task.Delay(-1, stop), default), StringComparison.Ordinal);
-        Assert.Equal("hook freeze exited with code 1: busy", await CreateHooks("echo busy; false").HoldAsync(null!, _ => SaveAsync(), default));
+        Assert.Contains(
+            "0.3 s (pryvd.hold_ms)",
+            await hooks.HoldAsync(null!, stop => Task.Delay(-1, stop), default),
+            StringComparison.Ordinal
+        );
+        Assert.Equal(
+            "hook freeze exited with code 1: busy",
+            await CreateHooks("echo busy; false").HoldAsync(null!, _ => SaveAsync(), default)
+        );
 
         Assert.Equal(["freeze", "save", "thaw", "freeze", "thaw", "freeze", "thaw"], await LogAsync());
         Assert.False(File.Exists(_folder.In("note")));
     }
 
-    private SaveHooks CreateHooks(string freeze) => new("core/0", _folder.Path, Hook("freeze", freeze)) { After = Hook("thaw", "true"), Note = _folder.In("note") };
+    private SaveHooks CreateHooks(string freeze) =>
+        new("core/0", _folder.Path, Hook("freeze", freeze)) { After = Hook("thaw", "true"), Note = _folder.In("note") };
 
     private ReadyHook Hook(string name, string more) =>
-        new(name, ["/bin/sh", "-c", $"echo {name} >>log; {more}"], new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, _folder.Path, null, TimeSpan.FromSeconds(10), "", null);
+        new(
+            name,
+            ["/bin/sh", "-c", $"echo {name} >>log; {more}"],
+            new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" },
+            _folder.Path,
+            null,
+            TimeSpan.FromSeconds(10),
+            "",
+            null
+        );
 
     private async Task<string> SaveAsync()
     {

@@ -20,11 +20,22 @@ public sealed class WriteFreezerTests : IDisposable
     public async Task An_instance_that_was_never_frozen_needs_no_thaw()
     {
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("a"))).Code);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "a", 0, "n1"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "a", 0, "n1")))
+                .Refused
+        );
         var freezer = CreateFreezer();
 
         Assert.Null(await freezer.ThawIfFrozenAsync(_records.Assigned("a", 0), CancellationToken.None));
-        Assert.Empty(await freezer.ThawAbandonedAsync(_records.State, _records.Assigned("a", 0).Node, new HashSet<InstanceId>(), CancellationToken.None));
+        Assert.Empty(
+            await freezer.ThawAbandonedAsync(
+                _records.State,
+                _records.Assigned("a", 0).Node,
+                new HashSet<InstanceId>(),
+                CancellationToken.None
+            )
+        );
     }
 
     /// <summary>These tests never call the driver, so it is null.</summary>
@@ -32,6 +43,15 @@ public sealed class WriteFreezerTests : IDisposable
     {
         var node = _records.State.Nodes.FindActive("n1")!;
         var self = new AgentSelf(node.Id, "run", node.Name, "dc1", "10.0.0.1", "/run/pryvd.sock", new AgentPaths(_folder.Path));
-        return new WriteFreezer(self.Paths, new HookRunner(() => _records.State, () => self, new SecretCache((_, _) => throw new InvalidOperationException()), driver: null), driver: null!);
+        return new WriteFreezer(
+            self.Paths,
+            new HookRunner(
+                () => _records.State,
+                () => self,
+                new SecretCache((_, _) => throw new InvalidOperationException()),
+                driver: null
+            ),
+            driver: null!
+        );
     }
 }

@@ -39,5 +39,9 @@ public sealed class DrainJobTests
         Report(spec.Name, "healthy");
     }
 
-    private void Report(string component, string state, string detail = "") => Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned(component, 0), state, detail)).Code);
+    private void Report(string component, string state, string detail = "") =>
+        Assert.Equal(
+            "ok",
+            _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned(component, 0), state, detail)).Code
+        );
 }

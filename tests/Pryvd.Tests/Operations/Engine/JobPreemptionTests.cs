@@ -24,7 +24,14 @@ public sealed class JobPreemptionTests
     public static TheoryData<string, string> AllSteps()
     {
         JobKind[] kinds =
-            [MoveJob.Kind, BackupJob.Kind, RestoreJob.Kind, RestoreJob.Verification, UserRestoreJob.Kind, UserRestoreJob.Verification];
+        [
+            MoveJob.Kind,
+            BackupJob.Kind,
+            RestoreJob.Kind,
+            RestoreJob.Verification,
+            UserRestoreJob.Kind,
+            UserRestoreJob.Verification,
+        ];
         var steps = new TheoryData<string, string>();
         foreach (var kind in kinds)
         {

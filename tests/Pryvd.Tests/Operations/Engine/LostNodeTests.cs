@@ -33,7 +33,10 @@ public sealed class LostNodeTests
         Until(job => job.Work is not null);
         _records.Apply(Make.Dismiss("n1"));
         Until(job => !job.IsOpen);
-        Assert.Equal((JobState.Failed, "saved 0 of 1; not saved: core/0: its node was removed from the cluster"), (Job.State, Job.Message));
+        Assert.Equal(
+            (JobState.Failed, "saved 0 of 1; not saved: core/0: its node was removed from the cluster"),
+            (Job.State, Job.Message)
+        );
     }
 
     [Fact]
@@ -41,7 +44,15 @@ public sealed class LostNodeTests
     {
         _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("migrate") with { Checks = [RunOnce.Check] }));
         _records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "migrate", 0, "n2")));
-        _records.Apply(ComponentCommandBuilder.Status("id2", _records.Assigned("migrate", 0), "stopped", StatusReason.Done.Sentence(), homeMade: true));
+        _records.Apply(
+            ComponentCommandBuilder.Status(
+                "id2",
+                _records.Assigned("migrate", 0),
+                "stopped",
+                StatusReason.Done.Sentence(),
+                homeMade: true
+            )
+        );
         Assert.Equal(["cluster", "core/0", "migrate/0"], BackupJob.Everything(_records.State));
 
         _records.Apply(Make.Dismiss("n2"));
@@ -71,7 +82,10 @@ public sealed class LostNodeTests
         var tags = LegacyWarningTags.Encode([new NodeWarning(NodeWarningKind.DataLeftBehind, "core/0.moved-1")]);
         later = later with { Nodes = later.Nodes.Put(later.Nodes.FindActive("n1")! with { ReportedTags = tags }) };
         Assert.NotEqual("", LostHome.PreviousCopyAdvice(later, Core));
-        Assert.Equal("", LostHome.PreviousCopyAdvice(later with { Backups = later.Backups.SetItem("core/0", later.TimeMs) }, Core));
+        Assert.Equal(
+            "",
+            LostHome.PreviousCopyAdvice(later with { Backups = later.Backups.SetItem("core/0", later.TimeMs) }, Core)
+        );
     }
 
     [Fact]
@@ -97,7 +111,13 @@ public sealed class LostNodeTests
         world.Until(job => job.Step == UserMoveJob.RetentionStep);
         world.Apply(Make.Dismiss("n3"));
         world.Until(job => !job.IsOpen);
-        Assert.Equal((JobState.Failed, "core/1 lost its node after ana had moved there; core/0 keeps its old copy, which will not be deleted"), (world.Job.State, world.Job.Message));
+        Assert.Equal(
+            (
+                JobState.Failed,
+                "core/1 lost its node after ana had moved there; core/0 keeps its old copy, which will not be deleted"
+            ),
+            (world.Job.State, world.Job.Message)
+        );
     }
 
     /// <summary>Runs a move up to its last step.</summary>
@@ -126,8 +146,12 @@ public sealed class LostNodeTests
             Leader = new("id2"),
             IsResponsive = node => _records.State.Nodes.Find(node) is { IsRemoved: false },
             HasStopped = assignment => !assignment.Wanted,
-            DestinationOf = (_, node) => new Destination(_records.State.Nodes.Find(node!.Value), new SortedDictionary<string, int>(), ""),
-            ResultOf = work => work.Action == JobWork.Save ? null : new WorkResult(work.Id, _results.GetValueOrDefault(work.Action, WorkState.Done), "a test"),
+            DestinationOf = (_, node) =>
+                new Destination(_records.State.Nodes.Find(node!.Value), new SortedDictionary<string, int>(), ""),
+            ResultOf = work =>
+                work.Action == JobWork.Save
+                    ? null
+                    : new WorkResult(work.Id, _results.GetValueOrDefault(work.Action, WorkState.Done), "a test"),
         };
         if (JobRules.Next(Job, input) is { } change)
         {
@@ -137,7 +161,9 @@ public sealed class LostNodeTests
 
     private void Put(JobChange change)
     {
-        var reply = _records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change))));
+        var reply = _records.Apply(
+            Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.ToProto(change)))
+        );
         Assert.True(reply.Code == ReplyCodes.Ok && reply.Refused.Count == 0, $"{reply}");
     }
 }

@@ -15,7 +15,10 @@ public sealed class StreamTests : IAsyncLifetime
     private readonly GuardLab _lab = new();
     private TestNode _node = null!;
 
-    public async Task InitializeAsync() => _node = await TestNode.InitAsync(streams: new StreamServer((_, opening, _) => Task.FromResult((Script(opening.What), _lab.Driver))));
+    public async Task InitializeAsync() =>
+        _node = await TestNode.InitAsync(
+            streams: new StreamServer((_, opening, _) => Task.FromResult((Script(opening.What), _lab.Driver)))
+        );
 
     public async Task DisposeAsync()
     {
@@ -75,14 +78,32 @@ public sealed class StreamTests : IAsyncLifetime
         Assert.Equal(StatusCode.NotFound, (await Assert.ThrowsAsync<RpcException>(() => ReadAsync(unknown))).StatusCode);
     }
 
-    private BoundedCommand Script(string script) => script == "refuse"
-        ? throw new RpcException(new Status(StatusCode.FailedPrecondition, "nothing is moved"))
-        : new BoundedCommand(["/bin/sh", "-c", script], new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, _lab.Folder) { Timeout = TimeSpan.FromMinutes(1) };
+    private BoundedCommand Script(string script) =>
+        script == "refuse"
+            ? throw new RpcException(new Status(StatusCode.FailedPrecondition, "nothing is moved"))
+            : new BoundedCommand(
+                ["/bin/sh", "-c", script],
+                new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" },
+                _lab.Folder
+            )
+            {
+                Timeout = TimeSpan.FromMinutes(1),
+            };
 
     private async Task<AsyncDuplexStreamingCall<StreamPiece, StreamPiece>> OpenAsync(string what, string node = "n1")
     {
         var call = new ProgramStreams.ProgramStreamsClient(_node.Channel).Join(deadline: DateTime.UtcNow.AddMinutes(1));
-        await call.RequestStream.WriteAsync(new StreamPiece { Opening = new StreamOpening { Node = node, What = what, Job = 1 } });
+        await call.RequestStream.WriteAsync(
+            new StreamPiece
+            {
+                Opening = new StreamOpening
+                {
+                    Node = node,
+                    What = what,
+                    Job = 1,
+                },
+            }
+        );
         return call;
     }
 

@@ -52,7 +52,9 @@ public sealed class WorkRunnerTests : IAsyncLifetime
         await File.WriteAllTextAsync(Path.Combine(_lab.Folder, "gate"), "");
         Assert.Equal("exit code 7", await WaitForResult(work, WorkState.Failed));
         Assert.Equal(["ran"], await File.ReadAllLinesAsync(Path.Combine(_lab.Folder, "ran")));
-        await DriverLab.Until("the guard has forgotten it", async () => (await _lab.Driver.ListAsync(CancellationToken.None)).Count == 0);
+        await DriverLab.Until("the guard has forgotten it", async () =>
+            (await _lab.Driver.ListAsync(CancellationToken.None)).Count == 0
+        );
     }
 
     [Fact]
@@ -73,7 +75,14 @@ public sealed class WorkRunnerTests : IAsyncLifetime
     [Fact]
     public async Task A_stop_request_stops_a_running_command_and_prevents_a_pending_one()
     {
-        var (work, later, daemon) = (Command("echo ran >>ran; exec sleep 100"), Command("echo never >never", "1-8") with { Stop = true }, CreateRunner(_lab.Driver));
+        var (work, later, daemon) = (
+            Command("echo ran >>ran; exec sleep 100"),
+            Command("echo never >never", "1-8") with
+            {
+                Stop = true,
+            },
+            CreateRunner(_lab.Driver)
+        );
         daemon.Reconcile([(3, work)], _daemon.Token);
         await _lab.Written("ran");
         daemon.Reconcile([(3, work with { Stop = true }), (4, later)], _daemon.Token);
@@ -98,13 +107,28 @@ public sealed class WorkRunnerTests : IAsyncLifetime
     [Fact]
     public async Task The_reason_for_any_failure_of_work_reaches_its_job()
     {
-        Exception[] failures = [new SnapshotException("no room"), new InvalidOperationException("a fault of ours"), new OperationCanceledException("too slow"), new IOException("the disk"), new TimeoutException("the clock")];
-        var kinds = failures.Select(failure => new WorkKind(failure.Message, (_, _) => Task.FromException<string>(failure))).Append(new("at once", (_, _) => throw failures[0])).ToList();
-        var works = kinds.Select((kind, number) => (Job: (long)number, Work: Command("", $"1-{number + 20}") with { Action = kind.Action })).ToList();
+        Exception[] failures =
+        [
+            new SnapshotException("no room"),
+            new InvalidOperationException("a fault of ours"),
+            new OperationCanceledException("too slow"),
+            new IOException("the disk"),
+            new TimeoutException("the clock"),
+        ];
+        var kinds = failures
+            .Select(failure => new WorkKind(failure.Message, (_, _) => Task.FromException<string>(failure)))
+            .Append(new("at once", (_, _) => throw failures[0]))
+            .ToList();
+        var works = kinds
+            .Select((kind, number) => (Job: (long)number, Work: Command("", $"1-{number + 20}") with { Action = kind.Action }))
+            .ToList();
 
         CreateRunner(_lab.Driver, kinds: kinds).Reconcile(works, _daemon.Token);
 
-        Assert.Equal(failures.Select(failure => failure.Message).Append("no room"), await Task.WhenAll(works.Select(item => WaitForResult(item.Work, WorkState.Failed))));
+        Assert.Equal(
+            failures.Select(failure => failure.Message).Append("no room"),
+            await Task.WhenAll(works.Select(item => WaitForResult(item.Work, WorkState.Failed)))
+        );
     }
 
     [Fact]
@@ -112,7 +136,17 @@ public sealed class WorkRunnerTests : IAsyncLifetime
     {
         var gate = new TaskCompletionSource<string>();
         WorkKind[] kinds = [new("slow", (_, _) => gate.Task), new("quick", (_, _) => Task.FromResult("quick"))];
-        var (slow, quick, daemon) = (Command("") with { Action = "slow" }, Command("", "1-8") with { Action = "quick" }, CreateRunner(_lab.Driver, kinds: kinds));
+        var (slow, quick, daemon) = (
+            Command("") with
+            {
+                Action = "slow",
+            },
+            Command("", "1-8") with
+            {
+                Action = "quick",
+            },
+            CreateRunner(_lab.Driver, kinds: kinds)
+        );
 
         daemon.Reconcile([(1, slow)], _daemon.Token);
         daemon.Reconcile([(1, slow), (2, quick)], _daemon.Token);
@@ -126,7 +160,13 @@ public sealed class WorkRunnerTests : IAsyncLifetime
     public async Task Finished_work_does_not_restart_while_its_result_is_being_written()
     {
         var (ending, disk) = (new TaskCompletionSource(), new ManualResetEventSlim());
-        var (work, daemon) = (Command("") with { Action = "copy" }, CreateRunner(_lab.Driver, kinds: [new("copy", (_, _) => Task.FromResult("copied"))]));
+        var (work, daemon) = (
+            Command("") with
+            {
+                Action = "copy",
+            },
+            CreateRunner(_lab.Driver, kinds: [new("copy", (_, _) => Task.FromResult("copied"))])
+        );
         _memory.Changed += () =>
         {
             if (_memory.Find(work.Id)!.State == WorkState.Done)
@@ -153,7 +193,13 @@ public sealed class WorkRunnerTests : IAsyncLifetime
     [Fact]
     public async Task Work_of_a_halted_job_does_not_restart_however_much_later_work_runs()
     {
-        var (halted, daemon) = (Command("") with { Action = "quick" }, CreateRunner(_lab.Driver, kinds: [new("quick", (_, _) => Task.FromResult("done"))]));
+        var (halted, daemon) = (
+            Command("") with
+            {
+                Action = "quick",
+            },
+            CreateRunner(_lab.Driver, kinds: [new("quick", (_, _) => Task.FromResult("done"))])
+        );
         daemon.Reconcile([(1, halted)], _daemon.Token);
         await WaitForResult(halted, WorkState.Done);
         for (var i = 0; i < 60; i++)
@@ -176,22 +222,48 @@ public sealed class WorkRunnerTests : IAsyncLifetime
         }
 
         WorkLoop.DeleteOutputBefore(logs, 12);
-        Assert.Equal(["_job-12", "_job-x", "core"], Directory.GetDirectories(logs).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["_job-12", "_job-x", "core"],
+            Directory.GetDirectories(logs).Select(Path.GetFileName).Order(StringComparer.Ordinal)
+        );
     }
 
-    private JobWork Command(string script, string id = "1-7") => new() { Id = id, Node = new NodeId("id1"), Action = JobWork.Run, Command = $"cd {_lab.Folder} && {script}" };
+    private JobWork Command(string script, string id = "1-7") =>
+        new()
+        {
+            Id = id,
+            Node = new NodeId("id1"),
+            Action = JobWork.Run,
+            Command = $"cd {_lab.Folder} && {script}",
+        };
 
     /// <summary>Creates the runner of a newly started daemon, with the state that is on disk.</summary>
     private WorkRunner CreateRunner(IDriver driver, string boot = "first", IReadOnlyList<WorkKind>? kinds = null)
     {
         var processes = new JobProcess(driver, _memory, new AgentPaths(_lab.Folder), "n1");
-        return new WorkRunner(kinds ?? [new RollCommandWork(processes).Kind, new Reboot(driver, isService: false).Kind], _memory, boot, FindAsync, NullLogger.Instance);
+        return new WorkRunner(
+            kinds ?? [new RollCommandWork(processes).Kind, new Reboot(driver, isService: false).Kind],
+            _memory,
+            boot,
+            FindAsync,
+            NullLogger.Instance
+        );
     }
 
     private Task<Job?> FindAsync(long job, JobWork work)
     {
         _started.Enqueue(work.Id);
-        return Task.FromResult<Job?>(new Job { Id = job, Kind = "test", Subjects = [], Values = ImmutableSortedDictionary<string, string>.Empty, Step = "test", Work = work });
+        return Task.FromResult<Job?>(
+            new Job
+            {
+                Id = job,
+                Kind = "test",
+                Subjects = [],
+                Values = ImmutableSortedDictionary<string, string>.Empty,
+                Step = "test",
+                Work = work,
+            }
+        );
     }
 
     private async Task StopDaemonAsync()
@@ -203,7 +275,9 @@ public sealed class WorkRunnerTests : IAsyncLifetime
 
     private async Task<string> WaitForResult(JobWork work, WorkState expected)
     {
-        await DriverLab.Until($"{work.Action} has ended", () => Task.FromResult(_memory.Find(work.Id) is { State: not WorkState.Running }));
+        await DriverLab.Until($"{work.Action} has ended", () =>
+            Task.FromResult(_memory.Find(work.Id) is { State: not WorkState.Running })
+        );
         Assert.Equal(expected, _memory.Find(work.Id)!.State);
         return _memory.Find(work.Id)!.Detail;
     }

@@ -34,13 +34,17 @@ public sealed class ChangingTreeTests : IAsyncLifetime
     {
         var (first, count) = (Number("TREE_SEED", fallback: 1), Number("TREE_SEEDS", fallback: SeedsInCi));
         var failed = new ConcurrentQueue<string>();
-        await Parallel.ForEachAsync(Enumerable.Range(first, count), new ParallelOptions { MaxDegreeOfParallelism = Parallelism }, async (seed, _) =>
-        {
-            if (await FindDifferenceAsync(seed) is { Length: > 0 } difference)
+        await Parallel.ForEachAsync(
+            Enumerable.Range(first, count),
+            new ParallelOptions { MaxDegreeOfParallelism = Parallelism },
+            async (seed, _) =>
             {
-                failed.Enqueue($"make e2e-trees SEED={seed}\n{difference}");
+                if (await FindDifferenceAsync(seed) is { Length: > 0 } difference)
+                {
+                    failed.Enqueue($"make e2e-trees SEED={seed}\n{difference}");
+                }
             }
-        });
+        );
         Assert.True(failed.IsEmpty, $"{failed.Count} of {count} copies differ from their source:\n{string.Join('\n', failed)}");
     }
 
@@ -48,7 +52,10 @@ public sealed class ChangingTreeTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _lab.DisposeAsync();
 
-    private static int Number(string variable, int fallback) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : fallback;
+    private static int Number(string variable, int fallback) =>
+        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number)
+            ? number
+            : fallback;
 
     /// <returns>An empty string if the copy matches the home.</returns>
     private async Task<string> FindDifferenceAsync(int seed)
@@ -79,8 +86,16 @@ public sealed class ChangingTreeTests : IAsyncLifetime
         var random = new Random(seed);
         using var progress = new CopyProgress($"{_lab.Folder}/progress-{seed}", TimeProvider.System);
         var source = new TreeSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync-{seed}.conf"), random);
-        var pass = new CopyPass(_lab.Driver, new HomeCopy(Rsync.Find("here"), copy) { Limit = 20 << 20, IdleTimeout = StallTimeout }, progress, source);
-        var rounds = new CopyRounds(pass, new ChangedFileTracker(_lab.Driver, copy, $"{_lab.Folder}/lists-{seed}", new SourceReader(source, progress)));
+        var pass = new CopyPass(
+            _lab.Driver,
+            new HomeCopy(Rsync.Find("here"), copy) { Limit = 20 << 20, IdleTimeout = StallTimeout },
+            progress,
+            source
+        );
+        var rounds = new CopyRounds(
+            pass,
+            new ChangedFileTracker(_lab.Driver, copy, $"{_lab.Folder}/lists-{seed}", new SourceReader(source, progress))
+        );
         using var changing = Start("change", $"{seed}", home);
         try
         {
@@ -103,7 +118,12 @@ public sealed class ChangingTreeTests : IAsyncLifetime
     }
 
     private static Process Start(params string[] arguments) =>
-        Process.Start(new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Script), .. arguments]) { RedirectStandardOutput = true })!;
+        Process.Start(
+            new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Script), .. arguments])
+            {
+                RedirectStandardOutput = true,
+            }
+        )!;
 
     private static async Task<string> RunAsync(params string[] arguments)
     {

@@ -40,7 +40,11 @@ public sealed class FormerHomesTests : IDisposable
         File.WriteAllText($"{Home}/data", "old");
         var state = State(MovedAssignment with { Node = Other }, JobState.Done);
 
-        Assert.Contains("homes/core/0.moved-17 until 2026-01-02 12:00", Assert.Single(CleanUp(state, Now)), StringComparison.Ordinal);
+        Assert.Contains(
+            "homes/core/0.moved-17 until 2026-01-02 12:00",
+            Assert.Single(CleanUp(state, Now)),
+            StringComparison.Ordinal
+        );
         Assert.Equal(HomeList.Empty, Folders.All());
         Assert.Equal("old", File.ReadAllText($"{Home}.moved-17/data"));
         Assert.Empty(CleanUp(state, Now.AddHours(23)));
@@ -73,8 +77,15 @@ public sealed class FormerHomesTests : IDisposable
         var state = State(MovedAssignment with { Node = holder.Id }, JobState.Done);
         Assert.Single(CleanUp(state, Now));
 
-        Assert.Contains("until 2026-01-31", Assert.Single(CleanUp(state with { Nodes = Nodes.Put(holder with { State = NodeState.Decommissioned }) }, Now)), StringComparison.Ordinal);
-        Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
+        Assert.Contains(
+            "until 2026-01-31",
+            Assert.Single(CleanUp(state with { Nodes = Nodes.Put(holder with { State = NodeState.Decommissioned }) }, Now)),
+            StringComparison.Ordinal
+        );
+        Assert.Equal(
+            ["core/0.moved-17 2026-01-31"],
+            CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}")
+        );
     }
 
     /// <summary>
@@ -86,10 +97,16 @@ public sealed class FormerHomesTests : IDisposable
         Folders.Ensure(InitialAssignment);
         File.WriteAllText($"{Home}/data", "newest");
         var state = State(MovedAssignment with { Node = Other }, JobState.Done);
-        state = state with { Jobs = state.Jobs.SetItem(JobId, RehomeJob.Create(Make.Core0, null) with { Id = JobId, State = JobState.Done }) };
+        state = state with
+        {
+            Jobs = state.Jobs.SetItem(JobId, RehomeJob.Create(Make.Core0, null) with { Id = JobId, State = JobState.Done }),
+        };
 
         Assert.Contains("homes/core/0.moved-17 until 2026-01-31", Assert.Single(CleanUp(state, Now)), StringComparison.Ordinal);
-        Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
+        Assert.Equal(
+            ["core/0.moved-17 2026-01-31"],
+            CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}")
+        );
         Assert.Empty(CleanUp(state, Now.AddDays(29)));
         Assert.Equal("newest", File.ReadAllText($"{Home}.moved-17/data"));
         Assert.Single(CleanUp(state, Now.AddDays(31)));
@@ -107,14 +124,20 @@ public sealed class FormerHomesTests : IDisposable
         Folders.Ensure(InitialAssignment);
         var moved = State(MovedAssignment with { Node = Other }, JobState.Done);
         var state = State(MovedAssignment with { Node = Other, HomeJob = JobId + 1 }, JobState.Done);
-        state = state with { Jobs = state.Jobs.Add(JobId + 1, RehomeJob.Create(Make.Core0, null) with { Id = JobId + 1, State = JobState.Done }) };
+        state = state with
+        {
+            Jobs = state.Jobs.Add(JobId + 1, RehomeJob.Create(Make.Core0, null) with { Id = JobId + 1, State = JobState.Done }),
+        };
         if (!wasOff)
         {
             Assert.Contains("until 2026-01-02", Assert.Single(CleanUp(moved, Now)), StringComparison.Ordinal);
         }
 
         Assert.Contains("until 2026-01-31", Assert.Single(CleanUp(state, Now)), StringComparison.Ordinal);
-        Assert.Equal([$"core/0.moved-{(wasOff ? JobId + 1 : JobId)} 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
+        Assert.Equal(
+            [$"core/0.moved-{(wasOff ? JobId + 1 : JobId)} 2026-01-31"],
+            CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}")
+        );
         Assert.Empty(CleanUp(state, Now.AddDays(29)));
     }
 
@@ -146,7 +169,11 @@ public sealed class FormerHomesTests : IDisposable
     {
         Folders.Ensure(InitialAssignment);
         File.WriteAllText($"{Home}/data", "old");
-        Assert.Contains("older copy", Assert.Throws<DataLostException>(() => Folders.Ensure(MovedAssignment)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "older copy",
+            Assert.Throws<DataLostException>(() => Folders.Ensure(MovedAssignment)).Message,
+            StringComparison.Ordinal
+        );
 
         Directory.CreateDirectory(Copied);
         File.WriteAllText($"{Copied}/data", "new");
@@ -165,7 +192,10 @@ public sealed class FormerHomesTests : IDisposable
 
         Assert.Equal("begun", File.ReadAllText($"{Copied}/data"));
         Assert.Equal("begun", File.ReadAllText($"{Home}.copy-17/data"));
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(Path.GetDirectoryName(Copied)!));
+        Assert.Equal(
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
+            File.GetUnixFileMode(Path.GetDirectoryName(Copied)!)
+        );
     }
 
     [Fact]
@@ -176,7 +206,10 @@ public sealed class FormerHomesTests : IDisposable
         var state = State(MovedAssignment with { Node = Other }, JobState.Done);
 
         CleanUp(state, Now);
-        Assert.Equal(["core/0.moved-3 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
+        Assert.Equal(
+            ["core/0.moved-3 2026-01-31"],
+            CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}")
+        );
         CleanUp(state, Now.AddDays(31));
         Assert.Empty(Directory.GetFileSystemEntries(Path.GetDirectoryName(Home)!));
     }
@@ -234,7 +267,12 @@ public sealed class FormerHomesTests : IDisposable
         Folders.Ensure(InitialAssignment);
         var standby = new StandbyFolder(Paths.Standby(Make.Core0));
         standby.Create();
-        HomeMarker.Write(Directory.CreateDirectory(standby.TreeOf("a")).FullName, "cluster-1", InitialAssignment, Now.AddDays(-9));
+        HomeMarker.Write(
+            Directory.CreateDirectory(standby.TreeOf("a")).FullName,
+            "cluster-1",
+            InitialAssignment,
+            Now.AddDays(-9)
+        );
         standby.MarkComplete(new CompleteCopy("a", 1, 0));
         var state = State(InitialAssignment with { HomeMade = true }, JobState.Done);
 
@@ -296,8 +334,40 @@ public sealed class FormerHomesTests : IDisposable
         records.Apply(Commands.ComponentCommandBuilder.Put(Commands.ComponentCommandBuilder.Spec("core")));
         var (component, assignment) = (records.State.Running.Components["core"], InitialAssignment with { HomeMade = true });
         var state = State(assignment, JobState.Done);
-        state = state with { Running = state.Running with { Statuses = state.Running.Statuses.SetItem(assignment.Instance, new InstanceStatus(assignment.Instance, assignment.Node, assignment.Generation, assignment.RunVersion, assignment.Restart, InstanceState.Healthy, "", 0, assignment.Changed)) } };
-        ClusterState During(UpdateStage stage) => state with { Running = state.Running with { Components = state.Running.Components.SetItem("core", component with { Update = component.Update with { Stage = stage } }) } };
+        state = state with
+        {
+            Running = state.Running with
+            {
+                Statuses = state.Running.Statuses.SetItem(
+                    assignment.Instance,
+                    new InstanceStatus(
+                        assignment.Instance,
+                        assignment.Node,
+                        assignment.Generation,
+                        assignment.RunVersion,
+                        assignment.Restart,
+                        InstanceState.Healthy,
+                        "",
+                        0,
+                        assignment.Changed
+                    )
+                ),
+            },
+        };
+        ClusterState During(UpdateStage stage) =>
+            state with
+            {
+                Running = state.Running with
+                {
+                    Components = state.Running.Components.SetItem(
+                        "core",
+                        component with
+                        {
+                            Update = component.Update with { Stage = stage },
+                        }
+                    ),
+                },
+            };
 
         Assert.Empty(CleanUp(During(UpdateStage.Rolling), Now));
         Assert.Single(CleanUp(During(UpdateStage.None), Now));
@@ -331,8 +401,16 @@ public sealed class FormerHomesTests : IDisposable
             (marker with { KeptUntil = until }).Write(Directory.CreateDirectory($"{Home}.{name}").FullName);
         }
 
-        Assert.Contains("0.former-2 until 2026-02-01", Assert.Single(CleanUp(State(InitialAssignment, JobState.Done), Now.AddHours(23))), StringComparison.Ordinal);
-        Assert.Contains("0.former-1,", Assert.Single(CleanUp(State(InitialAssignment, JobState.Done), Now.AddHours(25))), StringComparison.Ordinal);
+        Assert.Contains(
+            "0.former-2 until 2026-02-01",
+            Assert.Single(CleanUp(State(InitialAssignment, JobState.Done), Now.AddHours(23))),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "0.former-1,",
+            Assert.Single(CleanUp(State(InitialAssignment, JobState.Done), Now.AddHours(25))),
+            StringComparison.Ordinal
+        );
         Assert.Equal((false, true), (Directory.Exists($"{Home}.former-1"), Directory.Exists($"{Home}.former-2")));
     }
 
@@ -347,20 +425,43 @@ public sealed class FormerHomesTests : IDisposable
     private static ClusterState With(ClusterState state, InstanceState status)
     {
         var assignment = state.Running.Assignments.All.Single();
-        var reported = new InstanceStatus(assignment.Instance, assignment.Node, assignment.Generation, assignment.RunVersion, assignment.Restart, status, "", 0, assignment.Changed);
-        return state with { Running = state.Running with { Statuses = state.Running.Statuses.SetItem(assignment.Instance, reported) } };
+        var reported = new InstanceStatus(
+            assignment.Instance,
+            assignment.Node,
+            assignment.Generation,
+            assignment.RunVersion,
+            assignment.Restart,
+            status,
+            "",
+            0,
+            assignment.Changed
+        );
+        return state with
+        {
+            Running = state.Running with { Statuses = state.Running.Statuses.SetItem(assignment.Instance, reported) },
+        };
     }
 
-    private static NodeTable Nodes { get; } = Commands.ComponentCommandBuilder.Cluster().State.Nodes is var nodes
-        ? nodes.Put(nodes.Find(new NodeId("id2"))! with { Id = InitialAssignment.Node, Name = "here" })
-        : NodeTable.Empty;
+    private static NodeTable Nodes { get; } =
+        Commands.ComponentCommandBuilder.Cluster().State.Nodes is var nodes
+            ? nodes.Put(nodes.Find(new NodeId("id2"))! with { Id = InitialAssignment.Node, Name = "here" })
+            : NodeTable.Empty;
 
-    private static ClusterState State(Assignment assignment, JobState job) => With(Unreported(assignment, job), InstanceState.Healthy);
+    private static ClusterState State(Assignment assignment, JobState job) =>
+        With(Unreported(assignment, job), InstanceState.Healthy);
 
-    private static ClusterState Unreported(Assignment assignment, JobState job) => ClusterState.Empty with
-    {
-        Nodes = Nodes,
-        Jobs = ClusterState.Empty.Jobs.Add(JobId, MoveJob.Create(Make.Core0, null, ("from", "here")) with { Id = JobId, State = job }),
-        Running = ClusterState.Empty.Running with { Assignments = AssignmentTable.Empty.Put(assignment) },
-    };
+    private static ClusterState Unreported(Assignment assignment, JobState job) =>
+        ClusterState.Empty with
+        {
+            Nodes = Nodes,
+            Jobs = ClusterState.Empty.Jobs.Add(
+                JobId,
+                MoveJob.Create(Make.Core0, null, ("from", "here")) with
+                {
+                    Id = JobId,
+                    State = job,
+                }
+            ),
+            Running = ClusterState.Empty.Running with { Assignments = AssignmentTable.Empty.Put(assignment) },
+        };
 }

@@ -13,14 +13,20 @@ public sealed class HomeSourceCommandsTests : IDisposable
     public async Task Several_homes_are_offered_at_the_same_time()
     {
         var homes = Enumerable.Range(0, 8).Select(number => Directory.CreateDirectory(_folder.In($"{number}")).FullName).ToList();
-        await Task.WhenAll(homes.Select(home => Task.Run(async () =>
-        {
-            await File.WriteAllTextAsync($"{home}/{HomeMarker.FileName}", "{}");
-            for (var times = 0; times < 50; times++)
-            {
-                Assert.NotEmpty(new HomeSourceCommands(home, _folder.In("rsync.conf")).Data("rsync", isLive: false).Command);
-            }
-        })));
+        await Task.WhenAll(
+            homes.Select(home =>
+                Task.Run(async () =>
+                {
+                    await File.WriteAllTextAsync($"{home}/{HomeMarker.FileName}", "{}");
+                    for (var times = 0; times < 50; times++)
+                    {
+                        Assert.NotEmpty(
+                            new HomeSourceCommands(home, _folder.In("rsync.conf")).Data("rsync", isLive: false).Command
+                        );
+                    }
+                })
+            )
+        );
     }
 
     public void Dispose() => _folder.Dispose();

@@ -33,15 +33,24 @@ public sealed class RsyncResultTests
     [Fact]
     public void Files_that_change_during_a_live_copy_are_left_to_the_next_pass()
     {
-        var (vanished, partial, full) = (End(24, ""), End(23, "some files were not transferred"), End(11, "No space left on device"));
+        var (vanished, partial, full) = (
+            End(24, ""),
+            End(23, "some files were not transferred"),
+            End(11, "No space left on device")
+        );
         Assert.True(vanished.IsComplete(isLive: true) && !vanished.IsComplete(isLive: false));
         Assert.True(partial.IsRetryable(isLive: true) && !partial.IsRetryable(isLive: false));
         Assert.False(full.IsRetryable(isLive: true));
         Assert.Equal("No space left on device", full.Reason);
     }
 
-    private static RsyncResult End(int code, string stderr, int? remoteCode = null, StatusCode? rejection = null) => new(
-        new PipedProcessExit(code, stderr),
-        new SourceResult(rejection is { } status ? new RpcException(new Status(status, "why")) : null, remoteCode is { } there ? new StreamEnd { ExitCode = there } : null),
-        "n1");
+    private static RsyncResult End(int code, string stderr, int? remoteCode = null, StatusCode? rejection = null) =>
+        new(
+            new PipedProcessExit(code, stderr),
+            new SourceResult(
+                rejection is { } status ? new RpcException(new Status(status, "why")) : null,
+                remoteCode is { } there ? new StreamEnd { ExitCode = there } : null
+            ),
+            "n1"
+        );
 }

@@ -34,12 +34,21 @@ internal sealed class TreeSource(IDriver driver, HomeSourceCommands home, Random
                 ContentCheck.Stream => home.Digests([GuardLab.Executable]),
                 _ => home.Data(Rsync.Find(Name), IsLive),
             };
-            var end = await new PipedProcess(command, driver).RunAsync(up.CopyToAsync, (output, stop) => DrainAsync(output, down, stop), lifetime.Token);
+            var end = await new PipedProcess(command, driver).RunAsync(
+                up.CopyToAsync,
+                (output, stop) => DrainAsync(output, down, stop),
+                lifetime.Token
+            );
             return new SourceResult(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.StderrTail });
         }
         catch (Exception failure) when (failure is OperationCanceledException or IOException)
         {
-            return new SourceResult(cancel.IsCancellationRequested ? null : new RpcException(new Status(StatusCode.Unavailable, "the connection was lost")), null);
+            return new SourceResult(
+                cancel.IsCancellationRequested
+                    ? null
+                    : new RpcException(new Status(StatusCode.Unavailable, "the connection was lost")),
+                null
+            );
         }
     }
 

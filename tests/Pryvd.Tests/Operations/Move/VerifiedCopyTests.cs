@@ -21,10 +21,12 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
     public async Task An_old_rsync_copies_files_that_now_end_in_zeros_and_keeps_holes()
     {
         var old = Environment.GetEnvironmentVariable("OLD_RSYNC") ?? Rsync.Find("here");
-        var rounds = Rounds($"""
+        var rounds = Rounds(
+            $"""
             [ "$1" != --version ] || exec echo 'rsync  version 3.2.7  protocol version 31'
             exec {old} "$@"
-            """);
+            """
+        );
         await File.WriteAllBytesAsync($"{Home}/live", [1, 2, 3, 4]);
         await File.WriteAllBytesAsync($"{Home}/last", [1, 2, 3, 4]);
         await rounds.CopyLiveAsync(verify: false, default);
@@ -52,7 +54,9 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
     {
         await File.WriteAllTextAsync($"{Home}/data", "right");
 
-        await Assert.ThrowsAsync<WorkException>(() => Damaging($"printf wrong >{Copy}/data").CopyLiveAsync(verify: false, default));
+        await Assert.ThrowsAsync<WorkException>(() =>
+            Damaging($"printf wrong >{Copy}/data").CopyLiveAsync(verify: false, default)
+        );
     }
 
     [ProgramFact("rsync", asRoot: true)]
@@ -93,8 +97,9 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
         var files = new ChangedFileTracker(_lab.Driver, Copy, $"{_lab.Folder}/lists", source);
 
         await files.CopyOnceAsync(stop => File.WriteAllTextAsync($"{Copy}/data", "right", stop), TimeSpan.Zero, default);
-        await Assert.ThrowsAsync<WorkException>(
-            () => files.CopyOnceAsync(stop => File.WriteAllTextAsync($"{Copy}/data", "wrong", stop), TimeSpan.Zero, default));
+        await Assert.ThrowsAsync<WorkException>(() =>
+            files.CopyOnceAsync(stop => File.WriteAllTextAsync($"{Copy}/data", "wrong", stop), TimeSpan.Zero, default)
+        );
     }
 
     public async Task InitializeAsync()
@@ -112,10 +117,13 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
         await _lab.DisposeAsync();
     }
 
-    private CopyRounds Damaging(string damage) => Rounds($"""
-        rsync "$@" || exit
-        [ "$1" = --version ] || {damage}
-        """);
+    private CopyRounds Damaging(string damage) =>
+        Rounds(
+            $"""
+            rsync "$@" || exit
+            [ "$1" = --version ] || {damage}
+            """
+        );
 
     /// <param name="script">Runs in place of rsync at the target.</param>
     private CopyRounds Rounds(string script)

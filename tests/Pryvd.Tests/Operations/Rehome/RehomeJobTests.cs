@@ -70,7 +70,14 @@ public sealed class RehomeJobTests
             {
                 State = _records.State,
                 HasStopped = assignment => !assignment.Wanted,
-                DestinationOf = (_, node) => isFull ? Destination.None("all are full") : new Destination(_records.State.Nodes.Find(node ?? new NodeId("id1")), new SortedDictionary<string, int>(), ""),
+                DestinationOf = (_, node) =>
+                    isFull
+                        ? Destination.None("all are full")
+                        : new Destination(
+                            _records.State.Nodes.Find(node ?? new NodeId("id1")),
+                            new SortedDictionary<string, int>(),
+                            ""
+                        ),
             };
             if (JobRules.Next(Job, input) is { } change)
             {

@@ -25,7 +25,11 @@ public sealed class HomeSwapperTests : IDisposable
     {
         _paths = new AgentPaths(_folder.Path);
         Assert.Equal("ok", _records.Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("a"))).Code);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "a", 0, "n1"))).Refused);
+        Assert.Empty(
+            _records
+                .Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "a", 0, "n1")))
+                .Refused
+        );
         _assignment = _records.Assigned("a", 0);
         Fill(_paths.Home(_assignment.Instance), "present");
         HomeMarker.Write(_paths.Home(_assignment.Instance), "c1", _assignment, Now);
@@ -41,7 +45,11 @@ public sealed class HomeSwapperTests : IDisposable
     [InlineData(true)]
     public void Restore_and_rollback_can_be_repeated_after_a_crash_at_any_point(bool diesBetween)
     {
-        var (home, restored, previous) = (_paths.Home(_assignment.Instance), _paths.Staging(_assignment.Instance, Job), _paths.MovedAway(_assignment.Instance, Job));
+        var (home, restored, previous) = (
+            _paths.Home(_assignment.Instance),
+            _paths.Staging(_assignment.Instance, Job),
+            _paths.MovedAway(_assignment.Instance, Job)
+        );
         if (diesBetween)
         {
             Directory.Move(home, previous);
@@ -91,7 +99,11 @@ public sealed class HomeSwapperTests : IDisposable
     [InlineData(true)]
     public void A_replica_starts_empty_and_its_old_data_is_kept_for_a_while(bool diesBetween)
     {
-        var (home, restored, previous) = (_paths.Home(_assignment.Instance), _paths.Staging(_assignment.Instance, Job), _paths.MovedAway(_assignment.Instance, Job));
+        var (home, restored, previous) = (
+            _paths.Home(_assignment.Instance),
+            _paths.Staging(_assignment.Instance, Job),
+            _paths.MovedAway(_assignment.Instance, Job)
+        );
         Directory.Delete(restored, recursive: true);
         Homes.Empty(_assignment, Job, Now);
         if (diesBetween)

@@ -22,12 +22,25 @@ public sealed class RestoreJobTests
     public void A_container_checks_the_data_when_it_has_started_with_it(bool isGood)
     {
         var hooks = new Dictionary<string, HookSpec> { [HookNames.CheckRestore] = new(["check"], 1_000) };
-        var spec = ComponentCommandBuilder.Spec("db") with { Driver = Driver.Container, Image = new ImageSpec("db:1", $"sha256:{new string('a', 64)}", ["/data"]), Artifact = new ArtifactRef(new string('b', 64), 1, ArtifactFormat.Image, "db.tar"), Hooks = hooks };
+        var spec = ComponentCommandBuilder.Spec("db") with
+        {
+            Driver = Driver.Container,
+            Image = new ImageSpec("db:1", $"sha256:{new string('a', 64)}", ["/data"]),
+            Artifact = new ArtifactRef(new string('b', 64), 1, ArtifactFormat.Image, "db.tar"),
+            Hooks = hooks,
+        };
         Restore(spec, isGood);
 
         Assert.Equal(isGood ? JobState.Done : JobState.Failed, Job.State);
         Assert.Equal(isGood ? ["fetch", "put", "hook check_restore"] : ["fetch", "put", "hook check_restore", "put back"], _done);
-        Assert.True(isGood || Job.Message.Contains("has its previous data again: the hook check_restore on n1 failed: it is empty", StringComparison.Ordinal), Job.Message);
+        Assert.True(
+            isGood
+                || Job.Message.Contains(
+                    "has its previous data again: the hook check_restore on n1 failed: it is empty",
+                    StringComparison.Ordinal
+                ),
+            Job.Message
+        );
     }
 
     /// <summary>The data was saved between freeze and thaw, so it is still marked as frozen after a restart.</summary>
@@ -36,7 +49,11 @@ public sealed class RestoreJobTests
     [InlineData(false)]
     public void Writes_that_were_frozen_in_the_backup_are_thawed_at_the_end(bool isGood)
     {
-        var hooks = new Dictionary<string, HookSpec> { [HookNames.Freeze] = new(["freeze"], 1_000), [HookNames.Thaw] = new(["thaw"], 1_000) };
+        var hooks = new Dictionary<string, HookSpec>
+        {
+            [HookNames.Freeze] = new(["freeze"], 1_000),
+            [HookNames.Thaw] = new(["thaw"], 1_000),
+        };
         Restore(ComponentCommandBuilder.Spec("db") with { Hooks = hooks }, isGood);
         Assert.Equal(isGood ? ["fetch", "put", "hook thaw"] : ["fetch", "put", "hook thaw", "put back"], _done);
         Assert.Equal(isGood ? JobState.Done : JobState.Failed, Job.State);
@@ -53,7 +70,14 @@ public sealed class RestoreJobTests
             Step(isGood: true);
         }
 
-        Assert.True(Job.IsOpen && Job.Message.Contains("n1, where db/0 is starting with the restored data, does not answer", StringComparison.Ordinal), Job.Message);
+        Assert.True(
+            Job.IsOpen
+                && Job.Message.Contains(
+                    "n1, where db/0 is starting with the restored data, does not answer",
+                    StringComparison.Ordinal
+                ),
+            Job.Message
+        );
         var cutOff = Job.Changed;
         _isUnreachable = false;
         Step(isGood: true);
@@ -71,12 +95,31 @@ public sealed class RestoreJobTests
     public void S8_the_copy_from_before_an_update_is_the_newest_one_that_its_nodes_have()
     {
         StartRestore(ComponentCommandBuilder.Spec("db"));
-        var job = RestoreJob.Create([new("db", 0)], RestoreJob.PreUpdate, isTest: false) with { Id = 9, State = JobState.Running };
-        var state = _records.State with { Running = _records.State.Running with { Assignments = _records.State.Running.Assignments.Put(_records.Assigned("db", 0) with { Standby = new("id2") }) } };
+        var job = RestoreJob.Create([new("db", 0)], RestoreJob.PreUpdate, isTest: false) with
+        {
+            Id = 9,
+            State = JobState.Running,
+        };
+        var state = _records.State with
+        {
+            Running = _records.State.Running with
+            {
+                Assignments = _records.State.Running.Assignments.Put(_records.Assigned("db", 0) with { Standby = new("id2") }),
+            },
+        };
         Assert.Null(Next(isReachable: false)!.Job.Work);
         Assert.Equal(7, RestoreJob.SnapshotTimeOf(Next(isReachable: true)!.Job));
 
-        JobChange? Next(bool isReachable) => JobRules.Next(job, new StepInput { State = state, IsResponsive = node => isReachable || node.Value != "id2", StandbyOf = _ => new StandbyCopy(8, 0, "") { PreUpdate = new PreUpdateSnapshot(3, 7) } });
+        JobChange? Next(bool isReachable) =>
+            JobRules.Next(
+                job,
+                new StepInput
+                {
+                    State = state,
+                    IsResponsive = node => isReachable || node.Value != "id2",
+                    StandbyOf = _ => new StandbyCopy(8, 0, "") { PreUpdate = new PreUpdateSnapshot(3, 7) },
+                }
+            );
     }
 
     private void Restore(ComponentSpec spec, bool isGood)
@@ -89,7 +132,13 @@ public sealed class RestoreJobTests
     {
         Apply(ComponentCommandBuilder.Put(spec));
         Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "db", 0, "n1")));
-        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(RestoreJob.Create([new("db", 0)], "0123456789abcdef", isTest: false), []))));
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.PutJob = JobRecords.ToProto(
+                    new JobChange(RestoreJob.Create([new("db", 0)], "0123456789abcdef", isTest: false), [])
+                )
+            )
+        );
     }
 
     private void Finish(bool isGood)
@@ -117,7 +166,15 @@ public sealed class RestoreJobTests
         }
 
         var isCutOff = _isUnreachable && Job.Step == "start";
-        var input = new StepInput { Waited = TimeSpan.FromSeconds(isCutOff ? 600 : 4), State = _records.State, IsResponsive = _ => !isCutOff, HasReported = _ => true, HasStopped = copy => !copy.Wanted, ResultOf = work => Do(work, isGood) };
+        var input = new StepInput
+        {
+            Waited = TimeSpan.FromSeconds(isCutOff ? 600 : 4),
+            State = _records.State,
+            IsResponsive = _ => !isCutOff,
+            HasReported = _ => true,
+            HasStopped = copy => !copy.Wanted,
+            ResultOf = work => Do(work, isGood),
+        };
         if (JobRules.Next(Job, input) is { } change)
         {
             Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change)));
@@ -141,7 +198,9 @@ public sealed class RestoreJobTests
             _done.Add(name);
         }
 
-        return work.Action == JobWork.Hook && !isGood ? new WorkResult(work.Id, WorkState.Failed, "it is empty") : new WorkResult(work.Id, WorkState.Done, "");
+        return work.Action == JobWork.Hook && !isGood
+            ? new WorkResult(work.Id, WorkState.Failed, "it is empty")
+            : new WorkResult(work.Id, WorkState.Done, "");
     }
 
     private void Apply(Pryv.Internal.V1.CommandEnvelope envelope)

@@ -32,11 +32,29 @@ public sealed class AutomaticFailoversTests
         var later = now + world.State.Settings.StandbyAfterMs;
         foreach (var (diskMs, count) in new[] { (later - 1_000, 0), (later - 2_000, 0), (later - 2_001, 1) })
         {
-            var state = world.State with { Nodes = world.State.Nodes.Put(world.State.Nodes.Find(assignment.Node)! with { OldDisk = new OldDisk(diskMs, now, assignment.Changed) }) };
-            state = state with { Running = state.Running with { Assignments = state.Running.Assignments.Put(assignment with { HomeFrom = assignment.Generation }) } };
-            Assert.Equal(count, AutomaticFailovers.Due(state, _ => TimeSpan.Zero, _ => new StandbyCopy(later - 1_000, 0, ""), later).Count());
+            var state = world.State with
+            {
+                Nodes = world.State.Nodes.Put(
+                    world.State.Nodes.Find(assignment.Node)! with
+                    {
+                        OldDisk = new OldDisk(diskMs, now, assignment.Changed),
+                    }
+                ),
+            };
+            state = state with
+            {
+                Running = state.Running with
+                {
+                    Assignments = state.Running.Assignments.Put(assignment with { HomeFrom = assignment.Generation }),
+                },
+            };
+            Assert.Equal(
+                count,
+                AutomaticFailovers.Due(state, _ => TimeSpan.Zero, _ => new StandbyCopy(later - 1_000, 0, ""), later).Count()
+            );
         }
 
-        IEnumerable<Assignment> Due(long timeMs) => AutomaticFailovers.Due(world.State, _ => TimeSpan.Zero, _ => new StandbyCopy(timeMs - 1_000, 0, ""), timeMs);
+        IEnumerable<Assignment> Due(long timeMs) =>
+            AutomaticFailovers.Due(world.State, _ => TimeSpan.Zero, _ => new StandbyCopy(timeMs - 1_000, 0, ""), timeMs);
     }
 }

@@ -6,8 +6,8 @@ using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
-using Pryvd.Operations.Work;
 using Pryvd.Hosting;
+using Pryvd.Operations.Work;
 using Pryvd.Tests.Agent.Drivers;
 using Pryvd.Tests.House;
 using Pryvd.Tests.Outside;
@@ -33,15 +33,19 @@ public sealed class StandbyRoundTests : IAsyncLifetime
     {
         var (first, count) = (Number("TREE_SEED", fallback: 1), Number("TREE_SEEDS", fallback: SeedsInCi));
         var (failed, complete) = (new ConcurrentQueue<string>(), 0);
-        await Parallel.ForEachAsync(Enumerable.Range(first, count), new ParallelOptions { MaxDegreeOfParallelism = Parallelism }, async (seed, _) =>
-        {
-            var (difference, rounds) = await FindDifferenceAsync(seed);
-            Interlocked.Add(ref complete, rounds);
-            if (difference.Length > 0)
+        await Parallel.ForEachAsync(
+            Enumerable.Range(first, count),
+            new ParallelOptions { MaxDegreeOfParallelism = Parallelism },
+            async (seed, _) =>
             {
-                failed.Enqueue($"make e2e-trees SEED={seed}\n{difference}");
+                var (difference, rounds) = await FindDifferenceAsync(seed);
+                Interlocked.Add(ref complete, rounds);
+                if (difference.Length > 0)
+                {
+                    failed.Enqueue($"make e2e-trees SEED={seed}\n{difference}");
+                }
             }
-        });
+        );
         Assert.True(failed.IsEmpty, $"{failed.Count} of {count} standbys differ from their home:\n{string.Join('\n', failed)}");
         Assert.True(complete >= count, $"only {complete} rounds of {count * Rounds} were whole");
     }
@@ -56,9 +60,21 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         await RunAsync("make", "1", home);
         using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
         using var idle = Process.Start("sleep", "60");
-        var (folder, source) = (new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"), new PausableSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync.conf"), idle.Id, $"{_lab.Folder}/moment", null));
+        var (folder, source) = (
+            new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"),
+            new PausableSource(
+                _lab.Driver,
+                new HomeSourceCommands(home, $"{_lab.Folder}/rsync.conf"),
+                idle.Id,
+                $"{_lab.Folder}/moment",
+                null
+            )
+        );
 
-        var copy = await new StandbyRound(_lab.Driver, folder, source, progress, () => 1, TimeSpan.FromSeconds(1)) { LargeListBytes = 0 }.RunAsync(CancellationToken.None);
+        var copy = await new StandbyRound(_lab.Driver, folder, source, progress, () => 1, TimeSpan.FromSeconds(1))
+        {
+            LargeListBytes = 0,
+        }.RunAsync(CancellationToken.None);
 
         idle.Kill();
         var difference = await CompareAsync(home, folder.TreeOf(copy.Tree));
@@ -76,18 +92,47 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         var (home, now) = (Directory.CreateDirectory($"{_lab.Folder}/replaced").FullName, 0L);
         using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
         using var idle = Process.Start("sleep", "60");
-        var (folder, source) = (new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"), new PausableSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync.conf"), idle.Id, $"{_lab.Folder}/moment", null));
+        var (folder, source) = (
+            new StandbyFolder($"{_lab.Folder}/homes/db/0.standby"),
+            new PausableSource(
+                _lab.Driver,
+                new HomeSourceCommands(home, $"{_lab.Folder}/rsync.conf"),
+                idle.Id,
+                $"{_lab.Folder}/moment",
+                null
+            )
+        );
         var good = new HomeMarker("c1", "db/0", 1, DateTimeOffset.UnixEpoch);
         var other = good with { ReplacedAt = DateTimeOffset.UnixEpoch.AddDays(1) };
-        foreach (var (marker, data) in new[] { (good, "good 1"), (good, "good 2"), (good, "good 3"), (other, "other 1"), (other, "other 2"), (other, "other 3") })
+        foreach (
+            var (marker, data) in new[]
+            {
+                (good, "good 1"),
+                (good, "good 2"),
+                (good, "good 3"),
+                (other, "other 1"),
+                (other, "other 2"),
+                (other, "other 3"),
+            }
+        )
         {
             marker.Write(home);
             await File.WriteAllTextAsync($"{home}/data", data);
-            await new StandbyRound(_lab.Driver, folder, source, progress, () => ++now, TimeSpan.FromSeconds(20)).RunAsync(CancellationToken.None);
+            await new StandbyRound(_lab.Driver, folder, source, progress, () => ++now, TimeSpan.FromSeconds(20)).RunAsync(
+                CancellationToken.None
+            );
         }
 
         idle.Kill();
-        var (complete, previous) = (await File.ReadAllTextAsync($"{folder.TreeOf(folder.Complete!.Tree)}/data"), Directory.GetDirectories($"{_lab.Folder}/homes/db", "0.former-*").Select(aside => (File.ReadAllText($"{aside}/data"), HomeMarker.Read(aside)!.KeptUntil > DateTimeOffset.UnixEpoch)).ToList());
+        var (complete, previous) = (
+            await File.ReadAllTextAsync($"{folder.TreeOf(folder.Complete!.Tree)}/data"),
+            Directory
+                .GetDirectories($"{_lab.Folder}/homes/db", "0.former-*")
+                .Select(aside =>
+                    (File.ReadAllText($"{aside}/data"), HomeMarker.Read(aside)!.KeptUntil > DateTimeOffset.UnixEpoch)
+                )
+                .ToList()
+        );
         DirectoryTree.Delete(home);
         DirectoryTree.Delete($"{_lab.Folder}/homes");
         Assert.Equal("other 3", complete);
@@ -148,14 +193,23 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         var home = Directory.CreateDirectory($"{_lab.Folder}/home").FullName;
         await File.WriteAllTextAsync($"{home}/{HomeMarker.FileName}", "{}");
         var folder = new StandbyFolder($"{Directory.CreateDirectory(disk).FullName}/homes/db/0.standby");
-        var source = new PausableSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync.conf"), 0, $"{_lab.Folder}/moment", null);
+        var source = new PausableSource(
+            _lab.Driver,
+            new HomeSourceCommands(home, $"{_lab.Folder}/rsync.conf"),
+            0,
+            $"{_lab.Folder}/moment",
+            null
+        );
         return (home, folder, RoundAsync);
 
         async Task<CompleteCopy> RoundAsync()
         {
             // With Many = 0 a resting home is copied without a hold.
             using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
-            return await new StandbyRound(_lab.Driver, folder, source, progress, () => 1, TimeSpan.FromSeconds(20)) { LargeListBytes = 0 }.RunAsync(default);
+            return await new StandbyRound(_lab.Driver, folder, source, progress, () => 1, TimeSpan.FromSeconds(20))
+            {
+                LargeListBytes = 0,
+            }.RunAsync(default);
         }
     }
 
@@ -163,7 +217,10 @@ public sealed class StandbyRoundTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _lab.DisposeAsync();
 
-    private static int Number(string variable, int fallback) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : fallback;
+    private static int Number(string variable, int fallback) =>
+        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number)
+            ? number
+            : fallback;
 
     /// <returns>The differences (empty if there are none), and the number of rounds that produced a new copy.</returns>
     private async Task<(string Problem, int Whole)> FindDifferenceAsync(int seed)
@@ -175,7 +232,13 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         await RunAsync("make", $"{seed}", home);
         using var progress = new CopyProgress($"{_lab.Folder}/progress-{seed}", TimeProvider.System);
         using var changing = Start("change", $"{seed}", home);
-        var source = new PausableSource(_lab.Driver, new HomeSourceCommands(home, $"{_lab.Folder}/rsync-{seed}.conf"), changing.Id, $"{_lab.Folder}/moment-{seed}", random);
+        var source = new PausableSource(
+            _lab.Driver,
+            new HomeSourceCommands(home, $"{_lab.Folder}/rsync-{seed}.conf"),
+            changing.Id,
+            $"{_lab.Folder}/moment-{seed}",
+            random
+        );
         var (rounds, snapshots) = (0, new Dictionary<long, string>());
         try
         {
@@ -184,7 +247,17 @@ public sealed class StandbyRoundTests : IAsyncLifetime
                 try
                 {
                     // Each round is a new object, like a restarted daemon that knows only what is on disk.
-                    var copy = await new StandbyRound(_lab.Driver, folder, source, progress, () => ++now, TimeSpan.FromSeconds(20)) { MinHotFileBytes = seed % 2 == 0 ? 1 : HotFiles.MinFileBytes }.RunAsync(CancellationToken.None);
+                    var copy = await new StandbyRound(
+                        _lab.Driver,
+                        folder,
+                        source,
+                        progress,
+                        () => ++now,
+                        TimeSpan.FromSeconds(20)
+                    )
+                    {
+                        MinHotFileBytes = seed % 2 == 0 ? 1 : HotFiles.MinFileBytes,
+                    }.RunAsync(CancellationToken.None);
                     snapshots[copy.MomentMs] = source.LastSnapshot;
                     rounds++;
                 }
@@ -193,7 +266,11 @@ public sealed class StandbyRoundTests : IAsyncLifetime
                     // The connection broke. The previous complete copy must still be intact.
                 }
 
-                if (folder.Complete is { } complete && await CompareAsync(snapshots[complete.MomentMs], folder.TreeOf(complete.Tree)) is { Length: > 0 } difference)
+                if (
+                    folder.Complete is { } complete
+                    && await CompareAsync(snapshots[complete.MomentMs], folder.TreeOf(complete.Tree))
+                        is { Length: > 0 } difference
+                )
                 {
                     return ($"after round {number}: {difference}", rounds);
                 }
@@ -224,7 +301,12 @@ public sealed class StandbyRoundTests : IAsyncLifetime
     }
 
     private static Process Start(params string[] arguments) =>
-        Process.Start(new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Script), .. arguments]) { RedirectStandardOutput = true })!;
+        Process.Start(
+            new ProcessStartInfo("/usr/bin/python3", [Path.Combine(Repository.Root, Script), .. arguments])
+            {
+                RedirectStandardOutput = true,
+            }
+        )!;
 
     private static async Task<string> RunAsync(params string[] arguments)
     {
@@ -238,7 +320,8 @@ public sealed class StandbyRoundTests : IAsyncLifetime
     /// <summary>
     /// Simulates the source node without a network. While the program is paused, it copies the home for later comparison.
     /// </summary>
-    private sealed class PausableSource(IDriver driver, HomeSourceCommands home, int pid, string snapshotPrefix, Random? random) : IHomeSource
+    private sealed class PausableSource(IDriver driver, HomeSourceCommands home, int pid, string snapshotPrefix, Random? random)
+        : IHomeSource
     {
         private const int BreakOneIn = 12;
         private const int MaxBreakDelayMs = 400;
@@ -262,13 +345,22 @@ public sealed class StandbyRoundTests : IAsyncLifetime
 
             try
             {
-                var end = await new PipedProcess(CommandFor(what), driver).RunAsync(up.CopyToAsync, (output, stop) => DrainAsync(output, down, stop), lifetime.Token);
+                var end = await new PipedProcess(CommandFor(what), driver).RunAsync(
+                    up.CopyToAsync,
+                    (output, stop) => DrainAsync(output, down, stop),
+                    lifetime.Token
+                );
                 return new SourceResult(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.StderrTail });
             }
             catch (Exception failure) when (failure is OperationCanceledException or IOException)
             {
                 await down.DisposeAsync();
-                return new SourceResult(cancel.IsCancellationRequested ? null : new RpcException(new Status(StatusCode.Unavailable, "the connection was lost")), null);
+                return new SourceResult(
+                    cancel.IsCancellationRequested
+                        ? null
+                        : new RpcException(new Status(StatusCode.Unavailable, "the connection was lost")),
+                    null
+                );
             }
         }
 
@@ -291,7 +383,9 @@ public sealed class StandbyRoundTests : IAsyncLifetime
 
             if (what != HomeSourceCommands.PausedEntries)
             {
-                return what == HomeSourceCommands.Entries ? home.AllEntries(isPaused: false) : home.Data(Rsync.Find(Name), isLive: true);
+                return what == HomeSourceCommands.Entries
+                    ? home.AllEntries(isPaused: false)
+                    : home.Data(Rsync.Find(Name), isLive: true);
             }
 
             WasPaused = true;
@@ -303,7 +397,10 @@ public sealed class StandbyRoundTests : IAsyncLifetime
                 Thread.Yield();
             }
 
-            return home.AllEntries(isPaused: true) with { Release = ReleaseAsync };
+            return home.AllEntries(isPaused: true) with
+            {
+                Release = ReleaseAsync,
+            };
         }
 
         private async Task<(int ExitCode, string LastWords)> ReleaseAsync()

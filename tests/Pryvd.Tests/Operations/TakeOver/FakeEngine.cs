@@ -30,7 +30,15 @@ public sealed class FakeEngine : IDisposable
     /// <summary>An action that fails once, such as "stop web".</summary>
     public string? FailNext { get; set; }
 
-    public FakeEngine Add(string name, string project = "wiki", string? needs = "", string restart = "no", string status = "running", string[]? environment = null, params (string Volume, string Source, string Target)[] mounts)
+    public FakeEngine Add(
+        string name,
+        string project = "wiki",
+        string? needs = "",
+        string restart = "no",
+        string status = "running",
+        string[]? environment = null,
+        params (string Volume, string Source, string Target)[] mounts
+    )
     {
         var labels = new JsonObject { ["com.docker.compose.project"] = project, ["com.docker.compose.service"] = name };
         if (needs is not null)
@@ -38,22 +46,46 @@ public sealed class FakeEngine : IDisposable
             labels["com.docker.compose.depends_on"] = needs;
         }
 
-        _containers.Add(new JsonObject
-        {
-            ["Id"] = name, ["Name"] = $"/{name}", ["Created"] = string.Create(CultureInfo.InvariantCulture, $"2026-01-01T00:00:{_containers.Count:00}Z"),
-            ["Config"] = new JsonObject { ["Labels"] = labels, ["Image"] = $"{name}:1", ["Env"] = new JsonArray([.. (environment ?? []).Select(item => (JsonNode)item)]) },
-            ["State"] = new JsonObject { ["Status"] = status },
-            ["HostConfig"] = new JsonObject { ["AutoRemove"] = false, ["RestartPolicy"] = new JsonObject { ["Name"] = restart, ["MaximumRetryCount"] = 0 } },
-            ["Mounts"] = new JsonArray([.. mounts.Select(mount => new JsonObject
+        _containers.Add(
+            new JsonObject
             {
-                ["Type"] = mount.Volume.Length > 0 ? "volume" : "bind", ["Name"] = mount.Volume, ["Source"] = mount.Source, ["Destination"] = mount.Target, ["RW"] = true,
-            })]),
-        });
+                ["Id"] = name,
+                ["Name"] = $"/{name}",
+                ["Created"] = string.Create(CultureInfo.InvariantCulture, $"2026-01-01T00:00:{_containers.Count:00}Z"),
+                ["Config"] = new JsonObject
+                {
+                    ["Labels"] = labels,
+                    ["Image"] = $"{name}:1",
+                    ["Env"] = new JsonArray([.. (environment ?? []).Select(item => (JsonNode)item)]),
+                },
+                ["State"] = new JsonObject { ["Status"] = status },
+                ["HostConfig"] = new JsonObject
+                {
+                    ["AutoRemove"] = false,
+                    ["RestartPolicy"] = new JsonObject { ["Name"] = restart, ["MaximumRetryCount"] = 0 },
+                },
+                ["Mounts"] = new JsonArray([
+                    .. mounts.Select(mount => new JsonObject
+                    {
+                        ["Type"] = mount.Volume.Length > 0 ? "volume" : "bind",
+                        ["Name"] = mount.Volume,
+                        ["Source"] = mount.Source,
+                        ["Destination"] = mount.Target,
+                        ["RW"] = true,
+                    }),
+                ]),
+            }
+        );
         return this;
     }
 
     /// <summary>Each container with its state and restart policy, such as "db running always".</summary>
-    public IReadOnlyList<string> Containers => [.. _containers.Select(item => $"{item["Id"]} {item["State"]!["Status"]} {item["HostConfig"]!["RestartPolicy"]!["Name"]}")];
+    public IReadOnlyList<string> Containers =>
+        [
+            .. _containers.Select(item =>
+                $"{item["Id"]} {item["State"]!["Status"]} {item["HostConfig"]!["RestartPolicy"]!["Name"]}"
+            ),
+        ];
 
     public void Dispose()
     {
@@ -84,7 +116,9 @@ public sealed class FakeEngine : IDisposable
         var (requestLine, length) = (reader.ReadLine()!.Split(' '), 0);
         while (reader.ReadLine() is { Length: > 0 } line)
         {
-            length = line.StartsWith("Content-Length: ", StringComparison.Ordinal) ? int.Parse(line[16..], CultureInfo.InvariantCulture) : length;
+            length = line.StartsWith("Content-Length: ", StringComparison.Ordinal)
+                ? int.Parse(line[16..], CultureInfo.InvariantCulture)
+                : length;
         }
 
         var body = new char[length];
@@ -99,7 +133,17 @@ public sealed class FakeEngine : IDisposable
     {
         if (path is ["containers", "json"])
         {
-            return (200, new JsonArray([.. _containers.Select(item => new JsonObject { ["Id"] = item["Id"]!.DeepClone(), ["State"] = item["State"]!["Status"]!.DeepClone(), ["Labels"] = item["Config"]!["Labels"]!.DeepClone() })]).ToJsonString());
+            return (
+                200,
+                new JsonArray([
+                    .. _containers.Select(item => new JsonObject
+                    {
+                        ["Id"] = item["Id"]!.DeepClone(),
+                        ["State"] = item["State"]!["Status"]!.DeepClone(),
+                        ["Labels"] = item["Config"]!["Labels"]!.DeepClone(),
+                    }),
+                ]).ToJsonString()
+            );
         }
 
         if (path is ["volumes", _])

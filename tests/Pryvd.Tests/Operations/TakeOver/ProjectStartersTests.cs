@@ -32,7 +32,14 @@ public sealed class ProjectStartersTests : IDisposable
         Write("srv/wiki/below/compose.yaml", "");
         Write("etc/systemd/system/down.service", "[Service]\nExecStart=docker compose -p wiki down\n");
         Write("usr/lib/systemd/system/compose@.service", Unit.Replace("FOLDER", "%i", StringComparison.Ordinal));
-        foreach (var (name, file) in new[] { ("wiki", "/etc/systemd/system/wiki"), ("wiki2", "/etc/systemd/system/wiki2"), ("compose@wiki", "/usr/lib/systemd/system/compose@") })
+        foreach (
+            var (name, file) in new[]
+            {
+                ("wiki", "/etc/systemd/system/wiki"),
+                ("wiki2", "/etc/systemd/system/wiki2"),
+                ("compose@wiki", "/usr/lib/systemd/system/compose@"),
+            }
+        )
         {
             Directory.CreateDirectory(_root.In("etc/systemd/system/multi-user.target.wants"));
             File.CreateSymbolicLink(_root.In($"etc/systemd/system/multi-user.target.wants/{name}.service"), $"{file}.service");
@@ -41,8 +48,13 @@ public sealed class ProjectStartersTests : IDisposable
         Assert.Equal(["compose@wiki.service", "wiki.service"], Starters.Units("wiki", "/srv/wiki"));
         Assert.Empty(Starters.RestartingUnits(Starters.Units("wiki", "/srv/wiki")));
 
-        Assert.All(Starters.Disable(["compose@wiki.service", "wiki.service"]), message => Assert.Contains("disabled", message, StringComparison.Ordinal));
-        Assert.Equal([_root.In("etc/systemd/system/multi-user.target.wants/wiki2.service")], Directory.GetFiles(_root.In("etc/systemd/system/multi-user.target.wants")));
+        Assert.All(Starters.Disable(["compose@wiki.service", "wiki.service"]), message =>
+            Assert.Contains("disabled", message, StringComparison.Ordinal)
+        );
+        Assert.Equal(
+            [_root.In("etc/systemd/system/multi-user.target.wants/wiki2.service")],
+            Directory.GetFiles(_root.In("etc/systemd/system/multi-user.target.wants"))
+        );
     }
 
     [Fact]
@@ -55,7 +67,10 @@ public sealed class ProjectStartersTests : IDisposable
     [Fact]
     public void Lines_of_crontabs_and_scripts_are_reported_with_their_locations()
     {
-        Write("etc/crontab", "# cd /srv/wiki && docker compose up -d\n*/5 * * * * root cd /srv/wiki && docker compose up -d\n0 3 * * * root cd /srv/other && docker compose up -d\n");
+        Write(
+            "etc/crontab",
+            "# cd /srv/wiki && docker compose up -d\n*/5 * * * * root cd /srv/wiki && docker compose up -d\n0 3 * * * root cd /srv/other && docker compose up -d\n"
+        );
         Write("var/spool/cron/crontabs/root", "@reboot /opt/start.sh\n");
         Write("opt/start.sh", "#!/bin/sh\ncat /opt/pipe\ncd /srv/wiki\ndocker compose up -d\n");
         Write("etc/cron.daily/images", "#!/bin/sh\ncd /srv/wiki\ndocker compose pull\ndocker compose up -d\n");
@@ -66,7 +81,10 @@ public sealed class ProjectStartersTests : IDisposable
             mkfifo.WaitForExit();
         }
 
-        Assert.Equal(["line 2 of /etc/crontab", "line 1 of /var/spool/cron/crontabs/root", "/etc/cron.daily/images"], Starters.Lines("wiki", "/srv/wiki"));
+        Assert.Equal(
+            ["line 2 of /etc/crontab", "line 1 of /var/spool/cron/crontabs/root", "/etc/cron.daily/images"],
+            Starters.Lines("wiki", "/srv/wiki")
+        );
     }
 
     private void Write(string path, string text)

@@ -22,7 +22,10 @@ public sealed class TakeOverTests : IDisposable
 
     public TakeOverTests()
     {
-        _engine = new FakeEngine(Record).Add("db", restart: "always").Add("web", needs: "db:service_healthy:false").Add("job", status: "exited");
+        _engine = new FakeEngine(Record)
+            .Add("db", restart: "always")
+            .Add("web", needs: "db:service_healthy:false")
+            .Add("job", status: "exited");
         _successor = new Successor(Step);
         Folder.TryLock()!.Dispose();
     }
@@ -31,9 +34,18 @@ public sealed class TakeOverTests : IDisposable
 
     private TakeOverHome Home => new(new AgentPaths(_data), "cluster", new InstanceId("wiki", 0));
 
-    private TakeOver Subject => new(Folder, new ProjectEngine(_engine.Engine), Home, _successor, isLast => Step(isLast ? "copy the rest" : "copy"), _ => { });
+    private TakeOver Subject =>
+        new(
+            Folder,
+            new ProjectEngine(_engine.Engine),
+            Home,
+            _successor,
+            isLast => Step(isLast ? "copy the rest" : "copy"),
+            _ => { }
+        );
 
-    private TakeOverJournal Journal => new("wiki", "wiki", _engine.SocketPath, TakeOverStage.Copying, new ProjectEngine(_engine.Engine).Find("wiki").Containers);
+    private TakeOverJournal Journal =>
+        new("wiki", "wiki", _engine.SocketPath, TakeOverStage.Copying, new ProjectEngine(_engine.Engine).Find("wiki").Containers);
 
     [Fact]
     public async Task The_project_runs_until_most_is_copied_and_the_instance_starts_when_all_is()
@@ -73,7 +85,12 @@ public sealed class TakeOverTests : IDisposable
     [InlineData(nameof(TakeOverStage.Starting), false, "", "stop db, remove, start db, start web")]
     [InlineData(nameof(TakeOverStage.Starting), true, "healthy", "stop db, healthy, remove, start db, start web")]
     [InlineData(nameof(TakeOverStage.Starting), true, "", "stop db, healthy")]
-    public async Task A_take_over_whose_process_died_is_completed_or_rolled_back(string stage, bool isOpen, string broken, string steps)
+    public async Task A_take_over_whose_process_died_is_completed_or_rolled_back(
+        string stage,
+        bool isOpen,
+        string broken,
+        string steps
+    )
     {
         var journal = Journal with { Stage = Enum.Parse<TakeOverStage>(stage) };
         Home.Create(DateTimeOffset.UnixEpoch);
@@ -95,7 +112,10 @@ public sealed class TakeOverTests : IDisposable
         await (broken.Length > 0 ? Assert.ThrowsAsync<IOException>(() => ending) : ending);
 
         Assert.Equal(steps, string.Join(", ", _steps));
-        Assert.Equal(steps.EndsWith("healthy", StringComparison.Ordinal) ? ["db exited no", "web exited no", "job exited no"] : AsBefore, _engine.Containers);
+        Assert.Equal(
+            steps.EndsWith("healthy", StringComparison.Ordinal) ? ["db exited no", "web exited no", "job exited no"] : AsBefore,
+            _engine.Containers
+        );
         Assert.False(Folder.IsAbandoned());
     }
 

@@ -38,29 +38,67 @@ public sealed class UserEraseJobTests
     public UserEraseJobTests()
     {
         Apply(Make.Set("cluster", BackupSettings.ToKey, "\"/backups\""));
-        Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 2) with { Hooks = HookNames.All.Where(hook => hook.Name != HookNames.Release).ToDictionary(hook => hook.Name, _ => new HookSpec(["/bin/hook"], 60_000)) }));
+        Apply(
+            ComponentCommandBuilder.Put(
+                ComponentCommandBuilder.Spec("core", count: 2) with
+                {
+                    Hooks = HookNames
+                        .All.Where(hook => hook.Name != HookNames.Release)
+                        .ToDictionary(hook => hook.Name, _ => new HookSpec(["/bin/hook"], 60_000)),
+                }
+            )
+        );
         foreach (var ordinal in new[] { 0, 1 })
         {
             Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", ordinal, "n1")));
             Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", ordinal), "healthy"));
         }
 
-        Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = "ana", Home = 0 }, new UserRecord { Name = "ben", Home = 0 } } }));
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.AddUsers = new AddUsers
+                {
+                    Component = "core",
+                    Users =
+                    {
+                        new UserRecord { Name = "ana", Home = 0 },
+                        new UserRecord { Name = "ben", Home = 0 },
+                    },
+                }
+            )
+        );
     }
 
     private Job Job => _records.State.Jobs.Values.Last();
 
-    private IEnumerable<UserTombstone> Tombstones => _records.Rows[Tables.UserTombstones].Select(row => UserTombstoneRow.Read(row.Key, Encoding.UTF8.GetString(row.Value)));
+    private IEnumerable<UserTombstone> Tombstones =>
+        _records.Rows[Tables.UserTombstones].Select(row => UserTombstoneRow.Read(row.Key, Encoding.UTF8.GetString(row.Value)));
 
     [Fact]
     public void S9_the_data_is_deleted_in_the_current_and_previous_homes_and_the_report_lists_both()
     {
         Run();
 
-        Assert.Equal((JobState.Done, "the data of ana is deleted; data that remains in full copies of instances is listed with its expiry time"), (Job.State, Job.Message));
-        Assert.Equal(["user-hook delete core/1", "user-hook delete core/0", "user-forget core/1 core/0", "user-remains core/1 core/0"], _done);
-        Assert.Equal(["the data in core/1 on n1", "the data in core/0 on n1", "2 backups of ana", "the former data of core/1"], Job[UserEraseJob.Deleted].Split('\n').Select(line => line.Split(' ', 2)[1]));
-        Assert.StartsWith($"{ExpiresMs} 3 backups of core/0\n0 the standby of core/0\n", Job[UserEraseJob.Remains], StringComparison.Ordinal);
+        Assert.Equal(
+            (
+                JobState.Done,
+                "the data of ana is deleted; data that remains in full copies of instances is listed with its expiry time"
+            ),
+            (Job.State, Job.Message)
+        );
+        Assert.Equal(
+            ["user-hook delete core/1", "user-hook delete core/0", "user-forget core/1 core/0", "user-remains core/1 core/0"],
+            _done
+        );
+        Assert.Equal(
+            ["the data in core/1 on n1", "the data in core/0 on n1", "2 backups of ana", "the former data of core/1"],
+            Job[UserEraseJob.Deleted].Split('\n').Select(line => line.Split(' ', 2)[1])
+        );
+        Assert.StartsWith(
+            $"{ExpiresMs} 3 backups of core/0\n0 the standby of core/0\n",
+            Job[UserEraseJob.Remains],
+            StringComparison.Ordinal
+        );
         var eventsEndMs = Make.StartMs + (_records.State.Settings.EventsMaxAgeHours * 3_600_000);
         Assert.Contains($"\n{eventsEndMs} ", Job[UserEraseJob.Remains], StringComparison.Ordinal);
         Assert.Null(_records.FindUser("core", "ana"));
@@ -124,7 +162,12 @@ public sealed class UserEraseJobTests
     public void Long_answers_of_nodes_arrive_whole()
     {
         _backups = [.. Enumerable.Range(0, 40).Select(number => $"{ExpiresMs} 3 backups of core/{number}")];
-        _copies = [.. Enumerable.Range(0, 40).Select(number => $"{number} the former data in /var/lib/pryvd/homes/core/0.moved-{number} on n1")];
+        _copies =
+        [
+            .. Enumerable
+                .Range(0, 40)
+                .Select(number => $"{number} the former data in /var/lib/pryvd/homes/core/0.moved-{number} on n1"),
+        ];
         Run();
 
         var remains = Job[UserEraseJob.Remains].Split('\n');
@@ -134,7 +177,18 @@ public sealed class UserEraseJobTests
     [Fact]
     public void A_removed_machine_is_named()
     {
-        _view = state => state with { Nodes = state.Nodes.Put(state.Nodes.FindActive("n1")! with { Id = new("id9"), Name = "retired", State = NodeState.Decommissioned }) };
+        _view = state =>
+            state with
+            {
+                Nodes = state.Nodes.Put(
+                    state.Nodes.FindActive("n1")! with
+                    {
+                        Id = new("id9"),
+                        Name = "retired",
+                        State = NodeState.Decommissioned,
+                    }
+                ),
+            };
         Run();
 
         Assert.Contains("retired", Job[UserEraseJob.Remains], StringComparison.Ordinal);
@@ -154,9 +208,20 @@ public sealed class UserEraseJobTests
     [InlineData("other/by-hand", CopyRole.Orphaned, false)]
     public void Each_copy_that_may_still_have_the_user_remains(string folder, CopyRole role, bool remains)
     {
-        var copy = CopyCatalog.Classify(new NodeId("id1"), folder) with { Role = role, Generation = long.MaxValue, ExpiresMs = ExpiresMs };
+        var copy = CopyCatalog.Classify(new NodeId("id1"), folder) with
+        {
+            Role = role,
+            Generation = long.MaxValue,
+            ExpiresMs = ExpiresMs,
+        };
 
-        var found = RemainingCopies.Find([copy], [new("core", 0), new("core", 2)], [new("core", 0)], _records.State, Make.StartMs);
+        var found = RemainingCopies.Find(
+            [copy],
+            [new("core", 0), new("core", 2)],
+            [new("core", 0)],
+            _records.State,
+            Make.StartMs
+        );
 
         Assert.Equal(remains, found.Any());
     }
@@ -164,8 +229,18 @@ public sealed class UserEraseJobTests
     private void Run()
     {
         var ana = UserName.Parse("ana", out _)!;
-        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(UserEraseJob.Create(_records.State, "core", ana, [new("core", 1), new("core", 0)]), []))));
-        for (var (tick, lastChanged, waited) = (0, Job.Changed, 0); Job.IsOpen; tick++, waited = Job.Changed == lastChanged ? waited + 1 : 0, lastChanged = Job.Changed)
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.PutJob = JobRecords.ToProto(
+                    new JobChange(UserEraseJob.Create(_records.State, "core", ana, [new("core", 1), new("core", 0)]), [])
+                )
+            )
+        );
+        for (
+            var (tick, lastChanged, waited) = (0, Job.Changed, 0);
+            Job.IsOpen;
+            tick++, waited = Job.Changed == lastChanged ? waited + 1 : 0, lastChanged = Job.Changed
+        )
         {
             Assert.True(tick < 2_000, $"{Job}");
             if (Job.Work is { } work && !_results.ContainsKey(work.Id))
@@ -176,10 +251,21 @@ public sealed class UserEraseJobTests
                     Apply(command);
                 }
 
-                _results[work.Id] = work.Action == _broken ? new WorkResult(work.Id, WorkState.Failed, "it broke") : new WorkResult(work.Id, WorkState.Done, Clip.To(Answer(work.Action), Job.MaxMessage));
+                _results[work.Id] =
+                    work.Action == _broken
+                        ? new WorkResult(work.Id, WorkState.Failed, "it broke")
+                        : new WorkResult(work.Id, WorkState.Done, Clip.To(Answer(work.Action), Job.MaxMessage));
             }
 
-            var input = new StepInput { State = _view(_records.State), NowMs = Make.StartMs, Leader = new NodeId("id1"), Waited = TimeSpan.FromSeconds(waited), IsResponsive = _ => true, ResultOf = requested => _results.GetValueOrDefault(requested.Id) };
+            var input = new StepInput
+            {
+                State = _view(_records.State),
+                NowMs = Make.StartMs,
+                Leader = new NodeId("id1"),
+                Waited = TimeSpan.FromSeconds(waited),
+                IsResponsive = _ => true,
+                ResultOf = requested => _results.GetValueOrDefault(requested.Id),
+            };
             if (JobRules.Next(Job, input) is { } change)
             {
                 Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change)));
@@ -187,12 +273,14 @@ public sealed class UserEraseJobTests
         }
     }
 
-    private string Answer(string action) => action switch
-    {
-        JobWork.UserForget => $"{(Job[ErasePages.Cursor].Length == 0 ? 2 : 0)}\n{ErasePages.Write(_backups, Job[ErasePages.Cursor])}",
-        JobWork.UserRemains => ErasePages.Write(_copies, Job[ErasePages.Cursor]),
-        _ => "",
-    };
+    private string Answer(string action) =>
+        action switch
+        {
+            JobWork.UserForget =>
+                $"{(Job[ErasePages.Cursor].Length == 0 ? 2 : 0)}\n{ErasePages.Write(_backups, Job[ErasePages.Cursor])}",
+            JobWork.UserRemains => ErasePages.Write(_copies, Job[ErasePages.Cursor]),
+            _ => "",
+        };
 
     private void Apply(CommandEnvelope envelope)
     {

@@ -22,14 +22,20 @@ public sealed class UserLifecycleTests
         {
             for (var step = 0; step < Steps; step++)
             {
-                var (name, instance) = (UserLifecycleWorld.Names[random.Next(UserLifecycleWorld.Names.Count)], random.Next(UserLifecycleWorld.Instances));
+                var (name, instance) = (
+                    UserLifecycleWorld.Names[random.Next(UserLifecycleWorld.Names.Count)],
+                    random.Next(UserLifecycleWorld.Instances)
+                );
                 history.Add(await StepAsync(world, random, name, instance));
                 world.Check();
             }
         }
         catch (Exception failure)
         {
-            throw new InvalidOperationException($"seed {seed}: {failure.Message}\n{string.Join('\n', history.TakeLast(40))}", failure);
+            throw new InvalidOperationException(
+                $"seed {seed}: {failure.Message}\n{string.Join('\n', history.TakeLast(40))}",
+                failure
+            );
         }
     }
 
@@ -50,15 +56,16 @@ public sealed class UserLifecycleTests
         world.Check();
     }
 
-    private static Task<string> StepAsync(UserLifecycleWorld world, Random random, string name, int instance) => random.Next(10) switch
-    {
-        0 or 1 => world.IsKnown(name) ? world.EraseAsync(name) : world.AddAsync(name, instance),
-        2 or 3 => world.WriteAsync(name),
-        4 => world.MoveAsync(name, instance),
-        5 => world.SaveAsync(instance),
-        6 => world.RestoreAsync(random.Next(100), isRolledBack: random.Next(4) == 0),
-        7 => world.StopAsync(instance),
-        8 => world.StartAsync(instance),
-        _ => world.PollAsync(instance, TimeSpan.FromSeconds(random.Next(30))),
-    };
+    private static Task<string> StepAsync(UserLifecycleWorld world, Random random, string name, int instance) =>
+        random.Next(10) switch
+        {
+            0 or 1 => world.IsKnown(name) ? world.EraseAsync(name) : world.AddAsync(name, instance),
+            2 or 3 => world.WriteAsync(name),
+            4 => world.MoveAsync(name, instance),
+            5 => world.SaveAsync(instance),
+            6 => world.RestoreAsync(random.Next(100), isRolledBack: random.Next(4) == 0),
+            7 => world.StopAsync(instance),
+            8 => world.StartAsync(instance),
+            _ => world.PollAsync(instance, TimeSpan.FromSeconds(random.Next(30))),
+        };
 }

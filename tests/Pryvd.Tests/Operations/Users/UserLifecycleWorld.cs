@@ -58,13 +58,40 @@ internal sealed class UserLifecycleWorld : IDisposable
     public UserLifecycleWorld()
     {
         _store = StateStore.Open(_folder.In("state"));
-        _self = new AgentSelf(new NodeId("id1"), "run", "n1", "dc1", "10.0.0.1", "/run/pryvd.sock", new AgentPaths(_folder.In("data")));
-        _hooks = new HookRunner(() => State, () => _self, new SecretCache((_, _) => Task.FromResult<IReadOnlyList<string>>([])), driver: null);
+        _self = new AgentSelf(
+            new NodeId("id1"),
+            "run",
+            "n1",
+            "dc1",
+            "10.0.0.1",
+            "/run/pryvd.sock",
+            new AgentPaths(_folder.In("data"))
+        );
+        _hooks = new HookRunner(
+            () => State,
+            () => _self,
+            new SecretCache((_, _) => Task.FromResult<IReadOnlyList<string>>([])),
+            driver: null
+        );
         _removedUsers = new RemovedUserCleaner(_store, _self.Paths, new UserLocks(), _hooks, NullLogger.Instance);
         Apply(Make.Bootstrap());
-        Apply(Make.Envelope(envelope => envelope.ReportNode = new ReportNode { NodeId = "id1", Address = "10.0.0.1:7411", CommandVersion = CommandVersions.Known }));
-        Apply(Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Known }));
-        var hooks = UserMoveJob.Hooks.ToDictionary(hook => hook, hook => new HookSpec(hook == HookNames.Delete ? ["/bin/rm", "-f", "user-${PRYVD_USER}"] : ["/bin/true"], 60_000));
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.ReportNode = new ReportNode
+                {
+                    NodeId = "id1",
+                    Address = "10.0.0.1:7411",
+                    CommandVersion = CommandVersions.Known,
+                }
+            )
+        );
+        Apply(
+            Make.Envelope(envelope => envelope.RaiseClusterVersion = new RaiseClusterVersion { Version = CommandVersions.Known })
+        );
+        var hooks = UserMoveJob.Hooks.ToDictionary(
+            hook => hook,
+            hook => new HookSpec(hook == HookNames.Delete ? ["/bin/rm", "-f", "user-${PRYVD_USER}"] : ["/bin/true"], 60_000)
+        );
         Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec(Component, count: Instances) with { Hooks = hooks }));
         for (var instance = 0; instance < Instances; instance++)
         {
@@ -91,7 +118,18 @@ internal sealed class UserLifecycleWorld : IDisposable
     /// <summary>Adds a user, who must not find any existing data.</summary>
     public Task<string> AddAsync(string name, int instance)
     {
-        Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = Component, Users = { new UserRecord { Name = name, Home = instance } } }));
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.AddUsers = new AddUsers
+                {
+                    Component = Component,
+                    Users =
+                    {
+                        new UserRecord { Name = name, Home = instance },
+                    },
+                }
+            )
+        );
         Assert.False(_runs[instance] && File.Exists(FileOf(name, instance)), $"{name} finds somebody else's data");
         _users[name] = new Person(++_lines);
         _late[instance].Add(_lines);
@@ -113,7 +151,9 @@ internal sealed class UserLifecycleWorld : IDisposable
 
     public async Task<string> EraseAsync(string name)
     {
-        await RunAsync(UserEraseRequest.CreateJob(State, _store.Users, new EraseUserRequest { Name = name, Component = Component }));
+        await RunAsync(
+            UserEraseRequest.CreateJob(State, _store.Users, new EraseUserRequest { Name = name, Component = Component })
+        );
         Assert.Null(_store.Users.Get(Component, name));
         _users.Remove(name);
         return $"{name} is erased";
@@ -126,7 +166,14 @@ internal sealed class UserLifecycleWorld : IDisposable
             return $"{name} does not move";
         }
 
-        await RunAsync(UserMoveJob.Create(_store.Users.Get(Component, name)!, new InstanceId(Component, to), keep: TimeSpan.Zero, frozen: TimeSpan.FromMinutes(1)));
+        await RunAsync(
+            UserMoveJob.Create(
+                _store.Users.Get(Component, name)!,
+                new InstanceId(Component, to),
+                keep: TimeSpan.Zero,
+                frozen: TimeSpan.FromMinutes(1)
+            )
+        );
         Assert.Equal(to, HomeOf(name));
         _late[to].Add(_users[name].Number);
         return $"{name} moves to {to}";
@@ -172,7 +219,14 @@ internal sealed class UserLifecycleWorld : IDisposable
         }
 
         await StartAsync(instance);
-        foreach (var (_, person) in _users.Where(item => !isRolledBack && late.Contains(item.Value.Number) && HomeOf(item.Key) == instance && !File.Exists(FileOf(item.Key, instance))))
+        foreach (
+            var (_, person) in _users.Where(item =>
+                !isRolledBack
+                && late.Contains(item.Value.Number)
+                && HomeOf(item.Key) == instance
+                && !File.Exists(FileOf(item.Key, instance))
+            )
+        )
         {
             person.Written.Clear();
         }
@@ -187,7 +241,18 @@ internal sealed class UserLifecycleWorld : IDisposable
         await StopAsync(instance);
         Directory.Delete(_self.Paths.Home(new InstanceId(Component, instance)), recursive: true);
         Copy(disk, _self.Paths.Home(new InstanceId(Component, instance)));
-        Apply(Make.Envelope(envelope => envelope.RejoinNode = new RejoinNode { NodeId = "id1", OldMember = State.Nodes.Find("n1")!.MemberText, NewMember = "99", Address = "10.0.0.1:7411", DiskMs = _nowMs }));
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.RejoinNode = new RejoinNode
+                {
+                    NodeId = "id1",
+                    OldMember = State.Nodes.Find("n1")!.MemberText,
+                    NewMember = "99",
+                    Address = "10.0.0.1:7411",
+                    DiskMs = _nowMs,
+                }
+            )
+        );
         await StartAsync(instance);
     }
 
@@ -202,7 +267,10 @@ internal sealed class UserLifecycleWorld : IDisposable
     {
         if (!_runs[instance])
         {
-            Assert.True(!_removedUsers.MustDeleteBeforeServing(AssignmentOf(instance)) || await _removedUsers.DeleteAsync(AssignmentOf(instance), CancellationToken.None) is null);
+            Assert.True(
+                !_removedUsers.MustDeleteBeforeServing(AssignmentOf(instance))
+                    || await _removedUsers.DeleteAsync(AssignmentOf(instance), CancellationToken.None) is null
+            );
             Assert.False(_removedUsers.MustDeleteBeforeServing(AssignmentOf(instance)));
             Report(instance, "healthy");
             _late[instance].Clear();
@@ -217,7 +285,16 @@ internal sealed class UserLifecycleWorld : IDisposable
         Apply(Make.Set("cluster", "tick", $"{_nowMs}"));
         if (_runs[instance])
         {
-            Assert.True(await _removedUsers.ReconcileAsync(AssignmentOf(instance), mayHaveNewUsers: true, assignment => throw new InvalidOperationException($"{assignment} serves somebody else's data"), CancellationToken.None) is null or "");
+            Assert.True(
+                await _removedUsers.ReconcileAsync(
+                    AssignmentOf(instance),
+                    mayHaveNewUsers: true,
+                    assignment => throw new InvalidOperationException($"{assignment} serves somebody else's data"),
+                    CancellationToken.None
+                )
+                    is null
+                        or ""
+            );
             _late[instance].Clear();
         }
 
@@ -231,8 +308,14 @@ internal sealed class UserLifecycleWorld : IDisposable
         {
             foreach (var name in Names.Where(_ => _runs[instance]))
             {
-                var (expected, found) = (_users.TryGetValue(name, out var person) && HomeOf(name) == instance ? person.Written : [], Read(FileOf(name, instance)));
-                Assert.True(expected.SequenceEqual(found), $"{name} has written '{string.Join(", ", expected)}', and {instance} has '{string.Join(", ", found)}'");
+                var (expected, found) = (
+                    _users.TryGetValue(name, out var person) && HomeOf(name) == instance ? person.Written : [],
+                    Read(FileOf(name, instance))
+                );
+                Assert.True(
+                    expected.SequenceEqual(found),
+                    $"{name} has written '{string.Join(", ", expected)}', and {instance} has '{string.Join(", ", found)}'"
+                );
             }
         }
     }
@@ -282,9 +365,23 @@ internal sealed class UserLifecycleWorld : IDisposable
                 }
 
                 break;
-            case JobWork.UserHook when work.Command.Split(' ') is [var hook, var side] && InstanceId.TryParse(side, out var instance):
-                var about = new Dictionary<string, string> { [InstanceVariables.User] = (UserMoveJob.Read(job) ?? UserEraseJob.Read(job))!.User };
-                Assert.Null((await _hooks.RunAsync(AssignmentOf(instance.Ordinal), hook, about, readsOutput: false, CancellationToken.None)).Error);
+            case JobWork.UserHook
+                when work.Command.Split(' ') is [var hook, var side] && InstanceId.TryParse(side, out var instance):
+                var about = new Dictionary<string, string>
+                {
+                    [InstanceVariables.User] = (UserMoveJob.Read(job) ?? UserEraseJob.Read(job))!.User,
+                };
+                Assert.Null(
+                    (
+                        await _hooks.RunAsync(
+                            AssignmentOf(instance.Ordinal),
+                            hook,
+                            about,
+                            readsOutput: false,
+                            CancellationToken.None
+                        )
+                    ).Error
+                );
                 break;
         }
 
@@ -304,7 +401,8 @@ internal sealed class UserLifecycleWorld : IDisposable
         }
     }
 
-    private string FileOf(string name, int instance) => Path.Combine(_self.Paths.Home(new InstanceId(Component, instance)), $"user-{name}");
+    private string FileOf(string name, int instance) =>
+        Path.Combine(_self.Paths.Home(new InstanceId(Component, instance)), $"user-{name}");
 
     private int HomeOf(string name) => _store.Users.Get(Component, name)!.Home;
 
@@ -331,7 +429,11 @@ internal sealed class UserLifecycleWorld : IDisposable
         public void ResetTo(IReadOnlyList<string> copied)
         {
             Written.Clear();
-            Written.AddRange(copied.Where(line => line.StartsWith(string.Create(CultureInfo.InvariantCulture, $"{Number} "), StringComparison.Ordinal)));
+            Written.AddRange(
+                copied.Where(line =>
+                    line.StartsWith(string.Create(CultureInfo.InvariantCulture, $"{Number} "), StringComparison.Ordinal)
+                )
+            );
         }
     }
 }

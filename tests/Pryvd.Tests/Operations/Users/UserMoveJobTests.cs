@@ -17,7 +17,17 @@ public sealed class UserMoveJobTests
         get
         {
             var all = new TheoryData<string, bool>();
-            foreach (var hook in new[] { HookNames.Freeze, HookNames.Export, HookNames.Import, HookNames.Verify, HookNames.Thaw, HookNames.Delete })
+            foreach (
+                var hook in new[]
+                {
+                    HookNames.Freeze,
+                    HookNames.Export,
+                    HookNames.Import,
+                    HookNames.Verify,
+                    HookNames.Thaw,
+                    HookNames.Delete,
+                }
+            )
             {
                 all.Add(hook, false);
                 all.Add(hook, true);
@@ -67,7 +77,10 @@ public sealed class UserMoveJobTests
         var isAfterwards = hook is HookNames.Thaw or HookNames.Delete;
         Assert.Equal(isAfterwards ? JobState.Done : JobState.Failed, world.Job.State);
         world.AssertAtHome(isAfterwards ? UserMoveWorld.Target : UserMoveWorld.Source);
-        Assert.True(isAfterwards || world.Job.Message.Contains($"hook {hook} failed", StringComparison.Ordinal), world.Job.Message);
+        Assert.True(
+            isAfterwards || world.Job.Message.Contains($"hook {hook} failed", StringComparison.Ordinal),
+            world.Job.Message
+        );
     }
 
     [Fact]
@@ -109,7 +122,9 @@ public sealed class UserMoveJobTests
         world.Until(job => job.Step == step && job.Work is not null);
         world.Unresponsive.Add(new(node));
         var from = world.Records.Applied;
-        world.Until(job => job.State == JobState.Cancelling || world.Records.Applied.Value > from.Value + 2 || step is "thaw" or "delete");
+        world.Until(job =>
+            job.State == JobState.Cancelling || world.Records.Applied.Value > from.Value + 2 || step is "thaw" or "delete"
+        );
         world.Unresponsive.Clear();
         world.Until(job => !job.IsOpen);
         world.AssertAtHome(step is "copy" or "switch" ? UserMoveWorld.Source : UserMoveWorld.Target);
@@ -121,13 +136,32 @@ public sealed class UserMoveJobTests
     {
         var world = new UserMoveWorld();
         world.Until(job => job.Step == "keep");
-        world.Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(BackupJob.Create(world.Records.State, ["user/core/ana"]), []))));
-        world.Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(world.Job with { State = JobState.Done }, []))));
+        world.Apply(
+            Make.Envelope(envelope =>
+                envelope.PutJob = JobRecords.ToProto(new JobChange(BackupJob.Create(world.Records.State, ["user/core/ana"]), []))
+            )
+        );
+        world.Apply(
+            Make.Envelope(envelope =>
+                envelope.PutJob = JobRecords.ToProto(new JobChange(world.Job with { State = JobState.Done }, []))
+            )
+        );
         Assert.True(world.HasData(UserMoveWorld.Source));
 
         world.Apply(Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Component = "core", Keys = { "ana" } }));
-        var add = new AddUsers { Component = "core", Users = { new UserRecord { Name = "ana", Home = 0 } } };
-        Assert.Contains("deletes what core/0 still has of ana", world.Records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.AddUsers) = (2, add))).Message, StringComparison.Ordinal);
+        var add = new AddUsers
+        {
+            Component = "core",
+            Users =
+            {
+                new UserRecord { Name = "ana", Home = 0 },
+            },
+        };
+        Assert.Contains(
+            "deletes what core/0 still has of ana",
+            world.Records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.AddUsers) = (2, add))).Message,
+            StringComparison.Ordinal
+        );
         world.Until(_ => !world.HasData(UserMoveWorld.Source));
         Assert.InRange(world.Elapsed, TimeSpan.Zero, UserMoveWorld.Keep / 2);
     }
@@ -138,7 +172,16 @@ public sealed class UserMoveJobTests
         var world = new UserMoveWorld();
         world.Until(job => job.Step == "keep");
         world.Apply(Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Component = "core", Keys = { "ana" } }));
-        world.Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = "ana" } }, Takers = { 0, 1 } }));
+        world.Apply(
+            Make.Envelope(envelope =>
+                envelope.AddUsers = new AddUsers
+                {
+                    Component = "core",
+                    Users = { new UserRecord { Name = "ana" } },
+                    Takers = { 0, 1 },
+                }
+            )
+        );
         Assert.Equal(UserMoveWorld.Target, world.User.Instance);
     }
 

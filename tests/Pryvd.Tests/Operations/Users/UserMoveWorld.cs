@@ -23,7 +23,11 @@ internal sealed class UserMoveWorld
     private const int TickMs = 100;
 
     private readonly Dictionary<string, WorkResult> _results = [];
-    private readonly Dictionary<InstanceId, Side> _sides = new() { [Source] = new Side { Data = [] }, [Target] = new Side() };
+    private readonly Dictionary<InstanceId, Side> _sides = new()
+    {
+        [Source] = new Side { Data = [] },
+        [Target] = new Side(),
+    };
     private readonly Dictionary<long, (LogIndex Changed, int Ms)> _waited = [];
     private int _written;
 
@@ -32,10 +36,26 @@ internal sealed class UserMoveWorld
         Records = ComponentCommandBuilder.Cluster(3).WithLatestVersion();
         var hooks = HookNames.All.ToDictionary(hook => hook.Name, hook => new HookSpec(["/bin/hook"], 60_000));
         Apply(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core", count: 2) with { Hooks = hooks }));
-        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(Records, "place", "core", 0, "n2"), ComponentCommandBuilder.Decision(Records, "place", "core", 1, "n3")));
+        Apply(
+            ComponentCommandBuilder.Decide(
+                ComponentCommandBuilder.Decision(Records, "place", "core", 0, "n2"),
+                ComponentCommandBuilder.Decision(Records, "place", "core", 1, "n3")
+            )
+        );
         Apply(ComponentCommandBuilder.Status("id2", Records.Assigned("core", 0), "healthy"));
         Apply(ComponentCommandBuilder.Status("id3", Records.Assigned("core", 1), "healthy"));
-        Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = "ana", Home = 0 } } }));
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.AddUsers = new AddUsers
+                {
+                    Component = "core",
+                    Users =
+                    {
+                        new UserRecord { Name = "ana", Home = 0 },
+                    },
+                }
+            )
+        );
         Move(Target);
     }
 
@@ -75,7 +95,8 @@ internal sealed class UserMoveWorld
         }
     }
 
-    public void Move(InstanceId to) => Commit(new JobChange(UserMoveJob.Create(User, to, Keep, frozen: TimeSpan.FromSeconds(5)), []));
+    public void Move(InstanceId to) =>
+        Commit(new JobChange(UserMoveJob.Create(User, to, Keep, frozen: TimeSpan.FromSeconds(5)), []));
 
     public void Cancel() => Commit(new JobChange(JobRules.Cancel(Job, stopNow: false)!, []));
 
@@ -96,7 +117,9 @@ internal sealed class UserMoveWorld
         Tick();
         Assert.Equal(before + 1, _written);
         Assert.Equal(Enumerable.Range(1, _written), _sides[home].Data!);
-        Assert.All(_sides.Where(side => side.Key != home), side => Assert.Equal((null, false), (side.Value.Data, side.Value.IsFrozen)));
+        Assert.All(_sides.Where(side => side.Key != home), side =>
+            Assert.Equal((null, false), (side.Value.Data, side.Value.IsFrozen))
+        );
     }
 
     /// <summary>Restores the source from a backup that has only the first write. Writing continues from there.</summary>
@@ -169,10 +192,15 @@ internal sealed class UserMoveWorld
         }
         else
         {
-            hooks = move.IsFinalPass ? [HookNames.Freeze, HookNames.Export, HookNames.Import, HookNames.Verify] : [HookNames.Export, HookNames.Import];
+            hooks = move.IsFinalPass
+                ? [HookNames.Freeze, HookNames.Export, HookNames.Import, HookNames.Verify]
+                : [HookNames.Export, HookNames.Import];
         }
 
-        var side = work.Action == JobWork.UserHook && InstanceId.TryParse(work.Command.Split(' ')[1], out var instance) ? _sides[instance] : null;
+        var side =
+            work.Action == JobWork.UserHook && InstanceId.TryParse(work.Command.Split(' ')[1], out var instance)
+                ? _sides[instance]
+                : null;
         if (hooks.Contains(HangingHook) && !work.Stop)
         {
             return;
@@ -194,11 +222,17 @@ internal sealed class UserMoveWorld
             }
         }
 
-        _results[work.Id] = new WorkResult(work.Id, WorkState.Done, work.Action == JobWork.UserCopy && HasCursors ? $"{_sides[move.To].Data!.Count}" : "");
+        _results[work.Id] = new WorkResult(
+            work.Id,
+            WorkState.Done,
+            work.Action == JobWork.UserCopy && HasCursors ? $"{_sides[move.To].Data!.Count}" : ""
+        );
     }
 
-    private bool IsCopying(Job job, JobWork work) => work is { Action: JobWork.UserCopy, Stop: false }
-        && (_waited.GetValueOrDefault(job.Id) is var waited && waited.Changed == job.Changed ? waited.Ms : 0) < CopyDuration.TotalMilliseconds;
+    private bool IsCopying(Job job, JobWork work) =>
+        work is { Action: JobWork.UserCopy, Stop: false }
+        && (_waited.GetValueOrDefault(job.Id) is var waited && waited.Changed == job.Changed ? waited.Ms : 0)
+            < CopyDuration.TotalMilliseconds;
 
     private void Run(string hook, Side? side, UserMove move)
     {
@@ -214,7 +248,8 @@ internal sealed class UserMoveWorld
                 (side!.Data, side.IsFrozen) = (null, false);
                 break;
             case HookNames.Import:
-                var have = move.Cursor.Length == 0 ? 0 : int.Parse(move.Cursor, System.Globalization.CultureInfo.InvariantCulture);
+                var have =
+                    move.Cursor.Length == 0 ? 0 : int.Parse(move.Cursor, System.Globalization.CultureInfo.InvariantCulture);
                 _sides[move.To].Data = [.. (_sides[move.To].Data ?? []).Take(have), .. _sides[move.From].Data!.Skip(have)];
                 _sides[move.To].IsFrozen = true;
                 break;

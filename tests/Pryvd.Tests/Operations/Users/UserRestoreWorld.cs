@@ -33,12 +33,29 @@ internal sealed class UserRestoreWorld
         Apply(ComponentCommandBuilder.Status("id1", Records.Assigned("core", 0), "healthy"));
         if (isKnown)
         {
-            Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = "core", Users = { new UserRecord { Name = "ana", Home = 0 } } }));
+            Apply(
+                Make.Envelope(envelope =>
+                    envelope.AddUsers = new AddUsers
+                    {
+                        Component = "core",
+                        Users =
+                        {
+                            new UserRecord { Name = "ana", Home = 0 },
+                        },
+                    }
+                )
+            );
             Data = "new";
         }
 
         var ana = UserName.Parse("ana", out _)!;
-        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(UserRestoreJob.Create(ana, new("core", 0), "0123456789abcdef", !isKnown, isTest), []))));
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.PutJob = JobRecords.ToProto(
+                    new JobChange(UserRestoreJob.Create(ana, new("core", 0), "0123456789abcdef", !isKnown, isTest), [])
+                )
+            )
+        );
     }
 
     public MemoryRecords Records { get; }
@@ -62,7 +79,12 @@ internal sealed class UserRestoreWorld
         }
     }
 
-    public void Cancel() => Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(JobRules.Cancel(Job, stopNow: false)!, []))));
+    public void Cancel() =>
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.PutJob = JobRecords.ToProto(new JobChange(JobRules.Cancel(Job, stopNow: false)!, []))
+            )
+        );
 
     public void Apply(CommandEnvelope envelope)
     {
@@ -82,7 +104,11 @@ internal sealed class UserRestoreWorld
             }
 
             Fault = fault is null ? Fault : null;
-            _results[work.Id] = new WorkResult(work.Id, fault is null && !work.Stop ? WorkState.Done : WorkState.Failed, fault is null ? "" : "it broke");
+            _results[work.Id] = new WorkResult(
+                work.Id,
+                fault is null && !work.Stop ? WorkState.Done : WorkState.Failed,
+                fault is null ? "" : "it broke"
+            );
         }
 
         _waitedMs = Job.Changed == _lastChanged ? _waitedMs + TickMs : 0;

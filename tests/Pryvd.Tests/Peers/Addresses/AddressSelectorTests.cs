@@ -53,8 +53,16 @@ public sealed class AddressSelectorTests
         Assert.Equal("10.20.0.3", Choose("10.9.9.9", "", Ethernet));
     }
 
-    private static string Choose(string? last, string sources, params MachineAddress[] own) => AddressSelector.Select(
-        last is null ? null : IPAddress.Parse(last),
-        [.. sources.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(source => source == "-" ? null : IPAddress.Parse(source))],
-        () => own).ToString();
+    private static string Choose(string? last, string sources, params MachineAddress[] own) =>
+        AddressSelector
+            .Select(
+                last is null ? null : IPAddress.Parse(last),
+                [
+                    .. sources
+                        .Split(',', StringSplitOptions.RemoveEmptyEntries)
+                        .Select(source => source == "-" ? null : IPAddress.Parse(source)),
+                ],
+                () => own
+            )
+            .ToString();
 }

@@ -49,5 +49,12 @@ public sealed class OwnAddressTests
     }
 
     private static OwnAddress Create(string listen, HostAndPort? advertise) =>
-        new(OptionsValidator.Validate(new Dictionary<string, Setting>(), [], "n1").Options! with { Listen = IPEndPoint.Parse(listen), Advertise = advertise }, TimeProvider.System);
+        new(
+            OptionsValidator.Validate(new Dictionary<string, Setting>(), [], "n1").Options! with
+            {
+                Listen = IPEndPoint.Parse(listen),
+                Advertise = advertise,
+            },
+            TimeProvider.System
+        );
 }

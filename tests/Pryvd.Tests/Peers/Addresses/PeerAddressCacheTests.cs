@@ -70,10 +70,13 @@ public sealed class PeerAddressCacheTests
         // The record now has the machine's address on another network.
         Assert.Equal("here", await _addresses.DialAsync("n", "changed record", At("here")));
 
-        Func<string, Task<string>> At(string reachable) => address =>
-        {
-            tried.Add(address);
-            return address == reachable ? Task.FromResult(address) : throw new RpcException(new Status(StatusCode.Unavailable, $"nobody at {address}"));
-        };
+        Func<string, Task<string>> At(string reachable) =>
+            address =>
+            {
+                tried.Add(address);
+                return address == reachable
+                    ? Task.FromResult(address)
+                    : throw new RpcException(new Status(StatusCode.Unavailable, $"nobody at {address}"));
+            };
     }
 }

@@ -41,7 +41,8 @@ public sealed class ComposeFileTests
         var imported = Import(Wiki);
 
         Assert.Equal(["db", "wiki"], imported.Components.Select(component => component.Name));
-        Assert.Equal("""
+        Assert.Equal(
+            """
             component: db
             image: postgres:16
             environment:
@@ -62,8 +63,11 @@ public sealed class ComposeFileTests
             stop:
               grace: 1m
 
-            """, imported.Components[0].Yaml);
-        Assert.Equal("""
+            """,
+            imported.Components[0].Yaml
+        );
+        Assert.Equal(
+            """
             component: wiki
             count: 2
             image: example/wiki:2
@@ -82,7 +86,9 @@ public sealed class ComposeFileTests
               memory: 512MiB
             data: [/srv/files]
 
-            """, imported.Components[1].Yaml);
+            """,
+            imported.Components[1].Yaml
+        );
     }
 
     [Fact]
@@ -100,37 +106,54 @@ public sealed class ComposeFileTests
                 "17: labels: pryvd does not use labels",
                 "19: ports: port 5432 of 'db' was closed to other machines in compose, but is open in pryvd",
             ],
-            Import(Wiki).Notes.Select((note, i) => $"{note.Line}: {note.Key}: {note.Advice}"), IsPrefix);
+            Import(Wiki).Notes.Select((note, i) => $"{note.Line}: {note.Key}: {note.Advice}"),
+            IsPrefix
+        );
     }
 
     [Fact]
     public void Internal_ports_are_reported_because_they_become_open_on_the_node()
     {
-        var imported = Import("""
+        var imported = Import(
+            """
             services:
               app: { image: x, environment: { CACHE_HOST: cache, CACHE_PORT: 6379 }, depends_on: [queue] }
               cache: { image: x }
               queue: { image: x }
               worker: { image: x, depends_on: [queue] }
-            """);
+            """
+        );
 
-        Assert.Contains("ports:\n  tcp-6379: 6379\n", imported.Components.Single(component => component.Name == "cache").Yaml, StringComparison.Ordinal);
+        Assert.Contains(
+            "ports:\n  tcp-6379: 6379\n",
+            imported.Components.Single(component => component.Name == "cache").Yaml,
+            StringComparison.Ordinal
+        );
         Assert.Equal(
             [(3, "port 6379 of 'cache' was closed to other machines"), (4, "'queue' was closed to other machines")],
-            imported.Notes.Where(note => note.Key == "ports").Select(note => (note.Line, note.Advice[..(note.Advice.IndexOf("machines", StringComparison.Ordinal) + 8)])));
+            imported
+                .Notes.Where(note => note.Key == "ports")
+                .Select(note => (note.Line, note.Advice[..(note.Advice.IndexOf("machines", StringComparison.Ordinal) + 8)]))
+        );
     }
 
     [Fact]
     public void Host_names_that_a_program_builds_itself_are_reported_as_unresolved()
     {
-        var imported = Import("""
+        var imported = Import(
+            """
             services:
               store1: { image: x, command: "serve http://store{1...2}/data" }
               store2: { image: x, command: "serve http://store{1...2}/data" }
-            """);
+            """
+        );
 
-        Assert.All(imported.Components, component => Assert.Contains("# needs the address of store1, store2,", component.Yaml, StringComparison.Ordinal));
-        Assert.Contains(imported.Notes, note => note.Key == "command" && note.Advice.Contains("/etc/hosts", StringComparison.Ordinal));
+        Assert.All(imported.Components, component =>
+            Assert.Contains("# needs the address of store1, store2,", component.Yaml, StringComparison.Ordinal)
+        );
+        Assert.Contains(imported.Notes, note =>
+            note.Key == "command" && note.Advice.Contains("/etc/hosts", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -138,12 +161,19 @@ public sealed class ComposeFileTests
     {
         var yaml = Import(Service("profiles: [debug]\nscale: 3")).Components[0].Yaml;
 
-        Assert.StartsWith("component: web\ncount: 0  # belongs to a profile (debug); 'count: 3' starts it\n", yaml, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "component: web\ncount: 0  # belongs to a profile (debug); 'count: 3' starts it\n",
+            yaml,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
     [InlineData("build: ./app", "docker build -t web ./app && docker save -o web.tar web")]
-    [InlineData("build: { context: app, dockerfile: app/Debug, target: run }", "docker build -t web -f app/Debug --target run app && docker save -o web.tar web")]
+    [InlineData(
+        "build: { context: app, dockerfile: app/Debug, target: run }",
+        "docker build -t web -f app/Debug --target run app && docker save -o web.tar web"
+    )]
     [InlineData("tty: true", "has no image")]
     public void A_service_without_an_image_gets_advice_on_building_one(string settings, string text)
     {
@@ -156,35 +186,86 @@ public sealed class ComposeFileTests
     [Theory]
     [InlineData("entrypoint: [run, it]\ncommand: a b", "entrypoint: [run, it]\ncommand: [a, b]\n")]
     [InlineData("entrypoint: ''", "entrypoint: []\n")]
-    [InlineData("volumes: ['/var/run/docker.sock:/var/run/docker.sock', '/etc/localtime:/etc/localtime:ro']\nworking_dir: /app\nsysctls: { kernel.msgmax: 1 }", "container:\n  working_dir: /app\n  machine: [/var/run/docker.sock:/var/run/docker.sock, /etc/localtime:/etc/localtime:ro]\n  sysctls: [kernel.msgmax=1]\n")]
+    [InlineData(
+        "volumes: ['/var/run/docker.sock:/var/run/docker.sock', '/etc/localtime:/etc/localtime:ro']\nworking_dir: /app\nsysctls: { kernel.msgmax: 1 }",
+        "container:\n  working_dir: /app\n  machine: [/var/run/docker.sock:/var/run/docker.sock, /etc/localtime:/etc/localtime:ro]\n  sysctls: [kernel.msgmax=1]\n"
+    )]
     [InlineData("command: []", "")]
     [InlineData("command: |\n  sh -c 'one\n  two'", "command:\n  - sh\n  - -c\n  - |-\n    one\n    two\n")]
-    [InlineData("environment: { A: , B: ~, C: '', D: 1.10, E: on, SHELL_VAR: }", "environment:\n  C: \"\"\n  D: \"1.1\"\n  E: \"on\"\n  SHELL_VAR: \"of the shell\"\n")]
-    [InlineData("env_file: [{ path: a.env, required: true }, { path: gone.env, required: false }]\nenvironment: [TWO=own]", "environment:\n  ONE: 1\n  TWO: own\n")]
-    [InlineData("ports: ['127.0.0.1:80:80', '443', 53:53/udp, 3000-3001:4000-4001]", "ports:\n  http: 80\n  https: 443\n  tcp-4000: 4000  # 3000 in compose\n  tcp-4001: 4001  # 3001 in compose\n")]
-    [InlineData("ports: [{ target: 8080, published: '8080', name: web, protocol: tcp }]\nexpose: [9000, '8080']", "ports:\n  web: 8080\n  tcp-9000: 9000\n")]
-    [InlineData("command: run --url=http://web:80/ $GONE $${GONE}", "command: [run, \"--url=http://${PRYVD_ADDRESS}:80/\", \"${var.GONE}\", \"$${GONE}\"]\nports:\n  http: 80\n")]
-    [InlineData("healthcheck: { test: curl http://WEB/ }", "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\nrestart:\n  unhealthy: false  # as in compose; remove this to restart an instance that fails its checks\n")]
-    [InlineData("labels: [t.http.routers.a.rule=Host(`a.example`), t.http.services.a.loadbalancer.server.port=8008]\nports: ['8448:8448']", "ports:\n  tcp-8448: 8448\n  tcp-8008: 8008\nroutes:\n  a.example: tcp-8008\n")]
-    [InlineData("environment: { VIRTUAL_HOST: 'a.example,b.example', VIRTUAL_PORT: 81 }", "environment:\n  VIRTUAL_HOST: \"a.example,b.example\"\n  VIRTUAL_PORT: 81\nports:\n  tcp-81: 81\nroutes:\n  a.example: tcp-81\n  b.example: tcp-81\n")]
+    [InlineData(
+        "environment: { A: , B: ~, C: '', D: 1.10, E: on, SHELL_VAR: }",
+        "environment:\n  C: \"\"\n  D: \"1.1\"\n  E: \"on\"\n  SHELL_VAR: \"of the shell\"\n"
+    )]
+    [InlineData(
+        "env_file: [{ path: a.env, required: true }, { path: gone.env, required: false }]\nenvironment: [TWO=own]",
+        "environment:\n  ONE: 1\n  TWO: own\n"
+    )]
+    [InlineData(
+        "ports: ['127.0.0.1:80:80', '443', 53:53/udp, 3000-3001:4000-4001]",
+        "ports:\n  http: 80\n  https: 443\n  tcp-4000: 4000  # 3000 in compose\n  tcp-4001: 4001  # 3001 in compose\n"
+    )]
+    [InlineData(
+        "ports: [{ target: 8080, published: '8080', name: web, protocol: tcp }]\nexpose: [9000, '8080']",
+        "ports:\n  web: 8080\n  tcp-9000: 9000\n"
+    )]
+    [InlineData(
+        "command: run --url=http://web:80/ $GONE $${GONE}",
+        "command: [run, \"--url=http://${PRYVD_ADDRESS}:80/\", \"${var.GONE}\", \"$${GONE}\"]\nports:\n  http: 80\n"
+    )]
+    [InlineData(
+        "healthcheck: { test: curl http://WEB/ }",
+        "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\nrestart:\n  unhealthy: false  # as in compose; remove this to restart an instance that fails its checks\n"
+    )]
+    [InlineData(
+        "labels: [t.http.routers.a.rule=Host(`a.example`), t.http.services.a.loadbalancer.server.port=8008]\nports: ['8448:8448']",
+        "ports:\n  tcp-8448: 8448\n  tcp-8008: 8008\nroutes:\n  a.example: tcp-8008\n"
+    )]
+    [InlineData(
+        "environment: { VIRTUAL_HOST: 'a.example,b.example', VIRTUAL_PORT: 81 }",
+        "environment:\n  VIRTUAL_HOST: \"a.example,b.example\"\n  VIRTUAL_PORT: 81\nports:\n  tcp-81: 81\nroutes:\n  a.example: tcp-81\n  b.example: tcp-81\n"
+    )]
     [InlineData("environment: [VIRTUAL_HOST=]", "environment:\n  VIRTUAL_HOST: \"\"\nports:\n  http: 80\n")]
-    [InlineData("volumes: ['./www.example:/srv/www.example', './conf:/etc/web.conf', './Webfile:/etc/Webfile']", "data: [/srv/www.example]\n")]
+    [InlineData(
+        "volumes: ['./www.example:/srv/www.example', './conf:/etc/web.conf', './Webfile:/etc/Webfile']",
+        "data: [/srv/www.example]\n"
+    )]
     [InlineData("healthcheck: { test: [NONE] }", "")]
     [InlineData("environment: { A: False, B: TRUE, C: 'True' }", "environment:\n  A: \"false\"\n  B: \"true\"\n  C: \"True\"\n")]
-    [InlineData("environment: { A: 1.0, B: -2.50, C: 0755, D: 1_000, E: '1.10', F: 0, G: 1.2.30, H: 0.5 }", "environment:\n  A: 1\n  B: \"-2.5\"\n  C: 493\n  D: 1000\n  E: \"1.10\"\n  F: 0\n  G: \"1.2.30\"\n  H: \"0.5\"\n")]
-    [InlineData("env_file: secret.env", "environment:\n  API_KEY: \"${var.API_KEY}\"\n  STORE: \"s3://me:${var.STORE_PASSWORD}@store.example/x\"\n")]
+    [InlineData(
+        "environment: { A: 1.0, B: -2.50, C: 0755, D: 1_000, E: '1.10', F: 0, G: 1.2.30, H: 0.5 }",
+        "environment:\n  A: 1\n  B: \"-2.5\"\n  C: 493\n  D: 1000\n  E: \"1.10\"\n  F: 0\n  G: \"1.2.30\"\n  H: \"0.5\"\n"
+    )]
+    [InlineData(
+        "env_file: secret.env",
+        "environment:\n  API_KEY: \"${var.API_KEY}\"\n  STORE: \"s3://me:${var.STORE_PASSWORD}@store.example/x\"\n"
+    )]
     [InlineData("healthcheck: { test: [CMD, a], disable: true }", "")]
     [InlineData("restart: 'no'", "run: once\nrestart:\n  retries: 0\n")]
     [InlineData("restart: on-failure:3", "run: once\nrestart:\n  retries: 3\n")]
     [InlineData("restart: always\ndeploy: { restart_policy: { condition: none } }", "run: once\nrestart:\n  retries: 0\n")]
-    [InlineData("deploy: { restart_policy: { condition: on-failure, max_attempts: 2, delay: 90s } }", "run: once\nrestart:\n  retries: 2\n  first_delay: 90s\n")]
-    [InlineData("environment: { VIRTUAL_HOST: A.example, VIRTUAL_PATH: /api/ }", "environment:\n  VIRTUAL_HOST: A.example\n  VIRTUAL_PATH: /api/\nports:\n  http: 80\nroutes:\n  a.example/api: http\n")]
+    [InlineData(
+        "deploy: { restart_policy: { condition: on-failure, max_attempts: 2, delay: 90s } }",
+        "run: once\nrestart:\n  retries: 2\n  first_delay: 90s\n"
+    )]
+    [InlineData(
+        "environment: { VIRTUAL_HOST: A.example, VIRTUAL_PATH: /api/ }",
+        "environment:\n  VIRTUAL_HOST: A.example\n  VIRTUAL_PATH: /api/\nports:\n  http: 80\nroutes:\n  a.example/api: http\n"
+    )]
     [InlineData("restart: always", "")]
     [InlineData("deploy: { restart_policy: { condition: on-failure, delay: 5s } }", "run: once\nrestart:\n  first_delay: 5s\n")]
-    [InlineData("mem_limit: 1g\ncpus: 1.5\npids_limit: 100\nmem_reservation: 64m", "resources:\n  memory: 64MiB\nlimits:\n  cpu: 1.5\n  memory: 1GiB\n  tasks: 100\n")]
+    [InlineData(
+        "mem_limit: 1g\ncpus: 1.5\npids_limit: 100\nmem_reservation: 64m",
+        "resources:\n  memory: 64MiB\nlimits:\n  cpu: 1.5\n  memory: 1GiB\n  tasks: 100\n"
+    )]
     [InlineData("stop_signal: INT\nuser: '1000:1000'", "stop:\n  signal: SIGINT\nuser: \"1000:1000\"\n")]
-    [InlineData("logging: { driver: json-file, options: { max-size: 10m, max-file: '3' } }", "logs:\n  file_size: 10MiB\n  files: 3\n")]
-    [InlineData("deploy: { placement: { constraints: [node.labels.disk == ssd, node.hostname!=n1] } }", "constraints:\n  - tag: disk\n    is: ssd\n  - tag: node\n    not: n1\n")]
+    [InlineData(
+        "logging: { driver: json-file, options: { max-size: 10m, max-file: '3' } }",
+        "logs:\n  file_size: 10MiB\n  files: 3\n"
+    )]
+    [InlineData(
+        "deploy: { placement: { constraints: [node.labels.disk == ssd, node.hostname!=n1] } }",
+        "constraints:\n  - tag: disk\n    is: ssd\n  - tag: node\n    not: n1\n"
+    )]
     public void A_setting_is_converted_to_its_equivalent(string settings, string written)
     {
         var imported = Import(Service(settings));
@@ -192,7 +273,14 @@ public sealed class ComposeFileTests
 
         Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
 
-        Assert.Equal($"component: web\nimage: x\n{written}", string.Concat(yaml.Split('\n').Where(line => line.Length > 0 && !line.StartsWith("# home", StringComparison.Ordinal)).Select(line => line + "\n")));
+        Assert.Equal(
+            $"component: web\nimage: x\n{written}",
+            string.Concat(
+                yaml.Split('\n')
+                    .Where(line => line.Length > 0 && !line.StartsWith("# home", StringComparison.Ordinal))
+                    .Select(line => line + "\n")
+            )
+        );
     }
 
     [Theory]
@@ -206,8 +294,16 @@ public sealed class ComposeFileTests
     [InlineData("user: $GONE", "GONE", "is left empty")]
     [InlineData("command: a 'b", "command", "a quote is not closed")]
     [InlineData("command: npm install && npm start", "command", "drops '&& npm start'")]
-    [InlineData("environment: [VIRTUAL_HOST=a.example, VIRTUAL_PATH=/api, VIRTUAL_DEST=/]", "VIRTUAL_HOST", "only requests for /api")]
-    [InlineData("env_file: secret.env", "API_KEY", "'sed -n s/^API_KEY=//p secret.env | pryvd var set --secret --string API_KEY=-'")]
+    [InlineData(
+        "environment: [VIRTUAL_HOST=a.example, VIRTUAL_PATH=/api, VIRTUAL_DEST=/]",
+        "VIRTUAL_HOST",
+        "only requests for /api"
+    )]
+    [InlineData(
+        "env_file: secret.env",
+        "API_KEY",
+        "'sed -n s/^API_KEY=//p secret.env | pryvd var set --secret --string API_KEY=-'"
+    )]
     [InlineData("env_file: secret.env", "STORE_PASSWORD", "a file that has only the value")]
     [InlineData("stop_signal: SIGFOO", "web", "would refuse this component: 'SIGFOO' is not a valid stop signal")]
     [InlineData("volumes: [data:relative]", "web", "would refuse this component: 'relative' is not a valid, unique folder")]
@@ -221,7 +317,9 @@ public sealed class ComposeFileTests
     [InlineData("imagee: x", "imagee", "check the spelling")]
     [InlineData("deploy: { update_config: { order: start-first } }", "update_config", "one at a time")]
     public void A_setting_that_needs_a_decision_gets_a_note(string settings, string key, string text) =>
-        Assert.Contains(Import(Service(settings)).Notes, note => note.Key == key && note.Advice.Contains(text, StringComparison.Ordinal) && note.Line >= 2);
+        Assert.Contains(Import(Service(settings)).Notes, note =>
+            note.Key == key && note.Advice.Contains(text, StringComparison.Ordinal) && note.Line >= 2
+        );
 
     [Fact]
     public void Every_key_of_the_compose_specification_is_known()
@@ -231,9 +329,14 @@ public sealed class ComposeFileTests
             + "cpu_shares cpus cpuset credential_spec depends_on deploy develop device_cgroup_rules devices dns dns_opt dns_search domainname driver_opts entrypoint env_file environment expose extends "
             + "external_links extra_hosts gpus group_add healthcheck hostname image init ipc isolation label_file labels links logging mac_address mem_limit mem_reservation mem_swappiness "
             + "memswap_limit models network_mode networks oom_kill_disable oom_score_adj pid pids_limit platform ports post_start pre_stop privileged profiles provider pull_policy read_only restart "
-            + "runtime scale secrets security_opt shm_size stdin_open stop_grace_period stop_signal storage_opt sysctls tmpfs tty ulimits use_api_socket user userns_mode uts volumes volumes_from working_dir").Split(' ');
+            + "runtime scale secrets security_opt shm_size stdin_open stop_grace_period stop_signal storage_opt sysctls tmpfs tty ulimits use_api_socket user userns_mode uts volumes volumes_from working_dir"
+        ).Split(' ');
 
-        Assert.All(keys, key => Assert.DoesNotContain(Import(Service($"{key}: [a]")).Notes, note => note.Advice.Contains("check the spelling", StringComparison.Ordinal)));
+        Assert.All(keys, key =>
+            Assert.DoesNotContain(Import(Service($"{key}: [a]")).Notes, note =>
+                note.Advice.Contains("check the spelling", StringComparison.Ordinal)
+            )
+        );
     }
 
     [Theory]
@@ -243,7 +346,9 @@ public sealed class ComposeFileTests
     [InlineData("serve\n    healthcheck: { test: a }", "")]
     public void A_service_that_compose_runs_once_becomes_run_once(string settings, string written)
     {
-        var yaml = Import($"services:\n  web:\n    image: x\n    command: {settings}\n  other: {{ image: x, restart: always }}\n").Components.Single(component => component.Name == "web").Yaml;
+        var yaml = Import($"services:\n  web:\n    image: x\n    command: {settings}\n  other: {{ image: x, restart: always }}\n")
+            .Components.Single(component => component.Name == "web")
+            .Yaml;
 
         Assert.Equal(written.Length > 0, yaml.Contains("run: once", StringComparison.Ordinal));
         Assert.Contains(written, yaml, StringComparison.Ordinal);
@@ -262,29 +367,62 @@ public sealed class ComposeFileTests
         var imported = Import($"networks: {{ inside: {{ internal: true }}, outside: }}\n{Service(settings)}");
 
         Assert.Equal(text is not null, imported.Components[0].Yaml.Contains("\ncount: 0  # ", StringComparison.Ordinal));
-        Assert.Equal(text is not null, imported.Notes.Any(note => note.Key == "web" && note.Advice.Contains(text ?? "is not started", StringComparison.Ordinal)));
+        Assert.Equal(
+            text is not null,
+            imported.Notes.Any(note =>
+                note.Key == "web" && note.Advice.Contains(text ?? "is not started", StringComparison.Ordinal)
+            )
+        );
     }
 
     [Theory]
-    [InlineData("traefik.http.routers.a.rule=Host(`a.example`) || Host(`b.example`, `c.example`)", "a.example b.example c.example")]
+    [InlineData(
+        "traefik.http.routers.a.rule=Host(`a.example`) || Host(`b.example`, `c.example`)",
+        "a.example b.example c.example"
+    )]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`) && PathPrefix(`/api`)", "a.example/api")]
-    [InlineData("traefik.http.routers.a.rule=(Host(`a.example`) || Host(`B.example`)) && (PathPrefix(`/api/`) || PathPrefix(`/v1/x`))", "a.example/api a.example/v1/x b.example/api b.example/v1/x")]
-    [InlineData("traefik.http.routers.a.rule=Host(`a.example`) && PathPrefix(`/api`);traefik.http.routers.a.middlewares=cut;traefik.http.middlewares.cut.stripprefix.prefixes=/api", "")]
+    [InlineData(
+        "traefik.http.routers.a.rule=(Host(`a.example`) || Host(`B.example`)) && (PathPrefix(`/api/`) || PathPrefix(`/v1/x`))",
+        "a.example/api a.example/v1/x b.example/api b.example/v1/x"
+    )]
+    [InlineData(
+        "traefik.http.routers.a.rule=Host(`a.example`) && PathPrefix(`/api`);traefik.http.routers.a.middlewares=cut;traefik.http.middlewares.cut.stripprefix.prefixes=/api",
+        ""
+    )]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`) && !Path(`/admin`)", "")]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.enable=false", "")]
-    [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.a.middlewares=auth;traefik.http.middlewares.auth.basicauth.users=u:p", "")]
+    [InlineData(
+        "traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.a.middlewares=auth;traefik.http.middlewares.auth.basicauth.users=u:p",
+        ""
+    )]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.a.middlewares=auth@file", "")]
-    [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.a.middlewares=safe;traefik.http.middlewares.safe.redirectscheme.scheme=https", "a.example")]
-    [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.b.rule=Host(`a.example`);traefik.http.routers.b.middlewares=auth", "")]
+    [InlineData(
+        "traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.a.middlewares=safe;traefik.http.middlewares.safe.redirectscheme.scheme=https",
+        "a.example"
+    )]
+    [InlineData(
+        "traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.b.rule=Host(`a.example`);traefik.http.routers.b.middlewares=auth",
+        ""
+    )]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.a.entrypoints=vpn", "")]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.http.routers.a.entrypoints=web,websecure", "a.example")]
     public void A_route_exposes_nothing_that_the_proxy_did_not(string labels, string hosts)
     {
-        var imported = Import(Service($"ports: ['80']\nlabels:\n{string.Concat(labels.Split(';').Select(label => $"  - {label}\n"))}"));
-        var routes = imported.Components[0].Yaml.Split("routes:\n") is [_, var below, ..] ? below.Split('\n').TakeWhile(line => line.StartsWith("  ", StringComparison.Ordinal)).Select(line => line.Trim().Split(':')[0]) : [];
+        var imported = Import(
+            Service($"ports: ['80']\nlabels:\n{string.Concat(labels.Split(';').Select(label => $"  - {label}\n"))}")
+        );
+        var routes = imported.Components[0].Yaml.Split("routes:\n") is [_, var below, ..]
+            ? below
+                .Split('\n')
+                .TakeWhile(line => line.StartsWith("  ", StringComparison.Ordinal))
+                .Select(line => line.Trim().Split(':')[0])
+            : [];
 
         Assert.Equal(hosts, string.Join(' ', routes));
-        Assert.Equal(hosts.Length == 0, imported.Notes.Any(note => note.Key == "labels" && note.Advice.StartsWith("a.example: ", StringComparison.Ordinal)));
+        Assert.Equal(
+            hosts.Length == 0,
+            imported.Notes.Any(note => note.Key == "labels" && note.Advice.StartsWith("a.example: ", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -293,8 +431,18 @@ public sealed class ComposeFileTests
         const string proxy = "  proxy: { image: traefik, command: --providers.docker.exposedByDefault=false }\n";
         const string labels = "ports: ['80']\nlabels: ['traefik.http.routers.a.rule=Host(`a.example`)'";
 
-        Assert.DoesNotContain("routes:", Import(Service(labels + "]") + proxy).Components.Single(component => component.Name == "web").Yaml, StringComparison.Ordinal);
-        Assert.Contains("routes:", Import(Service(labels + ", traefik.enable=true]") + proxy).Components.Single(component => component.Name == "web").Yaml, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "routes:",
+            Import(Service(labels + "]") + proxy).Components.Single(component => component.Name == "web").Yaml,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "routes:",
+            Import(Service(labels + ", traefik.enable=true]") + proxy)
+                .Components.Single(component => component.Name == "web")
+                .Yaml,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -315,12 +463,32 @@ public sealed class ComposeFileTests
     }
 
     // Adds 'restart: always' by default, because a service without it may become run-once, which is tested separately.
-    private static string Service(string settings) => $"services:\n  web:\n    image: x\n    {(settings.Contains("restart", StringComparison.Ordinal) ? "" : "restart: always\n    ")}{settings.Replace("\n", "\n    ", StringComparison.Ordinal)}\n";
+    private static string Service(string settings) =>
+        $"services:\n  web:\n    image: x\n    {(settings.Contains("restart", StringComparison.Ordinal) ? "" : "restart: always\n    ")}{settings.Replace("\n", "\n    ", StringComparison.Ordinal)}\n";
 
     private static bool IsPrefix(string expected, string text) => text.StartsWith(expected, StringComparison.Ordinal);
 
-    private static ImportedComponents Import(string yaml) => ComposeFile.Import("compose.yaml", yaml, new ComposeEnvironment(
-        name => name == "SHELL_VAR" ? "of the shell" : null,
-        file => file switch { ".env" => "DB_PASSWORD=geheim\n", "a.env" => "ONE=1\nTWO=2\n", "secret.env" => "# keys\nAPI_KEY=#1\nSTORE=s3://me:geheim@store.example/x\n", _ => null },
-        file => file switch { "./Webfile" => true, "./www.example" => false, _ => null }));
+    private static ImportedComponents Import(string yaml) =>
+        ComposeFile.Import(
+            "compose.yaml",
+            yaml,
+            new ComposeEnvironment(
+                name => name == "SHELL_VAR" ? "of the shell" : null,
+                file =>
+                    file switch
+                    {
+                        ".env" => "DB_PASSWORD=geheim\n",
+                        "a.env" => "ONE=1\nTWO=2\n",
+                        "secret.env" => "# keys\nAPI_KEY=#1\nSTORE=s3://me:geheim@store.example/x\n",
+                        _ => null,
+                    },
+                file =>
+                    file switch
+                    {
+                        "./Webfile" => true,
+                        "./www.example" => false,
+                        _ => null,
+                    }
+            )
+        );
 }

@@ -48,7 +48,8 @@ public sealed class ComposeProjectTests
     {
         var project = Import(Wiki);
 
-        Assert.Equal("""
+        Assert.Equal(
+            """
             component: mywiki
             home: move
             ports:
@@ -94,25 +95,48 @@ public sealed class ComposeProjectTests
                 stop:
                   grace: 1m
 
-            """, project.Yaml);
-        Assert.Equal(["1: secrets: DB_PASSWORD: left out of the component"], project.Notes.Select(note => $"{note.Line}: {note.Key}: {note.Advice[..38]}"));
+            """,
+            project.Yaml
+        );
+        Assert.Equal(
+            ["1: secrets: DB_PASSWORD: left out of the component"],
+            project.Notes.Select(note => $"{note.Line}: {note.Key}: {note.Advice[..38]}")
+        );
         Assert.Equal("geheim", Assert.Single(project.Secrets, secret => secret.Key == "DB_PASSWORD").Value);
     }
 
     [Fact]
     public void The_import_lists_which_volume_becomes_which_folder()
     {
-        var folders = Import(Wiki).Folders.Select(folder => $"{folder.Part} {folder.Source}{(folder.IsPath ? " (path)" : "")} {folder.Target} -> {folder.Home}");
+        var folders = Import(Wiki)
+            .Folders.Select(folder =>
+                $"{folder.Part} {folder.Source}{(folder.IsPath ? " (path)" : "")} {folder.Target} -> {folder.Home}"
+            );
 
         Assert.Equal(
-            ["web mywiki_files /srv/files -> files", "wiki mywiki_files /srv/files -> files", "db ./postgres (path) /var/lib/postgresql/data -> postgres"], folders);
-        Assert.Equal(["old", "other"], Import("services: { a: { image: x, volumes: ['one:/1', 'two:/2'] } }\nvolumes: { one: { name: old }, two: { external: { name: other } } }").Folders.Select(folder => folder.Source));
+            [
+                "web mywiki_files /srv/files -> files",
+                "wiki mywiki_files /srv/files -> files",
+                "db ./postgres (path) /var/lib/postgresql/data -> postgres",
+            ],
+            folders
+        );
+        Assert.Equal(
+            ["old", "other"],
+            Import(
+                "services: { a: { image: x, volumes: ['one:/1', 'two:/2'] } }\nvolumes: { one: { name: old }, two: { external: { name: other } } }"
+            )
+                .Folders.Select(folder => folder.Source)
+        );
     }
 
     [Fact]
     public void A_take_over_needs_no_notes_about_data_or_secrets()
     {
-        var project = Import(Service("environment: [DB_PASSWORD]\nvolumes: ['./full:/data', './conf:/etc/web']"), isTakenOver: true);
+        var project = Import(
+            Service("environment: [DB_PASSWORD]\nvolumes: ['./full:/data', './conf:/etc/web']"),
+            isTakenOver: true
+        );
 
         Assert.Empty(project.Notes);
         Assert.Contains("data: { full: /data, conf: /etc/web }\n  other:", project.Yaml, StringComparison.Ordinal);
@@ -122,21 +146,49 @@ public sealed class ComposeProjectTests
     [InlineData("name: wiki", "wiki")]
     [InlineData("name: ${SHELL_VAR}", "shell")]
     [InlineData("version: '3'", "mywiki")]
-    public void The_component_gets_the_compose_project_name(string line, string name) => Assert.Equal(name, Import($"{line}\nservices: {{ a: {{ image: x }} }}").Name);
+    public void The_component_gets_the_compose_project_name(string line, string name) =>
+        Assert.Equal(name, Import($"{line}\nservices: {{ a: {{ image: x }} }}").Name);
 
     [Theory]
-    [InlineData("ports: ['3000', '8000-8001:80-81']", "ports:\n  web-3000: { part: web, port: 3000 }\n  web-80: { part: web, port: 80, node: 8000 }\n  web-81: { part: web, port: 81, node: 8001 }\n")]
+    [InlineData(
+        "ports: ['3000', '8000-8001:80-81']",
+        "ports:\n  web-3000: { part: web, port: 3000 }\n  web-80: { part: web, port: 80, node: 8000 }\n  web-81: { part: web, port: 81, node: 8001 }\n"
+    )]
     [InlineData("ports: ['53:53', '53:53/udp']", "ports:\n  web: { part: web, port: 53, node: 53, protocol: both }\n")]
-    [InlineData("ports: [{ target: 80, published: '8080', name: site, mode: ingress, host_ip: '::1' }]", "ports:\n  site: { part: web, port: 80, node: 8080, local: true }\n")]
-    [InlineData("ports: ['10.0.0.1:80:80', '10.0.0.1:80:80/udp', '127.0.0.1:80:80/udp', '127.0.0.1:80:80']", "ports:\n  web: { part: web, port: 80, node: 80, protocol: both, address: \"10.0.0.1,127.0.0.1\" }\n")]
+    [InlineData(
+        "ports: [{ target: 80, published: '8080', name: site, mode: ingress, host_ip: '::1' }]",
+        "ports:\n  site: { part: web, port: 80, node: 8080, local: true }\n"
+    )]
+    [InlineData(
+        "ports: ['10.0.0.1:80:80', '10.0.0.1:80:80/udp', '127.0.0.1:80:80/udp', '127.0.0.1:80:80']",
+        "ports:\n  web: { part: web, port: 80, node: 80, protocol: both, address: \"10.0.0.1,127.0.0.1\" }\n"
+    )]
     [InlineData("ports: ['8000-8002:80']", "ports:\n  web: { part: web, port: 80, node: 8000 }\n")]
-    [InlineData("networks: { wide: { ipv4_address: 172.31.7.2 }, default: }\ndns: 172.31.7.3", "address: \"172.31.7.2/24\"\ncontainer:\n  dns: [\"172.31.7.3\"]\n")]
-    [InlineData("volumes: ['./x/../up/:/up', './up/in/:/in/', 'files:/f', { type: volume, source: files, target: /g, volume: { subpath: sub } }]", "data: { up: /up, up/in: /in, files: /f, files/sub: /g }\n")]
-    [InlineData("volumes: ['./state.json:/state.json']", "data: { state.json: /state.json }\nfiles:\n  - path: state.json\n    text: { file: ./state.json }\n    mode: 0644\n    written: true\n")]
+    [InlineData(
+        "networks: { wide: { ipv4_address: 172.31.7.2 }, default: }\ndns: 172.31.7.3",
+        "address: \"172.31.7.2/24\"\ncontainer:\n  dns: [\"172.31.7.3\"]\n"
+    )]
+    [InlineData(
+        "volumes: ['./x/../up/:/up', './up/in/:/in/', 'files:/f', { type: volume, source: files, target: /g, volume: { subpath: sub } }]",
+        "data: { up: /up, up/in: /in, files: /f, files/sub: /g }\n"
+    )]
+    [InlineData(
+        "volumes: ['./state.json:/state.json']",
+        "data: { state.json: /state.json }\nfiles:\n  - path: state.json\n    text: { file: ./state.json }\n    mode: 0644\n    written: true\n"
+    )]
     [InlineData("volumes: ['./mnt:/remote:rslave']", "container:\n  machine: [\"/srv/My Wiki/mnt:/remote:rslave\"]\n")]
-    [InlineData("volumes: [{ type: tmpfs, target: /run, tmpfs: { size: 1m, mode: 0o1777 } }]", "container:\n  tmpfs: [\"/run:size=1048576,mode=1777\"]\n")]
-    [InlineData("gpus: [{ device_ids: ['0', '2'] }]\nsecurity_opt: [seccomp=unconfined, systempaths=unconfined]", "container:\n  gpus: \"device=0,2\"\n  security_opt: [seccomp=unconfined, systempaths=unconfined]\n")]
-    [InlineData("stop_signal: '15'\nstop_grace_period: 2h\nhealthcheck: { test: a, interval: 24h, retries: 1000, timeout: 0s }", "checks:\n  - command: [/bin/sh, -c, a]\n    every: 24h\n    timeout: 30s\n    failures: 1000\nrestart:\n  unhealthy: false\nstop:\n  signal: SIGTERM\n  grace: 2h\n")]
+    [InlineData(
+        "volumes: [{ type: tmpfs, target: /run, tmpfs: { size: 1m, mode: 0o1777 } }]",
+        "container:\n  tmpfs: [\"/run:size=1048576,mode=1777\"]\n"
+    )]
+    [InlineData(
+        "gpus: [{ device_ids: ['0', '2'] }]\nsecurity_opt: [seccomp=unconfined, systempaths=unconfined]",
+        "container:\n  gpus: \"device=0,2\"\n  security_opt: [seccomp=unconfined, systempaths=unconfined]\n"
+    )]
+    [InlineData(
+        "stop_signal: '15'\nstop_grace_period: 2h\nhealthcheck: { test: a, interval: 24h, retries: 1000, timeout: 0s }",
+        "checks:\n  - command: [/bin/sh, -c, a]\n    every: 24h\n    timeout: 30s\n    failures: 1000\nrestart:\n  unhealthy: false\nstop:\n  signal: SIGTERM\n  grace: 2h\n"
+    )]
     [InlineData("links: ['other:db']\nprofiles: ['']", "after: { other: running }\n")]
     [InlineData("environment: { P: \"${COMPOSE_PROJECT_NAME}\" }", "environment:\n  P: mywiki\n")]
     [InlineData("environment: [DEBUG=1, DEBUG]", "")]
@@ -146,8 +198,14 @@ public sealed class ComposeProjectTests
     [InlineData("network_mode: 'service:other'", "network: other\n")]
     [InlineData("network_mode: 'container:other_1'", "network: other\n")]
     [InlineData("network_mode: bridge", "")]
-    [InlineData("labels: [traefik.enable=true, 'traefik.http.routers.a.rule=Host(`a.example`)']\nexpose: ['8008']", "routes:\n  a.example: web\nports:\n  web: { part: web, port: 8008 }\n")]
-    [InlineData("labels: ['traefik.http.routers.a.rule=Host(`a.example`)', 'traefik.http.routers.a.rule=Host(`b.example`)']\nexpose: ['8008']", "routes:\n  b.example: web\nports:\n  web: { part: web, port: 8008 }\n")]
+    [InlineData(
+        "labels: [traefik.enable=true, 'traefik.http.routers.a.rule=Host(`a.example`)']\nexpose: ['8008']",
+        "routes:\n  a.example: web\nports:\n  web: { part: web, port: 8008 }\n"
+    )]
+    [InlineData(
+        "labels: ['traefik.http.routers.a.rule=Host(`a.example`)', 'traefik.http.routers.a.rule=Host(`b.example`)']\nexpose: ['8008']",
+        "routes:\n  b.example: web\nports:\n  web: { part: web, port: 8008 }\n"
+    )]
     [InlineData("networks: { default: { aliases: [www, other] } }", "names: [www]\n")]
     [InlineData("hostname: web_1", "names: [web_1]\ncontainer:\n  hostname: web_1\n")]
     [InlineData("volumes: ['./names:/etc/dnsmasq.d']", "data: { names: /etc/dnsmasq.d }\n")]
@@ -157,31 +215,77 @@ public sealed class ComposeProjectTests
     [InlineData("restart: 'no'", "run: once\nrestart:\n  retries: 0\n")]
     [InlineData("healthcheck: { disable: false }", "")]
     [InlineData("tty: true\nstdin_open: true", "container:\n  tty: true\n  stdin_open: true\n")]
-    [InlineData("platform: linux/amd64\npull_policy: always\ndeploy: { mode: replicated, replicas: 1, placement: { constraints: [node.role == manager] } }", "")]
+    [InlineData(
+        "platform: linux/amd64\npull_policy: always\ndeploy: { mode: replicated, replicas: 1, placement: { constraints: [node.role == manager] } }",
+        ""
+    )]
     [InlineData("volumes: [/srv/old/:/data, /cache]", "data: { srv-old: /data, web-cache: /cache }\n")]
     [InlineData("volumes: ['parts:/data', '.:/app']", "data: { data-parts: /data, data: /app }\n")]
-    [InlineData("volumes: ['/var/run/docker.sock:/var/run/docker.sock', '/etc/localtime:/etc/localtime:ro', '/mnt/films:/films:ro']\nlabels: { a.b: c }", "container:\n  machine: [/var/run/docker.sock:/var/run/docker.sock, /etc/localtime:/etc/localtime:ro, /mnt/films:/films:ro]\n  labels: [a.b=c]\n")]
-    [InlineData("volumes: ['~/films:/films:ro', './none:/none:ro']", "data: { none: /none }\ncontainer:\n  machine: [/home/ana/films:/films:ro]\n  read_only_data: [/none]\n")]
+    [InlineData(
+        "volumes: ['/var/run/docker.sock:/var/run/docker.sock', '/etc/localtime:/etc/localtime:ro', '/mnt/films:/films:ro']\nlabels: { a.b: c }",
+        "container:\n  machine: [/var/run/docker.sock:/var/run/docker.sock, /etc/localtime:/etc/localtime:ro, /mnt/films:/films:ro]\n  labels: [a.b=c]\n"
+    )]
+    [InlineData(
+        "volumes: ['~/films:/films:ro', './none:/none:ro']",
+        "data: { none: /none }\ncontainer:\n  machine: [/home/ana/films:/films:ro]\n  read_only_data: [/none]\n"
+    )]
     [InlineData("volumes: [{ type: tmpfs, target: /run }]\ntmpfs: /tmp", "container:\n  tmpfs: [/tmp, /run]\n")]
-    [InlineData("volumes: ['./conf:/etc/web']", "data: { conf: /etc/web }\nfiles:\n  - path: conf/a.conf\n    text: { file: ./conf/a.conf }\n    mount: /etc/web/a.conf\n    mode: 0644\n  - path: conf/run.sh\n    text: { file: ./conf/run.sh }\n    mount: /etc/web/run.sh\n    mode: 0755\n")]
-    [InlineData("volumes: ['./conf:/conf:ro']", "files:\n  - path: conf/a.conf\n    text: { file: ./conf/a.conf }\n    mount: /conf/a.conf\n    mode: 0644\n  - path: conf/run.sh\n    text: { file: ./conf/run.sh }\n    mount: /conf/run.sh\n    mode: 0755\n")]
-    [InlineData("volumes: [{ type: bind, source: /srv/My Wiki/nginx.conf, target: /etc/nginx.conf, read_only: true }]", "files:\n  - path: nginx.conf\n    text: { file: ./nginx.conf }\n    mount: /etc/nginx.conf\n    mode: 0644\n")]
-    [InlineData("extra_hosts: ['host.docker.internal:host-gateway']\ncap_add: [NET_ADMIN]\ndevices: [/dev/dri]\nprivileged: true\ninit: false", "container:\n  extra_hosts: [host.docker.internal:host-gateway]\n  devices: [/dev/dri]\n  cap_add: [NET_ADMIN]\n  privileged: true\n")]
-    [InlineData("sysctls: { net.core.somaxconn: 1024 }\nulimits: { nproc: 65535 }\nworking_dir: /app\nhostname: mail\nread_only: true\nsecurity_opt: ['no-new-privileges:true']", "names: [mail]\ncontainer:\n  working_dir: /app\n  hostname: mail\n  ulimits: [nproc=65535]\n  sysctls: [net.core.somaxconn=1024]\n  security_opt: [no-new-privileges:true]\n  read_only: true\n")]
-    [InlineData("deploy: { resources: { limits: { memory: 1g }, reservations: { devices: [{ driver: nvidia, count: all, capabilities: [gpu] }] } } }", "limits:\n  memory: 1GiB\ncontainer:\n  gpus: all\n")]
-    [InlineData("secrets: [key, key]", "files:\n  - path: run/secrets/key\n    template: \"{{ var[\\\"key\\\"] }}\"\n    mount: /run/secrets/key\n    mode: 0444\n")]
-    [InlineData("secrets: [pass]", "files:\n  - path: run/secrets/pass\n    template: \"{{ var[\\\"DB_PASSWORD\\\"] }}\"\n    mount: /run/secrets/pass\n    mode: 0444\n")]
-    [InlineData("configs: [{ source: site, target: /etc/site, mode: 0440 }]", "files:\n  - path: etc/site\n    text: \"listen 80\"\n    mount: /etc/site\n    mode: 0440\n")]
-    [InlineData("x-pryvd: { files: [{ path: a.txt, template: { file: a.liquid } }] }", "files:\n  - path: a.txt\n    template:\n      file: a.liquid\n")]
+    [InlineData(
+        "volumes: ['./conf:/etc/web']",
+        "data: { conf: /etc/web }\nfiles:\n  - path: conf/a.conf\n    text: { file: ./conf/a.conf }\n    mount: /etc/web/a.conf\n    mode: 0644\n  - path: conf/run.sh\n    text: { file: ./conf/run.sh }\n    mount: /etc/web/run.sh\n    mode: 0755\n"
+    )]
+    [InlineData(
+        "volumes: ['./conf:/conf:ro']",
+        "files:\n  - path: conf/a.conf\n    text: { file: ./conf/a.conf }\n    mount: /conf/a.conf\n    mode: 0644\n  - path: conf/run.sh\n    text: { file: ./conf/run.sh }\n    mount: /conf/run.sh\n    mode: 0755\n"
+    )]
+    [InlineData(
+        "volumes: [{ type: bind, source: /srv/My Wiki/nginx.conf, target: /etc/nginx.conf, read_only: true }]",
+        "files:\n  - path: nginx.conf\n    text: { file: ./nginx.conf }\n    mount: /etc/nginx.conf\n    mode: 0644\n"
+    )]
+    [InlineData(
+        "extra_hosts: ['host.docker.internal:host-gateway']\ncap_add: [NET_ADMIN]\ndevices: [/dev/dri]\nprivileged: true\ninit: false",
+        "container:\n  extra_hosts: [host.docker.internal:host-gateway]\n  devices: [/dev/dri]\n  cap_add: [NET_ADMIN]\n  privileged: true\n"
+    )]
+    [InlineData(
+        "sysctls: { net.core.somaxconn: 1024 }\nulimits: { nproc: 65535 }\nworking_dir: /app\nhostname: mail\nread_only: true\nsecurity_opt: ['no-new-privileges:true']",
+        "names: [mail]\ncontainer:\n  working_dir: /app\n  hostname: mail\n  ulimits: [nproc=65535]\n  sysctls: [net.core.somaxconn=1024]\n  security_opt: [no-new-privileges:true]\n  read_only: true\n"
+    )]
+    [InlineData(
+        "deploy: { resources: { limits: { memory: 1g }, reservations: { devices: [{ driver: nvidia, count: all, capabilities: [gpu] }] } } }",
+        "limits:\n  memory: 1GiB\ncontainer:\n  gpus: all\n"
+    )]
+    [InlineData(
+        "secrets: [key, key]",
+        "files:\n  - path: run/secrets/key\n    template: \"{{ var[\\\"key\\\"] }}\"\n    mount: /run/secrets/key\n    mode: 0444\n"
+    )]
+    [InlineData(
+        "secrets: [pass]",
+        "files:\n  - path: run/secrets/pass\n    template: \"{{ var[\\\"DB_PASSWORD\\\"] }}\"\n    mount: /run/secrets/pass\n    mode: 0444\n"
+    )]
+    [InlineData(
+        "configs: [{ source: site, target: /etc/site, mode: 0440 }]",
+        "files:\n  - path: etc/site\n    text: \"listen 80\"\n    mount: /etc/site\n    mode: 0440\n"
+    )]
+    [InlineData(
+        "x-pryvd: { files: [{ path: a.txt, template: { file: a.liquid } }] }",
+        "files:\n  - path: a.txt\n    template:\n      file: a.liquid\n"
+    )]
     [InlineData("scale: 3", "count: 3\n")]
     [InlineData("deploy: { replicas: 2 }", "count: 2\n")]
     public void A_fully_supported_setting_gets_no_note(string settings, string written)
     {
         var project = Import(Service(settings));
-        var (above, part) = (project.Yaml.Split("parts:\n")[0], project.Yaml.Split("  web:\n    image: x\n")[1].Split("  other:\n")[0]);
+        var (above, part) = (
+            project.Yaml.Split("parts:\n")[0],
+            project.Yaml.Split("  web:\n    image: x\n")[1].Split("  other:\n")[0]
+        );
 
         Assert.Equal([], project.Notes.Where(note => note.Key != "secrets"));
-        Assert.Equal(written, above["component: mywiki\nhome: move\n".Length..] + string.Concat(part.TrimEnd('\n').Split('\n').Where(line => line.Length > 0).Select(line => $"{line[4..]}\n")));
+        Assert.Equal(
+            written,
+            above["component: mywiki\nhome: move\n".Length..]
+                + string.Concat(part.TrimEnd('\n').Split('\n').Where(line => line.Length > 0).Select(line => $"{line[4..]}\n"))
+        );
     }
 
     [Theory]
@@ -204,7 +308,9 @@ public sealed class ComposeProjectTests
     [InlineData("command: a $GONE", "GONE", "pryvd var set --scope component/mywiki GONE=VALUE")]
     [InlineData("volumes: ['${GONE}:/films:rslave']", "GONE", "has no value and is left empty")]
     public void A_real_difference_gets_a_note(string settings, string key, string expected) =>
-        Assert.Contains(Import(Service(settings)).Notes, note => note.Key == key && note.Advice.Contains(expected, StringComparison.Ordinal));
+        Assert.Contains(Import(Service(settings)).Notes, note =>
+            note.Key == key && note.Advice.Contains(expected, StringComparison.Ordinal)
+        );
 
     /// <summary>Many variables are optional, and an instance would wait for any cluster variable that is not set.</summary>
     [Fact]
@@ -219,14 +325,17 @@ public sealed class ComposeProjectTests
     [Fact]
     public void Component_keys_can_be_added_with_x_pryvd()
     {
-        var project = Import("""
+        var project = Import(
+            """
             x-pryvd: { constraints: [{ tag: disk, is: [ssd] }], ports: { inner: { part: web, port: 81 } } }
             services:
               web: { image: x, restart: always, ports: ['8080:80'], scale: 2, x-pryvd: { count: 3, checks: [{ http: /health, port: inner }] } }
               other: { image: z, restart: always }
-            """);
+            """
+        );
 
-        Assert.Equal("""
+        Assert.Equal(
+            """
             component: mywiki
             home: move
             ports:
@@ -250,9 +359,15 @@ public sealed class ComposeProjectTests
               - tag: disk
                 is: [ssd]
 
-            """, project.Yaml);
+            """,
+            project.Yaml
+        );
         Assert.Equal([], project.Notes);
-        Assert.Contains("set 'name'", Import("x-pryvd: { component: a }\nservices: { web: { image: x } }").Fault?.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "set 'name'",
+            Import("x-pryvd: { component: a }\nservices: { web: { image: x } }").Fault?.ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -261,13 +376,19 @@ public sealed class ComposeProjectTests
         var project = Import(Service("volumes: ['./full:/full:ro']"));
 
         Assert.Contains("data: { full: /full }", project.Yaml, StringComparison.Ordinal);
-        Assert.Contains("the data in ./full is not copied automatically", Assert.Single(project.Notes).Advice, StringComparison.Ordinal);
+        Assert.Contains(
+            "the data in ./full is not copied automatically",
+            Assert.Single(project.Notes).Advice,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void What_one_service_writes_another_can_read()
     {
-        var yaml = Import("services: { app: { image: x, volumes: ['./up:/up', '/srv/photos:/photos'] }, web: { image: x, volumes: ['./up:/srv/up:ro', '/srv/photos:/srv/photos:ro'] } }").Yaml;
+        var yaml = Import(
+            "services: { app: { image: x, volumes: ['./up:/up', '/srv/photos:/photos'] }, web: { image: x, volumes: ['./up:/srv/up:ro', '/srv/photos:/srv/photos:ro'] } }"
+        ).Yaml;
 
         Assert.Contains("data: { up: /up, srv-photos: /photos }", yaml, StringComparison.Ordinal);
         Assert.Contains("data: { up: /srv/up, srv-photos: /srv/photos }", yaml, StringComparison.Ordinal);
@@ -276,11 +397,18 @@ public sealed class ComposeProjectTests
     [Fact]
     public void A_proxy_of_the_project_finds_its_services_as_before()
     {
-        var project = Import(Service("labels: ['traefik.http.routers.a.rule=Host(`a.example`) && PathPrefix(`/x`)']") + "  proxy: { image: traefik, restart: always, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro'] }\n");
+        var project = Import(
+            Service("labels: ['traefik.http.routers.a.rule=Host(`a.example`) && PathPrefix(`/x`)']")
+                + "  proxy: { image: traefik, restart: always, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro'] }\n"
+        );
 
         Assert.Empty(project.Notes);
         Assert.DoesNotContain("routes:", project.Yaml, StringComparison.Ordinal);
-        Assert.Contains("labels: [\"traefik.http.routers.a.rule=Host(`a.example`) && PathPrefix(`/x`)\"]", project.Yaml, StringComparison.Ordinal);
+        Assert.Contains(
+            "labels: [\"traefik.http.routers.a.rule=Host(`a.example`) && PathPrefix(`/x`)\"]",
+            project.Yaml,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -289,24 +417,37 @@ public sealed class ComposeProjectTests
     [InlineData("*", "a b c")]
     public void Services_of_other_profiles_are_left_out(string active, string parts)
     {
-        var project = Import("services: { a: { image: x }, b: { image: x, profiles: [debug, test] }, c: { image: x, depends_on: [b] } }", active);
+        var project = Import(
+            "services: { a: { image: x }, b: { image: x, profiles: [debug, test] }, c: { image: x, depends_on: [b] } }",
+            active
+        );
 
         Assert.Equal(parts, string.Join(' ', Specs(project).Parts.Select(part => part.Name)));
-        Assert.Equal(active.Length == 0, project.Notes.Any(note => note.Advice.Contains("COMPOSE_PROFILES=debug", StringComparison.Ordinal)));
+        Assert.Equal(
+            active.Length == 0,
+            project.Notes.Any(note => note.Advice.Contains("COMPOSE_PROFILES=debug", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
     public void A_service_inherits_from_the_service_that_it_extends()
     {
-        var parts = Specs(Import("""
-            services:
-              base: { image: x, command: [a, b], environment: [ONE=1, TWO=2], restart: always }
-              own: { extends: { service: base }, command: [c], environment: { TWO: own } }
-              far: { extends: { file: ./common.yaml, service: near }, image: y }
-            """)).Parts;
+        var parts = Specs(
+            Import(
+                """
+                services:
+                  base: { image: x, command: [a, b], environment: [ONE=1, TWO=2], restart: always }
+                  own: { extends: { service: base }, command: [c], environment: { TWO: own } }
+                  far: { extends: { file: ./common.yaml, service: near }, image: y }
+                """
+            )
+        ).Parts;
 
         Assert.Equal(["c"], parts[1].Command);
-        Assert.Equal("ONE=1 TWO=own", string.Join(' ', parts[1].Environment.Select(variable => $"{variable.Key}={variable.Value}")));
+        Assert.Equal(
+            "ONE=1 TWO=own",
+            string.Join(' ', parts[1].Environment.Select(variable => $"{variable.Key}={variable.Value}"))
+        );
         Assert.Equal(("y", "far"), (parts[2].Image!.Name, parts[2].Command[0]));
     }
 
@@ -319,44 +460,96 @@ public sealed class ComposeProjectTests
         var applied = Import(yaml, isApplied: true, versions: [Specs(taken)]);
 
         Assert.Equal(taken.Yaml, applied.Yaml);
-        Assert.Contains("has its own ./conf by now", Assert.Single(applied.Notes, note => note.Key == "volumes").Advice, StringComparison.Ordinal);
+        Assert.Contains(
+            "has its own ./conf by now",
+            Assert.Single(applied.Notes, note => note.Key == "volumes").Advice,
+            StringComparison.Ordinal
+        );
 
         var first = Import(yaml, isApplied: true);
         Assert.Contains("mount: /etc/web/a.conf", first.Yaml, StringComparison.Ordinal);
         Assert.Equal(first.Yaml, Import(yaml, isApplied: true, versions: [Specs(first)]).Yaml);
     }
 
-    private static string Service(string settings) => $$"""
-        configs: { site: { content: "listen 80" } }
-        secrets: { key: { file: ./key.txt }, pass: { environment: DB_PASSWORD } }
-        networks: { default: , closed: { internal: true }, apart: , wide: { ipam: { config: [{ subnet: 172.31.7.0/24 }] } }, proxy: { external: true } }
-        volumes: { files: , old: { external: true }, remote: { driver_opts: { type: nfs, o: "addr=10.0.0.9,ro", device: ":/films" } }, bound: { driver_opts: { type: none, o: bind, device: /srv/films } } }
-        services:
-          web:
-            image: x
-            {{(settings.Contains("restart", StringComparison.Ordinal) ? "" : "restart: always\n    ")}}{{settings.Replace("\n", "\n    ", StringComparison.Ordinal)}}
-          other: { image: y, restart: always, container_name: other_1 }
+    private static string Service(string settings) =>
+        $$"""
+            configs: { site: { content: "listen 80" } }
+            secrets: { key: { file: ./key.txt }, pass: { environment: DB_PASSWORD } }
+            networks: { default: , closed: { internal: true }, apart: , wide: { ipam: { config: [{ subnet: 172.31.7.0/24 }] } }, proxy: { external: true } }
+            volumes: { files: , old: { external: true }, remote: { driver_opts: { type: nfs, o: "addr=10.0.0.9,ro", device: ":/films" } }, bound: { driver_opts: { type: none, o: bind, device: /srv/films } } }
+            services:
+              web:
+                image: x
+                {{(settings.Contains("restart", StringComparison.Ordinal) ? "" : "restart: always\n    ")}}{{settings.Replace(
+                "\n",
+                "\n    ",
+                StringComparison.Ordinal
+            )}}
+              other: { image: y, restart: always, container_name: other_1 }
 
-        """;
+            """;
 
     private static ComponentSpec Specs(ImportedProject project)
     {
         var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
-        var (specs, faults) = SpecFiles.Read([new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image)) { Templates = SpecFiles.TemplatePaths(project.Yaml).ToDictionary(path => path, _ => "text\n") }]);
+        var (specs, faults) = SpecFiles.Read([
+            new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image))
+            {
+                Templates = SpecFiles.TemplatePaths(project.Yaml).ToDictionary(path => path, _ => "text\n"),
+            },
+        ]);
         Assert.Empty(faults);
         return Assert.Single(specs);
     }
 
-    private static ImportedProject Import(string yaml, string profiles = "", bool isTakenOver = false, bool isApplied = false, IReadOnlyList<ComponentSpec>? versions = null) => ComposeProject.Import("compose.yaml", yaml, new ComposeEnvironment(
-        name => name switch { "HOME" => "/home/ana", "SHELL_VAR" => "Shell!", "COMPOSE_PROFILES" => profiles, _ => null },
-        file => file switch { ".env" => "DB_PASSWORD=geheim\n", "common.yaml" => "services: { far: { command: far }, near: { extends: far } }", "./key.txt" => "geheim", "./full/a" or "./gone.conf" => null, _ => "text\n" },
-        file => file switch { "./conf" or "./full" => false, _ => file.EndsWith(".conf", StringComparison.Ordinal) ? true : (bool?)null })
-    {
-        Folder = "/srv/My Wiki",
-        IsTakenOver = isTakenOver,
-        Versions = versions ?? [],
-        IsApplied = isTakenOver || isApplied,
-        FilesIn = folder => folder switch { "./conf" => ["./conf/a.conf", "./conf/run.sh"], "./full" => ["./full/a"], _ => [] },
-        ModeOf = file => file.EndsWith(".sh", StringComparison.Ordinal) ? "0755" : "0644",
-    });
+    private static ImportedProject Import(
+        string yaml,
+        string profiles = "",
+        bool isTakenOver = false,
+        bool isApplied = false,
+        IReadOnlyList<ComponentSpec>? versions = null
+    ) =>
+        ComposeProject.Import(
+            "compose.yaml",
+            yaml,
+            new ComposeEnvironment(
+                name =>
+                    name switch
+                    {
+                        "HOME" => "/home/ana",
+                        "SHELL_VAR" => "Shell!",
+                        "COMPOSE_PROFILES" => profiles,
+                        _ => null,
+                    },
+                file =>
+                    file switch
+                    {
+                        ".env" => "DB_PASSWORD=geheim\n",
+                        "common.yaml" => "services: { far: { command: far }, near: { extends: far } }",
+                        "./key.txt" => "geheim",
+                        "./full/a" or "./gone.conf" => null,
+                        _ => "text\n",
+                    },
+                file =>
+                    file switch
+                    {
+                        "./conf" or "./full" => false,
+                        _ => file.EndsWith(".conf", StringComparison.Ordinal) ? true : (bool?)null,
+                    }
+            )
+            {
+                Folder = "/srv/My Wiki",
+                IsTakenOver = isTakenOver,
+                Versions = versions ?? [],
+                IsApplied = isTakenOver || isApplied,
+                FilesIn = folder =>
+                    folder switch
+                    {
+                        "./conf" => ["./conf/a.conf", "./conf/run.sh"],
+                        "./full" => ["./full/a"],
+                        _ => [],
+                    },
+                ModeOf = file => file.EndsWith(".sh", StringComparison.Ordinal) ? "0755" : "0644",
+            }
+        );
 }

@@ -20,15 +20,36 @@ public sealed class ComposeRulesTests
         {
             var project = new RandomProject(seed);
             var imported = ComposeProject.Import("compose.yaml", project.Files["compose.yaml"], project.Surroundings);
-            var why = $"seed {seed}\n{string.Concat(project.Files.Select(file => $"--- {file.Key}\n{file.Value}"))}\n===\n{imported.Fault}{imported.Yaml}\n{string.Join('\n', imported.Notes)}";
+            var why =
+                $"seed {seed}\n{string.Concat(project.Files.Select(file => $"--- {file.Key}\n{file.Value}"))}\n===\n{imported.Fault}{imported.Yaml}\n{string.Join('\n', imported.Notes)}";
             var spec = Spec(imported, why);
 
-            Assert.True(project.Services.Order(StringComparer.Ordinal).SequenceEqual(spec.Parts.Select(part => part.Name).Order(StringComparer.Ordinal)), why);
+            Assert.True(
+                project
+                    .Services.Order(StringComparer.Ordinal)
+                    .SequenceEqual(spec.Parts.Select(part => part.Name).Order(StringComparer.Ordinal)),
+                why
+            );
             foreach (var part in spec.Parts)
             {
-                Assert.True(Lines(project.EnvironmentOf(part.Name)) == Lines(part.Environment.Select(item => KeyValuePair.Create(item.Key, Filled(item.Value)))), $"{part.Name}: {Lines(project.EnvironmentOf(part.Name))}\n{why}");
-                Assert.True(project.ValuesOf(part.Name, "command").SequenceEqual(part.Command.Select(Filled)), $"{part.Name}: command\n{why}");
-                Assert.True(project.ValuesOf(part.Name, "ports").Order(StringComparer.Ordinal).SequenceEqual(spec.Ports.Where(port => port.Part == part.Name).Select(FormatPort).Order(StringComparer.Ordinal)), $"{part.Name}: ports\n{why}");
+                Assert.True(
+                    Lines(project.EnvironmentOf(part.Name))
+                        == Lines(part.Environment.Select(item => KeyValuePair.Create(item.Key, Filled(item.Value)))),
+                    $"{part.Name}: {Lines(project.EnvironmentOf(part.Name))}\n{why}"
+                );
+                Assert.True(
+                    project.ValuesOf(part.Name, "command").SequenceEqual(part.Command.Select(Filled)),
+                    $"{part.Name}: command\n{why}"
+                );
+                Assert.True(
+                    project
+                        .ValuesOf(part.Name, "ports")
+                        .Order(StringComparer.Ordinal)
+                        .SequenceEqual(
+                            spec.Ports.Where(port => port.Part == part.Name).Select(FormatPort).Order(StringComparer.Ordinal)
+                        ),
+                    $"{part.Name}: ports\n{why}"
+                );
             }
 
             AssertSameNesting(project, spec, why);
@@ -50,18 +71,44 @@ public sealed class ComposeRulesTests
                 File.WriteAllText(folder.In(name), text);
             }
 
-            var services = JsonDocument.Parse(Run(compose, folder.In("."), "config", "--format", "json")).RootElement.GetProperty("services");
+            var services = JsonDocument
+                .Parse(Run(compose, folder.In("."), "config", "--format", "json"))
+                .RootElement.GetProperty("services");
             foreach (var name in project.Services)
             {
                 var service = services.GetProperty(name);
-                var why = $"seed {seed}, {name}: {service}\n{string.Concat(project.Files.Select(file => $"--- {file.Key}\n{file.Value}"))}";
-                var environment = service.TryGetProperty("environment", out var variables) ? variables.EnumerateObject().ToDictionary(item => item.Name, item => Unescape(item.Value)) : [];
-                Assert.True(Lines(project.EnvironmentOf(name)) == Lines(environment), $"{Lines(project.EnvironmentOf(name))}\n{why}");
+                var why =
+                    $"seed {seed}, {name}: {service}\n{string.Concat(project.Files.Select(file => $"--- {file.Key}\n{file.Value}"))}";
+                var environment = service.TryGetProperty("environment", out var variables)
+                    ? variables.EnumerateObject().ToDictionary(item => item.Name, item => Unescape(item.Value))
+                    : [];
+                Assert.True(
+                    Lines(project.EnvironmentOf(name)) == Lines(environment),
+                    $"{Lines(project.EnvironmentOf(name))}\n{why}"
+                );
                 Assert.True(project.ValuesOf(name, "command").SequenceEqual(Items(service, "command").Select(Unescape)), why);
-                Assert.True(project.ValuesOf(name, "ports").Order(StringComparer.Ordinal).SequenceEqual(Items(service, "ports").Select(Port).Order(StringComparer.Ordinal)), why);
+                Assert.True(
+                    project
+                        .ValuesOf(name, "ports")
+                        .Order(StringComparer.Ordinal)
+                        .SequenceEqual(Items(service, "ports").Select(Port).Order(StringComparer.Ordinal)),
+                    why
+                );
                 var root = Path.GetFullPath(folder.In("."));
-                var volumes = Items(service, "volumes").ToDictionary(item => item.GetProperty("target").GetString()!, item => Path.TrimEndingDirectorySeparator(item.GetProperty("source").GetString()!.Replace(Path.TrimEndingDirectorySeparator(root), ".", StringComparison.Ordinal)));
-                Assert.True(Lines(project.VolumesOf(name)) == Lines(volumes), $"{Lines(project.VolumesOf(name))}\n{Lines(volumes)}\n{why}");
+                var volumes = Items(service, "volumes")
+                    .ToDictionary(
+                        item => item.GetProperty("target").GetString()!,
+                        item =>
+                            Path.TrimEndingDirectorySeparator(
+                                item.GetProperty("source")
+                                    .GetString()!
+                                    .Replace(Path.TrimEndingDirectorySeparator(root), ".", StringComparison.Ordinal)
+                            )
+                    );
+                Assert.True(
+                    Lines(project.VolumesOf(name)) == Lines(volumes),
+                    $"{Lines(project.VolumesOf(name))}\n{Lines(volumes)}\n{why}"
+                );
             }
         }
     }
@@ -69,13 +116,24 @@ public sealed class ComposeRulesTests
     /// <summary>Asserts that two mounts share files if and only if they do in compose.</summary>
     private static void AssertSameNesting(RandomProject project, ComponentSpec spec, string why)
     {
-        var mounts = spec.Parts.SelectMany(part => project.VolumesOf(part.Name).GroupBy(volume => volume.Value).Select(same => same.First()).Where(volume => part.Folders.ContainsKey(volume.Key))
-            .Select(volume => (Source: volume.Value, Home: part.Folders[volume.Key], Where: $"{part.Name}:{volume.Key}"))).ToList();
+        var mounts = spec
+            .Parts.SelectMany(part =>
+                project
+                    .VolumesOf(part.Name)
+                    .GroupBy(volume => volume.Value)
+                    .Select(same => same.First())
+                    .Where(volume => part.Folders.ContainsKey(volume.Key))
+                    .Select(volume => (Source: volume.Value, Home: part.Folders[volume.Key], Where: $"{part.Name}:{volume.Key}"))
+            )
+            .ToList();
         foreach (var one in mounts)
         {
             foreach (var other in mounts)
             {
-                Assert.True(RelativePath(one.Source, other.Source) == RelativePath(one.Home, other.Home), $"{one} {other}\n{why}");
+                Assert.True(
+                    RelativePath(one.Source, other.Source) == RelativePath(one.Home, other.Home),
+                    $"{one} {other}\n{why}"
+                );
             }
         }
     }
@@ -106,9 +164,11 @@ public sealed class ComposeRulesTests
         return $"{(port.TryGetProperty("host_ip", out var address) ? $"{address.GetString()}:" : "")}{port.GetProperty("published").GetString()}:{port.GetProperty("target").GetInt32()}{(protocol == "udp" ? "/udp" : "")}";
     }
 
-    private static string Lines(IEnumerable<KeyValuePair<string, string>> items) => string.Join('\n', items.OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => $"{item.Key}={item.Value}"));
+    private static string Lines(IEnumerable<KeyValuePair<string, string>> items) =>
+        string.Join('\n', items.OrderBy(item => item.Key, StringComparer.Ordinal).Select(item => $"{item.Key}={item.Value}"));
 
-    private static IEnumerable<JsonElement> Items(JsonElement service, string key) => service.TryGetProperty(key, out var list) && list.ValueKind == JsonValueKind.Array ? list.EnumerateArray() : [];
+    private static IEnumerable<JsonElement> Items(JsonElement service, string key) =>
+        service.TryGetProperty(key, out var list) && list.ValueKind == JsonValueKind.Array ? list.EnumerateArray() : [];
 
     /// <summary>'docker compose config' prints a valid compose file, so each dollar sign in it is doubled.</summary>
     private static string Unescape(JsonElement text) => text.GetString()!.Replace("$$", "$", StringComparison.Ordinal);
@@ -116,18 +176,33 @@ public sealed class ComposeRulesTests
     private static ComponentSpec Spec(ImportedProject project, string why)
     {
         var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
-        var (specs, faults) = SpecFiles.Read([new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image))]);
+        var (specs, faults) = SpecFiles.Read([
+            new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image)),
+        ]);
         Assert.True(faults.Count == 0, $"{string.Join('\n', faults)}\n{why}");
         return Assert.Single(specs);
     }
 
     /// <summary>Returns the path of docker compose 2, or null if it is not installed.</summary>
-    internal static string? FindDockerCompose() => new[] { "/usr/libexec/docker/cli-plugins/docker-compose", "/usr/lib/docker/cli-plugins/docker-compose", "/usr/bin/docker-compose", Environment.GetEnvironmentVariable("DOCKER_COMPOSE") }
-        .OfType<string>().FirstOrDefault(path => File.Exists(path) && Run(path, "/", "version", "--short") is ['2' or '3' or '5', ..]);
+    internal static string? FindDockerCompose() =>
+        new[]
+        {
+            "/usr/libexec/docker/cli-plugins/docker-compose",
+            "/usr/lib/docker/cli-plugins/docker-compose",
+            "/usr/bin/docker-compose",
+            Environment.GetEnvironmentVariable("DOCKER_COMPOSE"),
+        }
+            .OfType<string>()
+            .FirstOrDefault(path => File.Exists(path) && Run(path, "/", "version", "--short") is ['2' or '3' or '5', ..]);
 
     private static string Run(string executable, string folder, params string[] arguments)
     {
-        var start = new ProcessStartInfo(executable, arguments) { WorkingDirectory = folder, RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(executable, arguments)
+        {
+            WorkingDirectory = folder,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         start.Environment.Clear();
         start.Environment["HOME"] = folder;
         using var process = Process.Start(start)!;
@@ -141,5 +216,6 @@ public sealed class ComposeRulesTests
 /// <summary>Marks a test that runs docker compose 2. The test is skipped if that is not installed.</summary>
 public sealed class DockerComposeFactAttribute : FactAttribute
 {
-    public DockerComposeFactAttribute() => Skip = ComposeRulesTests.FindDockerCompose() is null ? "docker compose 2 is not installed" : null;
+    public DockerComposeFactAttribute() =>
+        Skip = ComposeRulesTests.FindDockerCompose() is null ? "docker compose 2 is not installed" : null;
 }

@@ -1,8 +1,8 @@
 using FsCheck;
 using FsCheck.Fluent;
 using Pryvd.Model.Components;
-using Pryvd.Specs.Compose;
 using Pryvd.Model.Schema;
+using Pryvd.Specs.Compose;
 using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Tests.Specs.Compose;
@@ -21,7 +21,20 @@ public sealed class ComposeTextTests
     [InlineData("$$NAME $${NAME} $$$$", "$NAME ${NAME} $$")]
     [InlineData("$ 5$ $(x) ${ ${} ${a b}", "$ 5$ $(x) ${ ${} ${a b}")]
     public void Variables_are_filled_as_compose_does(string text, string filled) =>
-        Assert.Equal(filled, new Interpolation(name => name switch { "NAME" => "value", "EMPTY" => "", _ => null }, name => $"<{name}>", new ExpansionBudget()).Fill(text));
+        Assert.Equal(
+            filled,
+            new Interpolation(
+                name =>
+                    name switch
+                    {
+                        "NAME" => "value",
+                        "EMPTY" => "",
+                        _ => null,
+                    },
+                name => $"<{name}>",
+                new ExpansionBudget()
+            ).Fill(text)
+        );
 
     [Fact]
     public void An_env_file_is_read_as_compose_reads_it()
@@ -43,20 +56,38 @@ public sealed class ComposeTextTests
             """;
         var expected = new[]
         {
-            ("PLAIN", "a b", 2), ("EXPORTED", "c#d", 3), ("YAML", "e", 4), ("SINGLE", "$PLAIN \\n it's", 5), ("DOUBLE", "x\ty \"a b\" $PLAIN", 6), ("LINES", "one\ntwo", 7),
-            ("OPEN", "\"no end", 9), ("EMPTY", "", 10), ("HASH", "#a#b", 11), ("ALONE", null, 12), ("DEFAULT", "outside", 13),
+            ("PLAIN", "a b", 2),
+            ("EXPORTED", "c#d", 3),
+            ("YAML", "e", 4),
+            ("SINGLE", "$PLAIN \\n it's", 5),
+            ("DOUBLE", "x\ty \"a b\" $PLAIN", 6),
+            ("LINES", "one\ntwo", 7),
+            ("OPEN", "\"no end", 9),
+            ("EMPTY", "", 10),
+            ("HASH", "#a#b", 11),
+            ("ALONE", null, 12),
+            ("DEFAULT", "outside", 13),
         };
 
         foreach (var written in new[] { text, text.Replace("\n", "\r\n", StringComparison.Ordinal) })
         {
-            Assert.Equal(expected, EnvFile.Read(written, name => name == "OUTSIDE" ? "outside" : null).Select(variable => (variable.Name, variable.Value, variable.Line)));
+            Assert.Equal(
+                expected,
+                EnvFile
+                    .Read(written, name => name == "OUTSIDE" ? "outside" : null)
+                    .Select(variable => (variable.Name, variable.Value, variable.Line))
+            );
         }
     }
 
     [Fact]
-    public void A_raw_env_file_keeps_its_values_verbatim() => Assert.Equal(
-        [("A", " '$B' # c", 2), ("B", null, 3)],
-        EnvFile.ReadRaw("# comment\r\n  A= '$B' # c\r\nB\r\n").Select(variable => (variable.Name, variable.Value, variable.Line)));
+    public void A_raw_env_file_keeps_its_values_verbatim() =>
+        Assert.Equal(
+            [("A", " '$B' # c", 2), ("B", null, 3)],
+            EnvFile
+                .ReadRaw("# comment\r\n  A= '$B' # c\r\nB\r\n")
+                .Select(variable => (variable.Name, variable.Value, variable.Line))
+        );
 
     [Theory]
     [InlineData("DB_PASSWORD", true)]
@@ -69,7 +100,8 @@ public sealed class ComposeTextTests
     [InlineData("PUBLIC_KEY", false)]
     [InlineData("PWD", false)]
     [InlineData("MONKEY", false)]
-    public void A_secret_is_known_by_its_name(string name, bool isSecret) => Assert.Equal(isSecret, Pryvd.Model.SecretNames.LooksSecret(name));
+    public void A_secret_is_known_by_its_name(string name, bool isSecret) =>
+        Assert.Equal(isSecret, Pryvd.Model.SecretNames.LooksSecret(name));
 
     [Theory]
     [InlineData("a  b\n c", "a|b|c")]
@@ -78,7 +110,8 @@ public sealed class ComposeTextTests
     [InlineData("run 'a && b' c 2>&1", "run|a && b|c")]
     [InlineData("a\\ b'c'\"d\" ''", "a bcd|")]
     [InlineData("", "")]
-    public void A_command_line_is_split_as_compose_does(string line, string arguments) => Assert.Equal(arguments, string.Join('|', SplitCommand.Split(line)!.Arguments));
+    public void A_command_line_is_split_as_compose_does(string line, string arguments) =>
+        Assert.Equal(arguments, string.Join('|', SplitCommand.Split(line)!.Arguments));
 
     [Fact]
     public void A_command_line_with_an_unclosed_quote_is_invalid() => Assert.Null(SplitCommand.Split("a 'b"));
@@ -132,26 +165,35 @@ public sealed class ComposeTextTests
     [InlineData("", "/srv/db:5432", "")]
     [InlineData("TIME", "12:30", "")]
     public void Hosts_are_found_where_a_setting_names_one(string setting, string value, string hosts) =>
-        Assert.Equal(hosts, string.Join(' ', HostReferences.Find(setting, value).Select(found => found.Port is { } port ? $"{found.Host}:{port}" : found.Host)));
+        Assert.Equal(
+            hosts,
+            string.Join(
+                ' ',
+                HostReferences.Find(setting, value).Select(found => found.Port is { } port ? $"{found.Host}:{port}" : found.Host)
+            )
+        );
 
     [Fact]
     public void Any_escaped_text_expands_to_itself() =>
-        Prop.ForAll(StringsOf("${}Xa"), text => Assert.Equal(text, Placeholders.Expand(Placeholders.Escape(text), _ => "filled"))).QuickCheckThrowOnFailure();
+        Prop.ForAll(StringsOf("${}Xa"), text => Assert.Equal(text, Placeholders.Expand(Placeholders.Escape(text), _ => "filled")))
+            .QuickCheckThrowOnFailure();
 
     [Fact]
     public void Any_text_is_read_as_it_was_written() =>
         Prop.ForAll(StringsOf("a1 \n\t\r:#-'\"\\{}[]|>&*!%@`,?~=.\u00a0\u2028é\u0001"), text =>
-        {
-            var component = new ComponentFileWriter();
-            component.Group("map", () => component.Add(text.Length > 0 ? text : "x", text, "comment"));
-            component.Add("list", [text, "x"], text);
-            var (documents, fault) = YamlTreeReader.Read("", component.ToString());
+            {
+                var component = new ComponentFileWriter();
+                component.Group("map", () => component.Add(text.Length > 0 ? text : "x", text, "comment"));
+                component.Add("list", [text, "x"], text);
+                var (documents, fault) = YamlTreeReader.Read("", component.ToString());
 
-            Assert.Null(fault);
-            var map = (YamlMap)Assert.Single(documents);
-            Assert.Equal(text, ((YamlText)((YamlMap)map.Find("map")!).Entries[0].Value).Value);
-            Assert.Equal([text, "x"], ((YamlList)map.Find("list")!).Items.Select(item => ((YamlText)item).Value));
-        }).QuickCheckThrowOnFailure();
+                Assert.Null(fault);
+                var map = (YamlMap)Assert.Single(documents);
+                Assert.Equal(text, ((YamlText)((YamlMap)map.Find("map")!).Entries[0].Value).Value);
+                Assert.Equal([text, "x"], ((YamlList)map.Find("list")!).Items.Select(item => ((YamlText)item).Value));
+            })
+            .QuickCheckThrowOnFailure();
 
-    private static Arbitrary<string> StringsOf(string characters) => Gen.Elements(characters.ToCharArray()).ListOf().Select(list => string.Concat(list)).ToArbitrary();
+    private static Arbitrary<string> StringsOf(string characters) =>
+        Gen.Elements(characters.ToCharArray()).ListOf().Select(list => string.Concat(list)).ToArbitrary();
 }

@@ -16,34 +16,54 @@ public sealed class ProjectFoldersTests
     [InlineData("db pg:/db", "db pg-17:/db", "pg-17")]
     [InlineData("db pg:/db; db pg-17:/db", "db pg:/db", "pg")]
     [InlineData("web site:/www, web ./up:/www/files", "web ./up2:/www/files, web site:/www", "site/files site")]
-    public void A_folder_keeps_its_name_whatever_else_the_project_has(string before, string now, string names) => Assert.Equal(names, Names(now, [.. before.Split("; ").AsEnumerable().Reverse().Select(version => Spec(version))]));
+    public void A_folder_keeps_its_name_whatever_else_the_project_has(string before, string now, string names) =>
+        Assert.Equal(names, Names(now, [.. before.Split("; ").AsEnumerable().Reverse().Select(version => Spec(version))]));
 
     /// <summary>Earlier releases named a folder after the last segment of its path.</summary>
     [Theory]
     [InlineData("gitea data:/data, grafana data-2:/data", "grafana ./grafana/data:/data", "data-2")]
-    [InlineData("gitea data:/data, grafana data-2:/data", "forgejo ./forgejo/data:/data, grafana ./grafana/data:/data", "forgejo-data data-2")]
-    [InlineData("gitea data:/data, grafana data-2:/data; grafana data-2:/data", "gitea ./gitea/data:/data, grafana ./grafana/data:/data", "data data-2")]
+    [InlineData(
+        "gitea data:/data, grafana data-2:/data",
+        "forgejo ./forgejo/data:/data, grafana ./grafana/data:/data",
+        "forgejo-data data-2"
+    )]
+    [InlineData(
+        "gitea data:/data, grafana data-2:/data; grafana data-2:/data",
+        "gitea ./gitea/data:/data, grafana ./grafana/data:/data",
+        "data data-2"
+    )]
     [InlineData("web data:/code, db db:/db", "web .:/code, db ./data/db:/db", "data db")]
     [InlineData("db pg:/var/lib/postgresql/data", "db ./data/pg:/var/lib/postgresql", "pg")]
     [InlineData("films films:/films", "films /srv/films:/films, web /srv/films:/www", "films films")]
-    public void Folder_names_from_earlier_releases_are_kept(string before, string now, string names) => Assert.Equal(names, Names(now, [.. before.Split("; ").AsEnumerable().Reverse().Select(version => Spec(version, isNamed: true))]));
+    public void Folder_names_from_earlier_releases_are_kept(string before, string now, string names) =>
+        Assert.Equal(
+            names,
+            Names(now, [.. before.Split("; ").AsEnumerable().Reverse().Select(version => Spec(version, isNamed: true))])
+        );
 
-    private static string Names(string services, IReadOnlyList<ComponentSpec> versions) => string.Join(' ', Import(services, versions).Folders.Select(folder => folder.Home));
+    private static string Names(string services, IReadOnlyList<ComponentSpec> versions) =>
+        string.Join(' ', Import(services, versions).Folders.Select(folder => folder.Home));
 
     /// <param name="services">Comma-separated mounts, each as "NAME SOURCE:TARGET".</param>
     /// <param name="isNamed">Whether the sources are used directly as folder names.</param>
     private static ComponentSpec Spec(string services, bool isNamed = false)
     {
-        var yaml = isNamed ? $"component: x\nhome: move\nparts:\n{string.Concat(Each(services).Select(service => $"  {service.Key}: {{ image: x, data: {{ {string.Join(", ", service.Select(volume => volume.Replace(":", ": ", StringComparison.Ordinal)))} }} }}\n"))}" : Import(services, []).Yaml;
+        var yaml = isNamed
+            ? $"component: x\nhome: move\nparts:\n{string.Concat(Each(services).Select(service => $"  {service.Key}: {{ image: x, data: {{ {string.Join(", ", service.Select(volume => volume.Replace(":", ": ", StringComparison.Ordinal)))} }} }}\n"))}"
+            : Import(services, []).Yaml;
         var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
         var (specs, faults) = SpecFiles.Read([new SpecFile("", yaml, new Dictionary<string, ArtifactInfo> { ["x"] = image })]);
         Assert.Empty(faults);
         return Assert.Single(specs);
     }
 
-    private static ImportedProject Import(string services, IReadOnlyList<ComponentSpec> versions) => ComposeProject.Import(
-        "compose.yaml", $"services:\n{string.Concat(Each(services).Select(service => $"  {service.Key}: {{ image: x, volumes: [{string.Join(", ", service.Select(volume => $"'{volume}'"))}] }}\n"))}",
-        new ComposeEnvironment(_ => null, _ => null, _ => false) { Folder = "/srv/x", Versions = versions });
+    private static ImportedProject Import(string services, IReadOnlyList<ComponentSpec> versions) =>
+        ComposeProject.Import(
+            "compose.yaml",
+            $"services:\n{string.Concat(Each(services).Select(service => $"  {service.Key}: {{ image: x, volumes: [{string.Join(", ", service.Select(volume => $"'{volume}'"))}] }}\n"))}",
+            new ComposeEnvironment(_ => null, _ => null, _ => false) { Folder = "/srv/x", Versions = versions }
+        );
 
-    private static IEnumerable<IGrouping<string, string>> Each(string services) => services.Split(", ").Select(service => service.Split(' ')).GroupBy(service => service[0], service => service[1]);
+    private static IEnumerable<IGrouping<string, string>> Each(string services) =>
+        services.Split(", ").Select(service => service.Split(' ')).GroupBy(service => service[0], service => service[1]);
 }

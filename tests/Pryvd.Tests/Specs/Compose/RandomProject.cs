@@ -18,7 +18,18 @@ internal sealed class RandomProject
     private const string Reset = "!reset";
 
     private static readonly string[] Keys = ["environment", "env_file", "command", "ports", "volumes"];
-    private static readonly string[] Sources = ["./x", "./x/", "./y/../x", "./x/sub", "./x/sub/deep", "/srv/z", "/srv/z/in", "data", "files"];
+    private static readonly string[] Sources =
+    [
+        "./x",
+        "./x/",
+        "./y/../x",
+        "./x/sub",
+        "./x/sub/deep",
+        "/srv/z",
+        "/srv/z/in",
+        "data",
+        "files",
+    ];
 
     private readonly Random _random;
     private readonly Dictionary<string, List<Layer>> _layers = new(StringComparer.Ordinal);
@@ -41,7 +52,13 @@ internal sealed class RandomProject
                 AddLayer(name, $"{name}-base", extended, "common", []);
             }
 
-            AddLayer(name, name, Main, "", extended.Length > 0 ? [$"    extends: {{ file: ./{Common}, service: {name}-base }}"] : []);
+            AddLayer(
+                name,
+                name,
+                Main,
+                "",
+                extended.Length > 0 ? [$"    extends: {{ file: ./{Common}, service: {name}-base }}"] : []
+            );
         }
 
         AddLayer("inner", "inner", Inner, "inner", []);
@@ -52,7 +69,10 @@ internal sealed class RandomProject
 
         foreach (var (file, services) in _serviceYaml)
         {
-            Files[file] = (file == Main ? $"include: [{Inner}]\n" : "") + $"services:\n{string.Concat(services)}" + (file == Main ? "volumes: { data: , files: }\n" : "");
+            Files[file] =
+                (file == Main ? $"include: [{Inner}]\n" : "")
+                + $"services:\n{string.Concat(services)}"
+                + (file == Main ? "volumes: { data: , files: }\n" : "");
         }
 
         // An included file must declare its own volumes.
@@ -90,18 +110,23 @@ internal sealed class RandomProject
     /// <summary>Returns the variables of the env files in order, overridden by the service's own environment.</summary>
     public SortedDictionary<string, string> EnvironmentOf(string service)
     {
-        var own = ValuesOf(service, "environment").Select(item => item.Split('=', 2)).GroupBy(item => item[0]).ToDictionary(same => same.Key, same => same.Last()[1], StringComparer.Ordinal);
+        var own = ValuesOf(service, "environment")
+            .Select(item => item.Split('=', 2))
+            .GroupBy(item => item[0])
+            .ToDictionary(same => same.Key, same => same.Last()[1], StringComparer.Ordinal);
         var all = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var file in ValuesOf(service, "env_file"))
         {
             // The expected content of each file, after interpolating the variables that it can refer to.
             var before = all.GetValueOrDefault("A", "");
-            foreach (var (name, value) in file switch
-            {
-                "a.env" => new[] { ("A", "file"), ("FROM", "first"), ("LATE", own.GetValueOrDefault("OWN", "")) },
-                "b.env" => [("B", "single ${ONE}"), ("A", (own.GetValueOrDefault("A") ?? before) + "+")],
-                _ => [("C", "common")],
-            })
+            foreach (
+                var (name, value) in file switch
+                {
+                    "a.env" => new[] { ("A", "file"), ("FROM", "first"), ("LATE", own.GetValueOrDefault("OWN", "")) },
+                    "b.env" => [("B", "single ${ONE}"), ("A", (own.GetValueOrDefault("A") ?? before) + "+")],
+                    _ => [("C", "common")],
+                }
+            )
             {
                 all[name] = value;
             }
@@ -119,7 +144,15 @@ internal sealed class RandomProject
         return all;
     }
 
-    public ComposeEnvironment Surroundings => new(_ => null, path => Files.GetValueOrDefault(StripDotSlash(path)), path => Files.ContainsKey(StripDotSlash(path)) ? true : null) { Folder = "/srv/project" };
+    public ComposeEnvironment Surroundings =>
+        new(
+            _ => null,
+            path => Files.GetValueOrDefault(StripDotSlash(path)),
+            path => Files.ContainsKey(StripDotSlash(path)) ? true : null
+        )
+        {
+            Folder = "/srv/project",
+        };
 
     private static string StripDotSlash(string path) => path.StartsWith("./", StringComparison.Ordinal) ? path[2..] : path;
 
@@ -139,12 +172,23 @@ internal sealed class RandomProject
         foreach (var key in Keys.Where(_ => !OneIn(3)))
         {
             var mergeTag = file == OverrideFile && OneIn(4) ? Any(Override, Reset) : "";
-            var items = Enumerable.Range(0, _random.Next(1, key == "ports" ? 3 : 4)).Select(_ => Item(key, folder)).DistinctBy(item => item.Meant.Split(':')[0]).DistinctBy(item => key == "volumes" ? item.Meant.Split(':')[1] : item.Meant).ToList();
+            var items = Enumerable
+                .Range(0, _random.Next(1, key == "ports" ? 3 : 4))
+                .Select(_ => Item(key, folder))
+                .DistinctBy(item => item.Meant.Split(':')[0])
+                .DistinctBy(item => key == "volumes" ? item.Meant.Split(':')[1] : item.Meant)
+                .ToList();
             layers.Add(new Layer(key, mergeTag, [.. items.Select(item => item.Meant)]));
-            lines.AddRange(mergeTag == Reset ? [$"    {key}: {Reset} null"] : [$"    {key}: {mergeTag}", .. items.Select(item => $"      - {item.Written}")]);
+            lines.AddRange(
+                mergeTag == Reset
+                    ? [$"    {key}: {Reset} null"]
+                    : [$"    {key}: {mergeTag}", .. items.Select(item => $"      - {item.Written}")]
+            );
         }
 
-        (_serviceYaml.TryGetValue(file, out var blocks) ? blocks : _serviceYaml[file] = []).Add(string.Join('\n', [.. lines, .. extraLines]) + "\n");
+        (_serviceYaml.TryGetValue(file, out var blocks) ? blocks : _serviceYaml[file] = []).Add(
+            string.Join('\n', [.. lines, .. extraLines]) + "\n"
+        );
     }
 
     /// <summary>Returns a random value as it is written in the file, and its resolved meaning.</summary>
@@ -153,7 +197,18 @@ internal sealed class RandomProject
         switch (key)
         {
             case "environment":
-                var (name, value) = (Any("A", "B", "OWN", "NUMBER"), Any(("plain", "plain"), ("${ONE}", "first"), ("${TWO:-none}", folder == "inner" ? "second" : "none"), ("${GONE:-usual}", "usual"), ("$$x", "$x"), ("a=b", "a=b"), ("007", "007")));
+                var (name, value) = (
+                    Any("A", "B", "OWN", "NUMBER"),
+                    Any(
+                        ("plain", "plain"),
+                        ("${ONE}", "first"),
+                        ("${TWO:-none}", folder == "inner" ? "second" : "none"),
+                        ("${GONE:-usual}", "usual"),
+                        ("$$x", "$x"),
+                        ("a=b", "a=b"),
+                        ("007", "007")
+                    )
+                );
                 return ($"{name}={value.Item1}", $"{name}={value.Item2}");
             case "env_file":
                 var file = folder == "common" ? "common/a.env" : Any("a.env", "b.env");
@@ -167,14 +222,28 @@ internal sealed class RandomProject
                 var word = Any("run", "--level=2", "it all", "$$HOME");
                 return ($"\"{word}\"", word.Replace("$$", "$", StringComparison.Ordinal));
             case "ports":
-                var (address, number, protocol) = (Any("", "10.0.0.1:", "127.0.0.1:"), (++_port).ToString(CultureInfo.InvariantCulture), Any("", "/udp"));
+                var (address, number, protocol) = (
+                    Any("", "10.0.0.1:", "127.0.0.1:"),
+                    (++_port).ToString(CultureInfo.InvariantCulture),
+                    Any("", "/udp")
+                );
                 return OneIn(3) && address.Length > 0
-                    ? ($"{{ target: {number}, published: \"{number}\", host_ip: {address.TrimEnd(':')}, protocol: {(protocol.Length > 0 ? "udp" : "tcp")} }}", $"{address}{number}:{number}{protocol}")
+                    ? (
+                        $"{{ target: {number}, published: \"{number}\", host_ip: {address.TrimEnd(':')}, protocol: {(protocol.Length > 0 ? "udp" : "tcp")} }}",
+                        $"{address}{number}:{number}{protocol}"
+                    )
                     : ($"\"{address}{number}:{number}{protocol}\"", $"{address}{number}:{number}{protocol}");
             default:
                 var (source, target) = (Any(Sources), $"/{Any("a", "b", "c", "d")}");
-                var clean = source switch { "./x/" or "./y/../x" => "./x", _ => source };
-                return ($"\"{source}:{target}{Any("", "/")}\"", $"{(folder.Length > 0 && clean[0] == '.' ? $"./{folder}{clean[1..]}" : clean)}:{target}");
+                var clean = source switch
+                {
+                    "./x/" or "./y/../x" => "./x",
+                    _ => source,
+                };
+                return (
+                    $"\"{source}:{target}{Any("", "/")}\"",
+                    $"{(folder.Length > 0 && clean[0] == '.' ? $"./{folder}{clean[1..]}" : clean)}:{target}"
+                );
         }
     }
 

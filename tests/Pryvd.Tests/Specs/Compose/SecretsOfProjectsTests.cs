@@ -44,7 +44,20 @@ public sealed class SecretsOfProjectsTests
 
         """;
 
-    private static readonly string[] Values = ["Sesam-0ffne", "gartenzwerg", "dachBoden5", "gartenTor7", "gartenTor8", "brunnen-99", "briefKasten", "kellerTuer", "filmAbend", "fensterBank", "zaunPfahl"];
+    private static readonly string[] Values =
+    [
+        "Sesam-0ffne",
+        "gartenzwerg",
+        "dachBoden5",
+        "gartenTor7",
+        "gartenTor8",
+        "brunnen-99",
+        "briefKasten",
+        "kellerTuer",
+        "filmAbend",
+        "fensterBank",
+        "zaunPfahl",
+    ];
 
     private static readonly Dictionary<string, string> Files = new(StringComparer.Ordinal)
     {
@@ -64,11 +77,30 @@ public sealed class SecretsOfProjectsTests
         Assert.Equal(Values.Order(StringComparer.Ordinal), project.Secrets.Values.Distinct().Order(StringComparer.Ordinal));
 
         var spec = Spec(project);
-        Assert.Equal(["/bin/sh", "-c", "PGPASSWORD=${var.POSTGRES_PASSWORD} pg_isready -U shop && mysqladmin ping -p${var.POSTGRES_PASSWORD}"], spec.Parts[0].Checks[0].Command);
+        Assert.Equal(
+            [
+                "/bin/sh",
+                "-c",
+                "PGPASSWORD=${var.POSTGRES_PASSWORD} pg_isready -U shop && mysqladmin ping -p${var.POSTGRES_PASSWORD}",
+            ],
+            spec.Parts[0].Checks[0].Command
+        );
         Assert.Equal(["redis-server", "--requirepass", "${var.requirepass}", "--appendonly", "yes"], spec.Parts[1].Command);
-        Assert.Equal("postgres://shop:${var.POSTGRES_PASSWORD}@db/shop yes", $"{spec.Parts[2].Environment["DATABASE_URL"]} {spec.Parts[2].Environment["ALLOW_EMPTY_PASSWORD"]}");
-        Assert.Equal("//nas/films /films cifs username=ana,password=${var.password},vers=3.0", spec.Parts[2].Container["shares"][0]);
-        Assert.Equal("backup.url=sftp://ana:${var.backup.url_PASSWORD}@nas/shop proxy.replace=/${1}", string.Join(' ', spec.Parts[0].Container["labels"].Where(label => !label.StartsWith("backup.token", StringComparison.Ordinal))));
+        Assert.Equal(
+            "postgres://shop:${var.POSTGRES_PASSWORD}@db/shop yes",
+            $"{spec.Parts[2].Environment["DATABASE_URL"]} {spec.Parts[2].Environment["ALLOW_EMPTY_PASSWORD"]}"
+        );
+        Assert.Equal(
+            "//nas/films /films cifs username=ana,password=${var.password},vers=3.0",
+            spec.Parts[2].Container["shares"][0]
+        );
+        Assert.Equal(
+            "backup.url=sftp://ana:${var.backup.url_PASSWORD}@nas/shop proxy.replace=/${1}",
+            string.Join(
+                ' ',
+                spec.Parts[0].Container["labels"].Where(label => !label.StartsWith("backup.token", StringComparison.Ordinal))
+            )
+        );
         Assert.All(ClusterVariables.KeysOf(spec), key => Assert.Contains(key, project.Secrets.Keys));
     }
 
@@ -76,9 +108,14 @@ public sealed class SecretsOfProjectsTests
     public void Configuration_with_secrets_is_a_template_that_gives_the_same_text()
     {
         var project = Import(Shop);
-        var rendered = Spec(project).Parts[2].Files.ToDictionary(file => file.Mount, file => Rendered(file.Template, project.Secrets), StringComparer.Ordinal);
+        var rendered = Spec(project)
+            .Parts[2]
+            .Files.ToDictionary(file => file.Mount, file => Rendered(file.Template, project.Secrets), StringComparer.Ordinal);
 
-        Assert.Equal("{ \"user\": \"shop\", \"password\": \"kellerTuer\" }\nsecret_key: dachBoden5\ngreeting: \"{{ shop }} {% x %}\"\n", rendered["/site"]);
+        Assert.Equal(
+            "{ \"user\": \"shop\", \"password\": \"kellerTuer\" }\nsecret_key: dachBoden5\ngreeting: \"{{ shop }} {% x %}\"\n",
+            rendered["/site"]
+        );
         Assert.Equal("dachBoden5", rendered["/token"]);
         Assert.Equal(Files["beside.yaml"], rendered["/etc/beside.yaml"]);
         Assert.Equal(Files["./web.conf"], rendered["/etc/web.conf"]);
@@ -89,8 +126,15 @@ public sealed class SecretsOfProjectsTests
     [InlineData("environment: { SMTP: '{\"user\": \"a\", \"password\": \"gartenTor7\"}' }", "${var.SMTP_password}")]
     [InlineData("healthcheck: { test: [CMD, mysqladmin, ping, -u, root, -proot] }", "-p${var.ROOT_PASSWORD}")]
     [InlineData("healthcheck: { test: 'curl -u admin:Sesam-0ffne http://localhost' }", "admin:${var.DB_PASSWORD}")]
-    public void A_secret_has_one_variable_wherever_it_occurs(string settings, string written) => Assert.Contains(
-        written, Import($"services:\n  web:\n    image: x\n    {settings}\n  db: {{ image: y, environment: {{ ROOT_PASSWORD: root, DB_PASSWORD: Sesam-0ffne }} }}\n").Yaml.Replace("\\", "", StringComparison.Ordinal), StringComparison.Ordinal);
+    public void A_secret_has_one_variable_wherever_it_occurs(string settings, string written) =>
+        Assert.Contains(
+            written,
+            Import(
+                $"services:\n  web:\n    image: x\n    {settings}\n  db: {{ image: y, environment: {{ ROOT_PASSWORD: root, DB_PASSWORD: Sesam-0ffne }} }}\n"
+            )
+                .Yaml.Replace("\\", "", StringComparison.Ordinal),
+            StringComparison.Ordinal
+        );
 
     /// <summary>
     /// Earlier versions of the component refer to the existing variables, so these must not change when services are reordered.
@@ -101,8 +145,17 @@ public sealed class SecretsOfProjectsTests
     [InlineData("three, one, two, four", "DB_PASSWORD_4, DB_PASSWORD, DB_PASSWORD_2, DB_PASSWORD_5")]
     public void A_secret_keeps_the_variable_that_the_cluster_has_for_it(string values, string keys)
     {
-        var existing = new Dictionary<string, string> { ["DB_PASSWORD"] = "one", ["DB_PASSWORD_2"] = "two", ["DB_PASSWORD_3"] = "by hand", ["OTHER"] = "three" };
-        var project = Import($"services:\n{string.Concat(values.Split(", ").Select((value, i) => $"  db{i}: {{ image: y, environment: {{ DB_PASSWORD: {value} }} }}\n"))}", existing);
+        var existing = new Dictionary<string, string>
+        {
+            ["DB_PASSWORD"] = "one",
+            ["DB_PASSWORD_2"] = "two",
+            ["DB_PASSWORD_3"] = "by hand",
+            ["OTHER"] = "three",
+        };
+        var project = Import(
+            $"services:\n{string.Concat(values.Split(", ").Select((value, i) => $"  db{i}: {{ image: y, environment: {{ DB_PASSWORD: {value} }} }}\n"))}",
+            existing
+        );
 
         Assert.Equal(keys, string.Join(", ", Spec(project).Parts.Select(part => part.Environment["DB_PASSWORD"][6..^1])));
         Assert.Equal(values, string.Join(", ", project.Secrets.Values));
@@ -136,15 +189,33 @@ public sealed class SecretsOfProjectsTests
     [Fact]
     public void An_unavailable_secret_keeps_the_variable_of_the_current_version()
     {
-        const string yaml = "services: { db: { image: y, command: ['--key=${DB_PASSWORD:?}'], secrets: [pass] } }\nsecrets: { pass: { file: FILE } }\n";
-        var present = Import(yaml.Replace("FILE", "beside.txt", StringComparison.Ordinal).Replace("${DB_PASSWORD:?}", "${LATE_PASSWORD:?}", StringComparison.Ordinal), new Dictionary<string, string> { ["pass"] = "former" });
+        const string yaml =
+            "services: { db: { image: y, command: ['--key=${DB_PASSWORD:?}'], secrets: [pass] } }\nsecrets: { pass: { file: FILE } }\n";
+        var present = Import(
+            yaml.Replace("FILE", "beside.txt", StringComparison.Ordinal)
+                .Replace("${DB_PASSWORD:?}", "${LATE_PASSWORD:?}", StringComparison.Ordinal),
+            new Dictionary<string, string> { ["pass"] = "former" }
+        );
         Assert.Equal(["pass_2"], present.Secrets.Keys);
 
         var spec = Spec(present) with { Command = ["${var.DB_PASSWORD_3}"] };
-        var project = Import(yaml, new Dictionary<string, string> { ["pass"] = "former", ["pass_2"] = "fensterBank", ["DB_PASSWORD"] = "former" }, spec);
+        var project = Import(
+            yaml,
+            new Dictionary<string, string>
+            {
+                ["pass"] = "former",
+                ["pass_2"] = "fensterBank",
+                ["DB_PASSWORD"] = "former",
+            },
+            spec
+        );
         Assert.Equal("{{ var[\"pass_2\"] }}", Assert.Single(Spec(project).Parts[0].Files).Template);
         Assert.Equal(["--key=${var.DB_PASSWORD_3}"], Spec(project).Parts[0].Command);
-        Assert.Contains("'pryvd var set --scope component/shop --secret --string pass_2=@FILE'", project.Notes.Single(note => note.Key == "pass").Advice, StringComparison.Ordinal);
+        Assert.Contains(
+            "'pryvd var set --scope component/shop --secret --string pass_2=@FILE'",
+            project.Notes.Single(note => note.Key == "pass").Advice,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>The first secret already has the name when the second one, whose value is unavailable, needs it.</summary>
@@ -160,7 +231,10 @@ public sealed class SecretsOfProjectsTests
         var project = Import(yaml);
 
         Assert.Equal("{{ var[\"DB_PASSWORD_2\"] }}", Assert.Single(Spec(project).Parts[1].Files).Template);
-        Assert.Equal(project.Yaml, Import(yaml, new Dictionary<string, string>(project.Secrets) { ["DB_PASSWORD_2"] = "by hand" }).Yaml);
+        Assert.Equal(
+            project.Yaml,
+            Import(yaml, new Dictionary<string, string>(project.Secrets) { ["DB_PASSWORD_2"] = "by hand" }).Yaml
+        );
     }
 
     [Fact]
@@ -168,7 +242,11 @@ public sealed class SecretsOfProjectsTests
     {
         using var folder = new TemporaryFolder();
         File.WriteAllText(folder.In("big.conf"), new string('x', 200_000));
-        var project = ComposeProject.Import("compose.yaml", "services: { web: { image: x, configs: [big] } }\nconfigs: { big: { file: ./big.conf } }\n", ComposeFolder.CreateEnvironment(_ => null, folder.In("compose.yaml"), folder.In(".")));
+        var project = ComposeProject.Import(
+            "compose.yaml",
+            "services: { web: { image: x, configs: [big] } }\nconfigs: { big: { file: ./big.conf } }\n",
+            ComposeFolder.CreateEnvironment(_ => null, folder.In("compose.yaml"), folder.In("."))
+        );
 
         Assert.Contains(project.Notes, note => note.Advice.Contains("was not imported", StringComparison.Ordinal));
         Assert.DoesNotContain("big.conf", project.Yaml, StringComparison.Ordinal);
@@ -185,12 +263,20 @@ public sealed class SecretsOfProjectsTests
         File.WriteAllText(folder.In("acme.json"), text);
         File.WriteAllText(folder.In("read.json"), text);
         var project = ComposeProject.Import(
-            "compose.yaml", "services:\n  web:\n    image: traefik\n    volumes: ['./acme.json:/acme.json', './read.json:/etc/read.json:ro']\n    configs: [acme]\nconfigs: { acme: { file: ./acme.json } }\n",
-            ComposeFolder.CreateEnvironment(_ => null, folder.In("compose.yaml"), folder.In(".")));
+            "compose.yaml",
+            "services:\n  web:\n    image: traefik\n    volumes: ['./acme.json:/acme.json', './read.json:/etc/read.json:ro']\n    configs: [acme]\nconfigs: { acme: { file: ./acme.json } }\n",
+            ComposeFolder.CreateEnvironment(_ => null, folder.In("compose.yaml"), folder.In("."))
+        );
 
         Assert.DoesNotContain("kkkkkkkk", project.Yaml, StringComparison.Ordinal);
         Assert.Equal(isImported ? [text, text] : [], project.Secrets.Values);
-        Assert.Equal(isImported ? 0 : 3, project.Notes.Count(note => note.Advice.Contains("was not imported", StringComparison.Ordinal) || note.Advice.Contains("is not copied", StringComparison.Ordinal)));
+        Assert.Equal(
+            isImported ? 0 : 3,
+            project.Notes.Count(note =>
+                note.Advice.Contains("was not imported", StringComparison.Ordinal)
+                || note.Advice.Contains("is not copied", StringComparison.Ordinal)
+            )
+        );
     }
 
     /// <summary>
@@ -198,30 +284,55 @@ public sealed class SecretsOfProjectsTests
     /// </summary>
     [Theory]
     [InlineData("command: postgres -c password_encryption=scram-sha-256 -c max_connections=200")]
-    [InlineData("command: [--password-file=/run/secrets/x, --token-ttl, 1h, --secret, /run/secrets/y, --no-password, --name=postgres]")]
+    [InlineData(
+        "command: [--password-file=/run/secrets/x, --token-ttl, 1h, --secret, /run/secrets/y, --no-password, --name=postgres]"
+    )]
     [InlineData("healthcheck: { test: 'pg_isready -U postgres -d postgres && PGPASSWORD=$$POSTGRES_PASSWORD psql' }")]
     [InlineData("command: 'echo Your password: please ask the office. Tokens: 3, key: value, http://a:80/x@y'")]
     [InlineData("command: [sh, -c, 'echo the request was invalid or empty']")]
-    [InlineData("environment: { ADMIN_URL: 'https://postgres.example.com:8443/login?next=a@b', PARTITION: 'key=value;user=postgres', MYSQL_RANDOM_ROOT_PASSWORD: 'yes' }")]
+    [InlineData(
+        "environment: { ADMIN_URL: 'https://postgres.example.com:8443/login?next=a@b', PARTITION: 'key=value;user=postgres', MYSQL_RANDOM_ROOT_PASSWORD: 'yes' }"
+    )]
     public void Ordinary_text_stays_as_it_is(string settings)
     {
-        var project = Import($"services:\n  web:\n    image: x\n    restart: always\n    {settings}\n  db: {{ image: 'postgres:16', restart: always, environment: {{ POSTGRES_PASSWORD: postgres, API_KEY: invalid }} }}\n");
+        var project = Import(
+            $"services:\n  web:\n    image: x\n    restart: always\n    {settings}\n  db: {{ image: 'postgres:16', restart: always, environment: {{ POSTGRES_PASSWORD: postgres, API_KEY: invalid }} }}\n"
+        );
 
         Assert.Equal(["POSTGRES_PASSWORD", "API_KEY"], project.Secrets.Keys);
         Assert.Equal(2, project.Yaml.Split("${var.").Length - 1);
     }
 
     private static string Rendered(string template, IReadOnlyDictionary<string, string> secrets) =>
-        Template.Parse(template).Render(new TemplateContext(new Dictionary<string, object> { ["var"] = secrets.ToDictionary(StringComparer.Ordinal) }));
+        Template
+            .Parse(template)
+            .Render(
+                new TemplateContext(new Dictionary<string, object> { ["var"] = secrets.ToDictionary(StringComparer.Ordinal) })
+            );
 
     private static ComponentSpec Spec(ImportedProject project)
     {
         var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
-        var (specs, faults) = SpecFiles.Read([new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image))]);
+        var (specs, faults) = SpecFiles.Read([
+            new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image)),
+        ]);
         Assert.Empty(faults);
         return Assert.Single(specs);
     }
 
-    private static ImportedProject Import(string yaml, IReadOnlyDictionary<string, string>? existing = null, params ComponentSpec[] versions) =>
-        ComposeProject.Import("compose.yaml", yaml, new ComposeEnvironment(_ => null, Files.GetValueOrDefault, file => Files.ContainsKey(file) ? true : null) { Folder = "/srv/shop", StoredVariables = existing ?? new Dictionary<string, string>(), Versions = versions });
+    private static ImportedProject Import(
+        string yaml,
+        IReadOnlyDictionary<string, string>? existing = null,
+        params ComponentSpec[] versions
+    ) =>
+        ComposeProject.Import(
+            "compose.yaml",
+            yaml,
+            new ComposeEnvironment(_ => null, Files.GetValueOrDefault, file => Files.ContainsKey(file) ? true : null)
+            {
+                Folder = "/srv/shop",
+                StoredVariables = existing ?? new Dictionary<string, string>(),
+                Versions = versions,
+            }
+        );
 }

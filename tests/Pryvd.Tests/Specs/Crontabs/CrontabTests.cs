@@ -6,12 +6,15 @@ namespace Pryvd.Tests.Specs.Crontabs;
 /// <summary>R11: each line of a crontab becomes a component with a schedule.</summary>
 public sealed class CrontabTests
 {
-    private const string NodeConstraint = "constraints: [{ tag: node, is: n1 }]  # delete this line when other nodes have its programs and files, too\n";
+    private const string NodeConstraint =
+        "constraints: [{ tag: node, is: n1 }]  # delete this line when other nodes have its programs and files, too\n";
 
     [Fact]
     public void A_system_crontab_names_the_users()
     {
-        var imported = Import("/etc/cron.d/app", """
+        var imported = Import(
+            "/etc/cron.d/app",
+            """
             # what the machine does
             SHELL=/bin/bash
             PATH = "/usr/bin:/bin"
@@ -19,9 +22,11 @@ public sealed class CrontabTests
 
             17 *  * * *	root	cd /srv && run-parts --report /etc/cron.hourly
             */5 8-18 * * mon-fri  ana  /srv/app/fetch.sh --all
-            """);
+            """
+        );
 
-        Assert.Equal("""
+        Assert.Equal(
+            """
             component: app-cron.hourly
             schedule: { at: "17 * * * *", zone: Europe/Paris }
             command: [/bin/bash, -c, "cd; cd /srv && run-parts --report /etc/cron.hourly"]
@@ -29,8 +34,11 @@ public sealed class CrontabTests
               HOME: /root
               PATH: /usr/bin:/bin
 
-            """ + NodeConstraint, imported.Components[0].Yaml);
-        Assert.Equal("""
+            """ + NodeConstraint,
+            imported.Components[0].Yaml
+        );
+        Assert.Equal(
+            """
             component: app-fetch
             schedule: { at: "*/5 8-18 * * mon-fri", zone: Europe/Paris }
             command: [/bin/bash, -c, "cd; /srv/app/fetch.sh --all"]
@@ -39,28 +47,50 @@ public sealed class CrontabTests
               PATH: /usr/bin:/bin
             user: ana
 
-            """ + NodeConstraint, imported.Components[1].Yaml);
+            """ + NodeConstraint,
+            imported.Components[1].Yaml
+        );
         Assert.Equal(
-        [
-            "/etc/cron.d/app:6: MAILTO: output is not mailed to ana@example.com; 'pryvd logs' shows it, and 'pryvd status' lists failed runs (also line 7)",
-            "/etc/cron.d/app:6: line: delete it from the crontab when you apply the component, or it runs twice (also line 7)",
-        ], imported.Notes.Select(note => note.ToString()));
+            [
+                "/etc/cron.d/app:6: MAILTO: output is not mailed to ana@example.com; 'pryvd logs' shows it, and 'pryvd status' lists failed runs (also line 7)",
+                "/etc/cron.d/app:6: line: delete it from the crontab when you apply the component, or it runs twice (also line 7)",
+            ],
+            imported.Notes.Select(note => note.ToString())
+        );
     }
 
     [Theory]
-    [InlineData("0 3 * * * backup --all", "component: backup\nschedule: { at: \"0 3 * * *\", zone: Europe/Paris }\ncommand: [/bin/sh, -c, \"cd; backup --all\"]\n")]
-    [InlineData("@daily ./a.py", "component: a\nschedule: { at: \"@daily\", zone: Europe/Paris }\ncommand: [/bin/sh, -c, \"cd; ./a.py\"]\n")]
+    [InlineData(
+        "0 3 * * * backup --all",
+        "component: backup\nschedule: { at: \"0 3 * * *\", zone: Europe/Paris }\ncommand: [/bin/sh, -c, \"cd; backup --all\"]\n"
+    )]
+    [InlineData(
+        "@daily ./a.py",
+        "component: a\nschedule: { at: \"@daily\", zone: Europe/Paris }\ncommand: [/bin/sh, -c, \"cd; ./a.py\"]\n"
+    )]
     [InlineData("CRON_TZ=UTC\n0 3 * * * a", "component: a\nschedule: \"0 3 * * *\"\ncommand: [/bin/sh, -c, \"cd; a\"]\n")]
     [InlineData("@reboot a", "component: a\nrun: each_boot\nrestart:\n  retries: 0\ncommand: [/bin/sh, -c, \"cd; a\"]\n")]
-    [InlineData("@reboot a > b 2>&1 &", "component: a\nrun: each_boot\nrestart:\n  retries: 0\ncommand:\n  - /bin/sh\n  - -c\n  - |-\n    cd; a > b 2>&1 &\n    wait\n")]
-    [InlineData("0 3 * * * a +\\%F ${X}", "component: a\nschedule: { at: \"0 3 * * *\", zone: Europe/Paris }\ncommand: [/bin/sh, -c, \"cd; a +%F $${X}\"]\n")]
-    [InlineData("0 3 * * * mail%Hello%you", "component: mail\nschedule: { at: \"0 3 * * *\", zone: Europe/Paris }\ncommand:\n  - /bin/sh\n  - -c\n  - |-\n    cd\n    {\n    mail\n    } <<'END'\n    Hello\n    you\n    END\n")]
+    [InlineData(
+        "@reboot a > b 2>&1 &",
+        "component: a\nrun: each_boot\nrestart:\n  retries: 0\ncommand:\n  - /bin/sh\n  - -c\n  - |-\n    cd; a > b 2>&1 &\n    wait\n"
+    )]
+    [InlineData(
+        "0 3 * * * a +\\%F ${X}",
+        "component: a\nschedule: { at: \"0 3 * * *\", zone: Europe/Paris }\ncommand: [/bin/sh, -c, \"cd; a +%F $${X}\"]\n"
+    )]
+    [InlineData(
+        "0 3 * * * mail%Hello%you",
+        "component: mail\nschedule: { at: \"0 3 * * *\", zone: Europe/Paris }\ncommand:\n  - /bin/sh\n  - -c\n  - |-\n    cd\n    {\n    mail\n    } <<'END'\n    Hello\n    you\n    END\n"
+    )]
     public void A_line_runs_as_cron_runs_it(string line, string written)
     {
         var imported = Import("standard input", $"\ufeff{line}\n".ReplaceLineEndings("\r\n"));
 
         Assert.DoesNotContain(imported.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
-        Assert.Equal(written + "environment:\n  HOME: /home/ana\n  PATH: /usr/bin:/bin\nuser: ana\n" + NodeConstraint, Assert.Single(imported.Components).Yaml);
+        Assert.Equal(
+            written + "environment:\n  HOME: /home/ana\n  PATH: /usr/bin:/bin\nuser: ana\n" + NodeConstraint,
+            Assert.Single(imported.Components).Yaml
+        );
     }
 
     [Theory]
@@ -69,10 +99,13 @@ public sealed class CrontabTests
     [InlineData("0 3 * * * a\nwhatever", 2, "was skipped")]
     [InlineData("0 3 * * * backup a", 1, "if it is a user")]
     public void A_line_that_needs_a_decision_gets_a_note(string text, int line, string expected) =>
-        Assert.Contains(Import("standard input", text).Notes, note => note.Line == line && note.Advice.Contains(expected, StringComparison.Ordinal));
+        Assert.Contains(Import("standard input", text).Notes, note =>
+            note.Line == line && note.Advice.Contains(expected, StringComparison.Ordinal)
+        );
 
     [Fact]
-    public void Two_lines_have_two_names() => Assert.Equal(["a", "a-2", "ana-crontab"], Names("x", "0 1 * * * a 1\n0 2 * * * /bin/a 2\n0 3 * * * sh -c 'exec'\n"));
+    public void Two_lines_have_two_names() =>
+        Assert.Equal(["a", "a-2", "ana-crontab"], Names("x", "0 1 * * * a 1\n0 2 * * * /bin/a 2\n0 3 * * * sh -c 'exec'\n"));
 
     /// <summary>
     /// Two packages may run the same program, and a package may also have a service. Their components must not replace each
@@ -81,8 +114,20 @@ public sealed class CrontabTests
     [Fact]
     public void The_cron_job_of_a_package_is_named_after_its_file()
     {
-        Assert.Equal(["certbot-cron"], Names("/etc/cron.d/certbot", "0 */12 * * * root test -x /usr/bin/certbot -a \\! -d /run/systemd/system && perl -e 'sleep int(rand(43200))' && certbot -q renew\n"));
-        Assert.Equal(["mdadm-cron"], Names("/etc/cron.d/mdadm", "57 0 * * 0 root if [ -x /usr/share/mdadm/checkarray ] && [ $(date +\\%d) -le 7 ]; then /usr/share/mdadm/checkarray --cron; fi\n"));
+        Assert.Equal(
+            ["certbot-cron"],
+            Names(
+                "/etc/cron.d/certbot",
+                "0 */12 * * * root test -x /usr/bin/certbot -a \\! -d /run/systemd/system && perl -e 'sleep int(rand(43200))' && certbot -q renew\n"
+            )
+        );
+        Assert.Equal(
+            ["mdadm-cron"],
+            Names(
+                "/etc/cron.d/mdadm",
+                "57 0 * * 0 root if [ -x /usr/share/mdadm/checkarray ] && [ $(date +\\%d) -le 7 ]; then /usr/share/mdadm/checkarray --cron; fi\n"
+            )
+        );
         Assert.Equal(["a-save", "a-save-2"], Names("/etc/cron.d/a", "0 1 * * * root save 1\n0 2 * * * root save 2\n"));
     }
 
@@ -90,8 +135,16 @@ public sealed class CrontabTests
     [Fact]
     public void Only_system_crontabs_have_a_user_field()
     {
-        Assert.Contains("cd; backup /srv", Import("standard input", "0 3 * * * backup /srv\n").Components[0].Yaml, StringComparison.Ordinal);
-        Assert.Contains("user: backup\n", Import("/etc/crontab", "0 3 * * * backup a /srv\n").Components[0].Yaml, StringComparison.Ordinal);
+        Assert.Contains(
+            "cd; backup /srv",
+            Import("standard input", "0 3 * * * backup /srv\n").Components[0].Yaml,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "user: backup\n",
+            Import("/etc/crontab", "0 3 * * * backup a /srv\n").Components[0].Yaml,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -100,20 +153,30 @@ public sealed class CrontabTests
     [InlineData("services:\n  a: { image: x }", false)]
     [InlineData("version: '3'", false)]
     [InlineData("", false)]
-    public void A_crontab_is_recognized_by_its_content(string text, bool isCrontab) => Assert.Equal(isCrontab, Crontab.IsCrontab(text));
+    public void A_crontab_is_recognized_by_its_content(string text, bool isCrontab) =>
+        Assert.Equal(isCrontab, Crontab.IsCrontab(text));
 
-    private static IEnumerable<string> Names(string file, string text) => Import(file, text).Components.Select(component => component.Name);
+    private static IEnumerable<string> Names(string file, string text) =>
+        Import(file, text).Components.Select(component => component.Name);
 
-    private static ImportedComponents Import(string file, string text) => Crontab.Import(file, text, new ComposeEnvironment(
-        name => name == "USER" ? "ana" : null,
-        path => path switch
-        {
-            "/etc/passwd" => "root:x:0:0:root:/root:/bin/sh\nbackup:x:34:34::/var/backups:/bin/sh\nana:x:1000:1000::/home/ana:/bin/sh\n",
-            "/etc/hostname" => "n1\n",
-            _ => null,
-        },
-        _ => null)
-    {
-        TimeZone = "Europe/Paris",
-    });
+    private static ImportedComponents Import(string file, string text) =>
+        Crontab.Import(
+            file,
+            text,
+            new ComposeEnvironment(
+                name => name == "USER" ? "ana" : null,
+                path =>
+                    path switch
+                    {
+                        "/etc/passwd" =>
+                            "root:x:0:0:root:/root:/bin/sh\nbackup:x:34:34::/var/backups:/bin/sh\nana:x:1000:1000::/home/ana:/bin/sh\n",
+                        "/etc/hostname" => "n1\n",
+                        _ => null,
+                    },
+                _ => null
+            )
+            {
+                TimeZone = "Europe/Paris",
+            }
+        );
 }

@@ -41,7 +41,8 @@ public sealed class UnitFilesTests
     {
         var imported = Import("/etc/systemd/system/app.service", App);
 
-        Assert.Equal("""
+        Assert.Equal(
+            """
             component: app
             driver: systemd
             command: [/srv/app/serve, --port, "${PORT}", "--name=it's me"]
@@ -69,7 +70,9 @@ public sealed class UnitFilesTests
             user: ana
             constraints: [{ tag: node, is: n1 }]  # delete this line when other nodes have its programs and files, too
 
-            """, Assert.Single(imported.Components).Yaml);
+            """,
+            Assert.Single(imported.Components).Yaml
+        );
         Assert.Equal(["3 Requires", "6 Service", "10 DB_PASSWORD"], imported.Notes.Select(note => $"{note.Line} {note.Key}"));
     }
 
@@ -80,7 +83,13 @@ public sealed class UnitFilesTests
         var imported = Import("app.service", "[Service]\nExecStart=/bin/app\nEnvironmentFile=/etc/app.env\n");
 
         Assert.Equal([new ImportedSecret("app", "DB_PASSWORD", "a b")], imported.Secrets);
-        Assert.Contains(imported.Notes, note => note.Key == "DB_PASSWORD" && note.Advice.EndsWith("'pryvd component import app.service --secrets | pryvd var import -' sets it for this component", StringComparison.Ordinal));
+        Assert.Contains(imported.Notes, note =>
+            note.Key == "DB_PASSWORD"
+            && note.Advice.EndsWith(
+                "'pryvd component import app.service --secrets | pryvd var import -' sets it for this component",
+                StringComparison.Ordinal
+            )
+        );
     }
 
     [Theory]
@@ -88,25 +97,58 @@ public sealed class UnitFilesTests
     [InlineData("ExecStart=/bin/old\nExecStart=\nExecStart=/bin/new", "command: [/bin/new]\n")]
     [InlineData("ExecStart=/bin/app a \\", "command: [/bin/app, a]\n")]
     [InlineData("ExecStart=@/bin/app app a", "command: [/bin/app, a]\n")]
-    [InlineData("ExecStart=/bin/app 100%% $$HOME %n %H %u %h", "command: [/bin/app, \"100%\", \"$HOME\", app.service, \"${PRYVD_NODE}\", root, /root]\n")]
+    [InlineData(
+        "ExecStart=/bin/app 100%% $$HOME %n %H %u %h",
+        "command: [/bin/app, \"100%\", \"$HOME\", app.service, \"${PRYVD_NODE}\", root, /root]\n"
+    )]
     [InlineData("ExecStart=/bin/app \\; '$$a' \"\\x41\"", "command: [/bin/app, \";\", \"$a\", A]\n")]
     [InlineData("ExecStart=:/bin/app $$a ${B}", "command: [/bin/app, \"$$a\", \"$${B}\"]\n")]
-    [InlineData("ExecStart=/bin/app $OPTS\nEnvironment=\"OPTS=--name 'a b' -x\"", "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n  OPTS: \"--name 'a b' -x\"  # its value is also written out in 'command'\n")]
-    [InlineData("ExecStart=/bin/app\nLimitNOFILE=65536\nUMask=0027", "command: [/bin/app]\nunit:\n  LimitNOFILE: 65536\n  UMask: \"0027\"\n")]
-    [InlineData("ExecStart=/bin/app\nExecStartPost=+/bin/warm %%i %n", "command: [/bin/app]\nunit:\n  ExecStartPost: \"+/bin/warm %%i app.service\"\n")]
-    [InlineData("Type=forking\nPIDFile=/run/app.pid\nExecStart=/bin/app\nKillMode=process", "command: [/bin/app]\nunit:\n  Type: forking\n  PIDFile: /run/app.pid\n  KillMode: process\n")]
-    [InlineData("Type=simple\nExecStart=/bin/app\nStandardOutput=journal\nReadWriteDirectories=/a /b", "command: [/bin/app]\nunit:\n  ReadWriteDirectories: \"/a /b\"\n")]
-    [InlineData("Type=oneshot\nRestart=no\nExecStart=/bin/a ; /bin/b\nExecStart=-/bin/c", "command:\n  - /bin/sh\n  - -c\n  - |-\n    set -e\n    /bin/a\n    /bin/b\n    /bin/c || :\nrun: once\nrestart:\n  retries: 0\n")]
+    [InlineData(
+        "ExecStart=/bin/app $OPTS\nEnvironment=\"OPTS=--name 'a b' -x\"",
+        "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n  OPTS: \"--name 'a b' -x\"  # its value is also written out in 'command'\n"
+    )]
+    [InlineData(
+        "ExecStart=/bin/app\nLimitNOFILE=65536\nUMask=0027",
+        "command: [/bin/app]\nunit:\n  LimitNOFILE: 65536\n  UMask: \"0027\"\n"
+    )]
+    [InlineData(
+        "ExecStart=/bin/app\nExecStartPost=+/bin/warm %%i %n",
+        "command: [/bin/app]\nunit:\n  ExecStartPost: \"+/bin/warm %%i app.service\"\n"
+    )]
+    [InlineData(
+        "Type=forking\nPIDFile=/run/app.pid\nExecStart=/bin/app\nKillMode=process",
+        "command: [/bin/app]\nunit:\n  Type: forking\n  PIDFile: /run/app.pid\n  KillMode: process\n"
+    )]
+    [InlineData(
+        "Type=simple\nExecStart=/bin/app\nStandardOutput=journal\nReadWriteDirectories=/a /b",
+        "command: [/bin/app]\nunit:\n  ReadWriteDirectories: \"/a /b\"\n"
+    )]
+    [InlineData(
+        "Type=oneshot\nRestart=no\nExecStart=/bin/a ; /bin/b\nExecStart=-/bin/c",
+        "command:\n  - /bin/sh\n  - -c\n  - |-\n    set -e\n    /bin/a\n    /bin/b\n    /bin/c || :\nrun: once\nrestart:\n  retries: 0\n"
+    )]
     [InlineData("Type=oneshot\nRestart=on-failure\nExecStart=/bin/a", "command: [/bin/a]\nrun: once\n")]
     [InlineData("ExecStart=/bin/app\nExecStop=/bin/kill -s QUIT $MAINPID", "command: [/bin/app]\nstop:\n  signal: SIGQUIT\n")]
-    [InlineData("ExecStart=/bin/app\nExecStop=/bin/kill -s STOP $MAINPID", "command: [/bin/app]\nunit:\n  ExecStop: \"/bin/kill -s STOP $MAINPID\"\n")]
+    [InlineData(
+        "ExecStart=/bin/app\nExecStop=/bin/kill -s STOP $MAINPID",
+        "command: [/bin/app]\nunit:\n  ExecStop: \"/bin/kill -s STOP $MAINPID\"\n"
+    )]
     [InlineData("ExecStart=/bin/app\nKillSignal=2", "command: [/bin/app]\nstop:\n  signal: SIGINT\n")]
     [InlineData("ExecStart=/bin/app\nRestartSec=0", "command: [/bin/app]\nrestart:\n  first_delay: 10ms\n")]
     [InlineData("ExecStart=/bin/app\nTasksMax=infinity\nMemoryMax=infinity", "command: [/bin/app]\n")]
-    [InlineData("ExecStart=/bin/app\nUser=ana\nAmbientCapabilities=CAP_NET_ADMIN CAP_NET_BIND_SERVICE", "command: [/bin/app]\nenvironment:\n  HOME: /home/ana\n  SHELL: /bin/sh\nuser: ana\ncapabilities: [NET_ADMIN, NET_BIND_SERVICE]\n")]
+    [InlineData(
+        "ExecStart=/bin/app\nUser=ana\nAmbientCapabilities=CAP_NET_ADMIN CAP_NET_BIND_SERVICE",
+        "command: [/bin/app]\nenvironment:\n  HOME: /home/ana\n  SHELL: /bin/sh\nuser: ana\ncapabilities: [NET_ADMIN, NET_BIND_SERVICE]\n"
+    )]
     [InlineData("ExecStart=/bin/app\nAmbientCapabilities=CAP_NET_BIND_SERVICE", "command: [/bin/app]\n")]
-    [InlineData("ExecStart=/bin/app\nDynamicUser=yes", "command: [/bin/app]\nenvironment:\n  HOME: \"/\"\nunit:\n  DynamicUser: true\n")]
-    [InlineData("ExecStart=/bin/app\nUser=ana\nGroup=ana", "command: [/bin/app]\nenvironment:\n  HOME: /home/ana\n  SHELL: /bin/sh\nuser: ana\n")]
+    [InlineData(
+        "ExecStart=/bin/app\nDynamicUser=yes",
+        "command: [/bin/app]\nenvironment:\n  HOME: \"/\"\nunit:\n  DynamicUser: true\n"
+    )]
+    [InlineData(
+        "ExecStart=/bin/app\nUser=ana\nGroup=ana",
+        "command: [/bin/app]\nenvironment:\n  HOME: /home/ana\n  SHELL: /bin/sh\nuser: ana\n"
+    )]
     public void A_setting_is_converted_to_its_equivalent(string settings, string written)
     {
         var imported = Import("app.service", $"[Service]\nRestart=always\n{settings}");
@@ -118,8 +160,17 @@ public sealed class UnitFilesTests
     /// <summary>Returns the component's YAML without the lines that every import has.</summary>
     private static string WithoutDefaults(ImportedComponents imported)
     {
-        var yaml = Assert.Single(imported.Components).Yaml.Split("constraints:")[0].Replace("  WorkingDirectory: \"/\"\n", "", StringComparison.Ordinal).Replace("  grace: 90s\n", "", StringComparison.Ordinal);
-        return Regex.Replace(Regex.Replace(yaml, "^environment:\n  HOME: /root\n(?! )", "", RegexOptions.Multiline), "^(unit|stop):\n(?! )", "", RegexOptions.Multiline);
+        var yaml = Assert
+            .Single(imported.Components)
+            .Yaml.Split("constraints:")[0]
+            .Replace("  WorkingDirectory: \"/\"\n", "", StringComparison.Ordinal)
+            .Replace("  grace: 90s\n", "", StringComparison.Ordinal);
+        return Regex.Replace(
+            Regex.Replace(yaml, "^environment:\n  HOME: /root\n(?! )", "", RegexOptions.Multiline),
+            "^(unit|stop):\n(?! )",
+            "",
+            RegexOptions.Multiline
+        );
     }
 
     [Theory]
@@ -137,7 +188,9 @@ public sealed class UnitFilesTests
     [InlineData("LimitNOFILE=2000000", "LimitNOFILE", "lowers it to 1048576")]
     [InlineData("StandardOutput=append:/var/log/app.log", "StandardOutput", "'pryvd logs' does not show it")]
     public void A_setting_that_needs_a_decision_gets_a_note(string settings, string key, string expected) =>
-        Assert.Contains(Import("app.service", $"[Service]\nExecStart=/bin/app\n{settings}").Notes, note => note.Key == key && note.Line >= 3 && note.Advice.Contains(expected, StringComparison.Ordinal));
+        Assert.Contains(Import("app.service", $"[Service]\nExecStart=/bin/app\n{settings}").Notes, note =>
+            note.Key == key && note.Line >= 3 && note.Advice.Contains(expected, StringComparison.Ordinal)
+        );
 
     /// <summary>Regression: redis lost a key when an unlimited stop timeout was imported as zero.</summary>
     [Theory]
@@ -148,14 +201,24 @@ public sealed class UnitFilesTests
     [InlineData("TimeoutStopSec=5\nTimeoutSec=20", "20s")]
     [InlineData("", "90s")]
     public void A_stop_takes_as_long_as_with_systemd_or_as_long_as_possible(string settings, string grace) =>
-        Assert.Contains($"  grace: {grace}\n", Import("app.service", $"[Service]\nExecStart=/bin/app\n{settings}").Components[0].Yaml, StringComparison.Ordinal);
+        Assert.Contains(
+            $"  grace: {grace}\n",
+            Import("app.service", $"[Service]\nExecStart=/bin/app\n{settings}").Components[0].Yaml,
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("[Install]\nWantedBy=multi-user.target\n", "run: each_boot\n")]
     [InlineData("[Install]\nWantedBy=suspend.target sleep.target\n", "run: once\n")]
     [InlineData("", "run: once\n")]
     public void A_oneshot_unit_that_is_enabled_at_boot_runs_at_each_boot(string install, string run) =>
-        Assert.Contains(run, Import("rules.service", $"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/rules\n{install}").Components[0].Yaml, StringComparison.Ordinal);
+        Assert.Contains(
+            run,
+            Import("rules.service", $"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/rules\n{install}")
+                .Components[0]
+                .Yaml,
+            StringComparison.Ordinal
+        );
 
     /// <summary>Otherwise two copies of the program would write to the same files.</summary>
     [Theory]
@@ -164,7 +227,9 @@ public sealed class UnitFilesTests
     [InlineData("/etc/systemd/system/save@.service", null, "'systemctl disable --now save@NAME.service', for each NAME,")]
     [InlineData("/home/ana/.config/systemd/user/save.service", null, "'systemctl --user disable --now save.service'")]
     public void A_note_says_to_disable_the_unit_before_its_component_starts(string file, string? timer, string command) =>
-        Assert.Contains(Import(file, "[Unit]\nDescription=x\n\n[Service]\nExecStart=/bin/save\n", timer).Notes, note => note is { Line: 5, Key: "Service" } && note.Advice.Contains(command, StringComparison.Ordinal));
+        Assert.Contains(Import(file, "[Unit]\nDescription=x\n\n[Service]\nExecStart=/bin/save\n", timer).Notes, note =>
+            note is { Line: 5, Key: "Service" } && note.Advice.Contains(command, StringComparison.Ordinal)
+        );
 
     [Theory]
     [InlineData("OnCalendar=daily", "schedule: { at: \"0 0 * * *\", zone: Europe/Paris }")]
@@ -183,7 +248,10 @@ public sealed class UnitFilesTests
 
         Assert.StartsWith($"component: save\n{written}\n", Assert.Single(fromService.Components).Yaml, StringComparison.Ordinal);
         Assert.Equal(fromService.Components, fromTimer.Components);
-        Assert.Equal(written.StartsWith("count", StringComparison.Ordinal), fromService.Notes.Any(note => note.Advice.Contains("five fields of cron", StringComparison.Ordinal)));
+        Assert.Equal(
+            written.StartsWith("count", StringComparison.Ordinal),
+            fromService.Notes.Any(note => note.Advice.Contains("five fields of cron", StringComparison.Ordinal))
+        );
         Assert.DoesNotContain(fromService.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
     }
 
@@ -191,43 +259,75 @@ public sealed class UnitFilesTests
     public void A_service_has_the_timer_that_systemd_finds_for_it()
     {
         const string timer = "/etc/systemd/system/save.timer";
-        var machine = new ComposeEnvironment(_ => null, path => path == timer ? "[Timer]\nOnCalendar=daily\n" : null, path => path == timer);
-        var imported = UnitFiles.Import("standard input", "# /usr/lib/systemd/system/save.service\n[Service]\nExecStart=/bin/save\n", machine);
-        Assert.StartsWith("component: save\nschedule: \"0 0 * * *\"\n", Assert.Single(imported.Components).Yaml, StringComparison.Ordinal);
+        var machine = new ComposeEnvironment(
+            _ => null,
+            path => path == timer ? "[Timer]\nOnCalendar=daily\n" : null,
+            path => path == timer
+        );
+        var imported = UnitFiles.Import(
+            "standard input",
+            "# /usr/lib/systemd/system/save.service\n[Service]\nExecStart=/bin/save\n",
+            machine
+        );
+        Assert.StartsWith(
+            "component: save\nschedule: \"0 0 * * *\"\n",
+            Assert.Single(imported.Components).Yaml,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void The_output_of_systemctl_cat_is_imported_with_its_drop_ins()
     {
-        var imported = Import("standard input", "\ufeff# /lib/systemd/system/app@.service\r\n[Service]\r\nExecStart=/bin/app %i\r\n\r\n# /etc/systemd/system/app@.service.d/override.conf\r\n[Service]\r\nRestart=always\r\nNice=5\r\nSlice=a.slice\r\nRestartSteps=2\r\n");
+        var imported = Import(
+            "standard input",
+            "\ufeff# /lib/systemd/system/app@.service\r\n[Service]\r\nExecStart=/bin/app %i\r\n\r\n# /etc/systemd/system/app@.service.d/override.conf\r\n[Service]\r\nRestart=always\r\nNice=5\r\nSlice=a.slice\r\nRestartSteps=2\r\n"
+        );
 
-        Assert.StartsWith("component: app-instances\ndriver: systemd\ncommand: [/bin/app, \"${PRYVD_ORDINAL}\"]\n", Assert.Single(imported.Components).Yaml, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "component: app-instances\ndriver: systemd\ncommand: [/bin/app, \"${PRYVD_ORDINAL}\"]\n",
+            Assert.Single(imported.Components).Yaml,
+            StringComparison.Ordinal
+        );
         Assert.Contains("unit:\n  Nice: 5\n", imported.Components[0].Yaml, StringComparison.Ordinal);
-        Assert.Contains(imported.Notes, note => note is { File: "/etc/systemd/system/app@.service.d/override.conf", Line: 5, Key: "RestartSteps" });
+        Assert.Contains(imported.Notes, note =>
+            note is { File: "/etc/systemd/system/app@.service.d/override.conf", Line: 5, Key: "RestartSteps" }
+        );
     }
 
     [Fact]
     public void An_instance_of_a_template_has_its_own_name_and_user()
     {
-        const string text = "# /lib/systemd/system/sync@.service\n[Service]\nUser=%i\nRuntimeDirectory=sync-%i\nExecStart=/bin/sync --as %I --dir %t/sync-%i\n";
+        const string text =
+            "# /lib/systemd/system/sync@.service\n[Service]\nUser=%i\nRuntimeDirectory=sync-%i\nExecStart=/bin/sync --as %I --dir %t/sync-%i\n";
         var one = Import("/lib/systemd/system/sync@ana.service", text).Components[0].Yaml;
-        Assert.StartsWith("component: sync-ana\ndriver: systemd\ncommand: [/bin/sync, --as, ana, --dir, /run/sync-ana]\n", one, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "component: sync-ana\ndriver: systemd\ncommand: [/bin/sync, --as, ana, --dir, /run/sync-ana]\n",
+            one,
+            StringComparison.Ordinal
+        );
         Assert.Contains("\nunit:\n  RuntimeDirectory: sync-ana\n  WorkingDirectory: \"/\"\n", one, StringComparison.Ordinal);
         Assert.Contains("\nuser: ana\n", one, StringComparison.Ordinal);
 
         var all = Import("/lib/systemd/system/sync@.service", text);
         Assert.Contains("\ncount: 0  #", all.Components[0].Yaml, StringComparison.Ordinal);
         Assert.DoesNotContain("\nuser:", all.Components[0].Yaml, StringComparison.Ordinal);
-        Assert.Contains(all.Notes, note => note.Key == "User" && note.Advice.Contains("'pryvd component import sync@NAME.service'", StringComparison.Ordinal));
+        Assert.Contains(all.Notes, note =>
+            note.Key == "User" && note.Advice.Contains("'pryvd component import sync@NAME.service'", StringComparison.Ordinal)
+        );
         Assert.DoesNotContain(all.Notes, note => note.Advice.Contains("would refuse", StringComparison.Ordinal));
     }
 
     [Fact]
     public void A_user_unit_runs_as_its_user()
     {
-        var imported = Import("/home/ana/.config/systemd/user/notes.service", "[Service]\nStateDirectory=notes\nExecStart=%h/bin/notes --dir %S --to %t\n[Install]\nWantedBy=default.target\n");
+        var imported = Import(
+            "/home/ana/.config/systemd/user/notes.service",
+            "[Service]\nStateDirectory=notes\nExecStart=%h/bin/notes --dir %S --to %t\n[Install]\nWantedBy=default.target\n"
+        );
 
-        Assert.StartsWith("""
+        Assert.StartsWith(
+            """
             component: notes
             driver: systemd
             command: [/home/ana/bin/notes, --dir, /home/ana/.local/state, --to, /run/user/1000]
@@ -243,7 +343,10 @@ public sealed class UnitFilesTests
               grace: 90s
             user: ana
 
-            """, imported.Components[0].Yaml, StringComparison.Ordinal);
+            """,
+            imported.Components[0].Yaml,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -258,7 +361,8 @@ public sealed class UnitFilesTests
     }
 
     [Fact]
-    public void A_unit_without_ExecStart_is_refused_with_the_reason() => Assert.Contains("ExecStart", Import("a.target", "[Unit]\nDescription=x\n").Fault!.Message, StringComparison.Ordinal);
+    public void A_unit_without_ExecStart_is_refused_with_the_reason() =>
+        Assert.Contains("ExecStart", Import("a.target", "[Unit]\nDescription=x\n").Fault!.Message, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("# a\n\n[Unit]\n", true)]
@@ -268,22 +372,27 @@ public sealed class UnitFilesTests
 
     /// <param name="companion">The content of the matching service if the unit is a timer, or of the matching timer if it is a
     /// service.</param>
-    private static ImportedComponents Import(string file, string text, string? companion = null) => UnitFiles.Import(file, text, Machine(companion));
+    private static ImportedComponents Import(string file, string text, string? companion = null) =>
+        UnitFiles.Import(file, text, Machine(companion));
 
-    private static ComposeEnvironment Machine(string? companion) => new(
-        _ => null,
-        path => path switch
-        {
-            "/etc/passwd" => "root:x:0:0:root:/root:/bin/sh\nana:x:1000:1000::/home/ana:/bin/sh\n",
-            "/etc/group" => "ana:x:1000:\nweb:x:33:\n",
-            "/etc/hostname" => "n1\n",
-            "/proc/sys/fs/nr_open" => "1048576\n",
-            "/etc/app.env" => "# settings\nPORT=8080\nDB_PASSWORD=\"a b\"\n",
-            _ when path.EndsWith("/save.timer", StringComparison.Ordinal) || path.EndsWith("/save.service", StringComparison.Ordinal) => companion,
+    private static ComposeEnvironment Machine(string? companion) =>
+        new(
             _ => null,
-        },
-        _ => null)
-    {
-        TimeZone = "Europe/Paris",
-    };
+            path =>
+                path switch
+                {
+                    "/etc/passwd" => "root:x:0:0:root:/root:/bin/sh\nana:x:1000:1000::/home/ana:/bin/sh\n",
+                    "/etc/group" => "ana:x:1000:\nweb:x:33:\n",
+                    "/etc/hostname" => "n1\n",
+                    "/proc/sys/fs/nr_open" => "1048576\n",
+                    "/etc/app.env" => "# settings\nPORT=8080\nDB_PASSWORD=\"a b\"\n",
+                    _ when path.EndsWith("/save.timer", StringComparison.Ordinal)
+                            || path.EndsWith("/save.service", StringComparison.Ordinal) => companion,
+                    _ => null,
+                },
+            _ => null
+        )
+        {
+            TimeZone = "Europe/Paris",
+        };
 }

@@ -30,20 +30,39 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
             return null;
         }
 
-        if (!(await driver.ListAsync(cancel)).Any(run => run.Instance == PartAssignments.ForHook(assignment, HookNames.Backup).Instance && run.End is null))
+        if (
+            !(await driver.ListAsync(cancel)).Any(run =>
+                run.Instance == PartAssignments.ForHook(assignment, HookNames.Backup).Instance && run.End is null
+            )
+        )
         {
-            return !assignment.Wanted ? null
-                : throw new WorkException($"{assignment.Instance} is not running, so its hook {HookNames.Backup} cannot copy the data; to back up the files as they are, stop it first with 'pryvd component stop {assignment.Instance.Component}'");
+            return !assignment.Wanted
+                ? null
+                : throw new WorkException(
+                    $"{assignment.Instance} is not running, so its hook {HookNames.Backup} cannot copy the data; to back up the files as they are, stop it first with 'pryvd component stop {assignment.Instance.Component}'"
+                );
         }
 
         try
         {
             var folder = Create(job, assignment);
             var environment = new Dictionary<string, string> { [InstanceVariables.Backup] = folder };
-            var hook = ReadyHook.From(HookNames.Backup, await hooks.PrepareAsync(assignment, HookNames.Backup, environment, cancel));
+            var hook = ReadyHook.From(
+                HookNames.Backup,
+                await hooks.PrepareAsync(assignment, HookNames.Backup, environment, cancel)
+            );
 
             // The backup process deletes the copy, so that a large deletion does not block other work here.
-            var deletion = new ReadyHook(HookNames.Backup, ["/bin/rm", "-rf", "--one-file-system", "--", folder], new Dictionary<string, string>(), "/", null, DeleteTimeout, "", null);
+            var deletion = new ReadyHook(
+                HookNames.Backup,
+                ["/bin/rm", "-rf", "--one-file-system", "--", folder],
+                new Dictionary<string, string>(),
+                "/",
+                null,
+                DeleteTimeout,
+                "",
+                null
+            );
             return (folder, new SaveHooks($"{assignment.Instance}", paths.Data, hook) { After = deletion });
         }
         catch (IOException failure)
@@ -59,7 +78,9 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
         var (needed, free) = (DirectoryTree.Size(home), new DriveInfo(paths.Homes).AvailableFreeSpace - ReservedBytes);
         if (needed > free)
         {
-            throw new IOException($"the data needs {Quantities.FormatApproximateSize(needed)}, but only {Quantities.FormatApproximateSize(Math.Max(0, free))} of disk space is available");
+            throw new IOException(
+                $"the data needs {Quantities.FormatApproximateSize(needed)}, but only {Quantities.FormatApproximateSize(Math.Max(0, free))} of disk space is available"
+            );
         }
 
         DurableFile.CreateFolder(folder);

@@ -19,42 +19,66 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
     /// node.
     /// </summary>
     public Assignment? FindLocalAssignment(string name) =>
-        InstanceId.TryParse(name, out var instance) && BackupJob.SourceAssignment(State, instance) is { } assignment && assignment.Node == context.Self.Node ? assignment : null;
+        InstanceId.TryParse(name, out var instance)
+        && BackupJob.SourceAssignment(State, instance) is { } assignment
+        && assignment.Node == context.Self.Node
+            ? assignment
+            : null;
 
     /// <summary>Like <see cref="FindLocalAssignment"/>, but throws instead of returning null.</summary>
     /// <exception cref="WorkException">The instance is not on this node.</exception>
-    public Assignment RequireLocalAssignment(string name) => FindLocalAssignment(name) ?? throw new WorkException($"{name} is no longer on {context.Self.Name}");
+    public Assignment RequireLocalAssignment(string name) =>
+        FindLocalAssignment(name) ?? throw new WorkException($"{name} is no longer on {context.Self.Name}");
 
     /// <summary>Creates a request to back up paths.</summary>
     /// <param name="subject">The subject, as shown by <c>backup list</c>.</param>
     /// <param name="generation">The instance's generation.</param>
     /// <param name="paths">Paths relative to the working directory of the process.</param>
-    public BackupTaskSpec CreateSaveRequest(string subject, long generation, params string[] paths) => new()
-    {
-        Action = BackupTaskSpec.Save, Subject = subject, Paths = paths, Tags = StoredBackup.TagsOf(BackupLocations.NameOf(State.Cluster!), context.Self.Name, generation),
-    };
+    public BackupTaskSpec CreateSaveRequest(string subject, long generation, params string[] paths) =>
+        new()
+        {
+            Action = BackupTaskSpec.Save,
+            Subject = subject,
+            Paths = paths,
+            Tags = StoredBackup.TagsOf(BackupLocations.NameOf(State.Cluster!), context.Self.Name, generation),
+        };
 
     /// <summary>Defines a kind of work that runs a backup process.</summary>
-    public WorkKind KindOf(string action, Func<WorkRequest, CancellationToken, Task<string>> work) => new(action, work) { After = processes.ForgetAsync };
+    public WorkKind KindOf(string action, Func<WorkRequest, CancellationToken, Task<string>> work) =>
+        new(action, work) { After = processes.ForgetAsync };
 
     /// <summary>Runs a backup request for a job, in a process that outlives this daemon.</summary>
     /// <param name="prepare">Prepares the data and returns the request.</param>
     /// <param name="cancel">Stops the process.</param>
     /// <returns>A description of the result for operators.</returns>
-    public async Task<string> RunAsync(WorkRequest request, Func<CancellationToken, Task<PreparedBackup>> prepare, CancellationToken cancel)
+    public async Task<string> RunAsync(
+        WorkRequest request,
+        Func<CancellationToken, Task<PreparedBackup>> prepare,
+        CancellationToken cancel
+    )
     {
-        var exit = await processes.RunAsync(request, async template =>
-        {
-            var prepared = await prepare(cancel);
-            var (command, environment) = await BuildCommandAsync(prepared.Request, cancel);
-            return template with
+        var exit = await processes.RunAsync(
+            request,
+            async template =>
             {
-                Command = command,
-                Environment = template.Environment.Concat(environment).Concat(prepared.Hooks is null ? [] : [prepared.Hooks.ToVariable()]).DistinctBy(item => item.Key).ToDictionary(StringComparer.Ordinal),
-                WorkingDirectory = prepared.Folder,
-            };
-        }, cancel);
-        var lastLine = exit.ExitCode is null ? "" : await LastLine.ReadAsync(context.Self.Paths.LogsOf(JobWork.RunOf(request.Job.Id)), request.Shutdown);
+                var prepared = await prepare(cancel);
+                var (command, environment) = await BuildCommandAsync(prepared.Request, cancel);
+                return template with
+                {
+                    Command = command,
+                    Environment = template
+                        .Environment.Concat(environment)
+                        .Concat(prepared.Hooks is null ? [] : [prepared.Hooks.ToVariable()])
+                        .DistinctBy(item => item.Key)
+                        .ToDictionary(StringComparer.Ordinal),
+                    WorkingDirectory = prepared.Folder,
+                };
+            },
+            cancel
+        );
+        var lastLine = exit.ExitCode is null
+            ? ""
+            : await LastLine.ReadAsync(context.Self.Paths.LogsOf(JobWork.RunOf(request.Job.Id)), request.Shutdown);
         if (lastLine.Length == 0)
         {
             return JobProcess.DescribeOrThrow(exit);
@@ -65,10 +89,22 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
 
     /// <summary>Returns the command and environment that run a backup request.</summary>
     /// <exception cref="WorkException">No backup repository is set.</exception>
-    public async Task<(IReadOnlyList<string> Command, IReadOnlyDictionary<string, string> Environment)> BuildCommandAsync(BackupTaskSpec backupRequest, CancellationToken cancel)
+    public async Task<(IReadOnlyList<string> Command, IReadOnlyDictionary<string, string> Environment)> BuildCommandAsync(
+        BackupTaskSpec backupRequest,
+        CancellationToken cancel
+    )
     {
         var repository = await OpenAsync(cancel);
-        var environment = new Dictionary<string, string>(repository.Environment, StringComparer.Ordinal) { [BackupTaskSpec.Variable] = (backupRequest with { Options = repository.Options, TimeMs = context.Session.Time.NowMs }).ToJson() };
+        var environment = new Dictionary<string, string>(repository.Environment, StringComparer.Ordinal)
+        {
+            [BackupTaskSpec.Variable] = (
+                backupRequest with
+                {
+                    Options = repository.Options,
+                    TimeMs = context.Session.Time.NowMs,
+                }
+            ).ToJson(),
+        };
         return ([.. GuardLauncher.OwnCommand, BackupTaskSpec.Verb], environment);
     }
 
@@ -89,7 +125,13 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
             environment[name] = ExtraVar.Unquote(item.IsSecret ? await context.Secrets.OpenAsync(item, cancel) : item.Json);
         }
 
-        return BackupLocations.Open(settings.To, environment, settings.Rate, context.Self.Name, $"{string.Join(' ', GuardLauncher.OwnCommand)} stream --socket {context.Self.Socket}");
+        return BackupLocations.Open(
+            settings.To,
+            environment,
+            settings.Rate,
+            context.Self.Name,
+            $"{string.Join(' ', GuardLauncher.OwnCommand)} stream --socket {context.Self.Socket}"
+        );
     }
 }
 

@@ -26,15 +26,18 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
 
     /// <summary>Deletes what this node remembers of the last backups of instances that it no longer has.</summary>
     public PeriodicTask Cleanup => new("the cleanup after backups", TimeSpan.FromHours(1), () =>
-    {
-        var paths = context.Self.Paths;
-        var needed = context.Session.Store.Read().State.Running.Assignments.On(context.Self.Node).Select(assignment => paths.LastBackupInfo(assignment.Instance));
-        var folder = Path.GetDirectoryName(paths.LastBackupInfo(new InstanceId("any", 0)))!;
-        foreach (var file in Directory.Exists(folder) ? Directory.GetFiles(folder).Except(needed) : [])
         {
-            File.Delete(file);
-        }
-    }) { DelaysFirstRun = true };
+            var paths = context.Self.Paths;
+            var needed = context
+                .Session.Store.Read()
+                .State.Running.Assignments.On(context.Self.Node)
+                .Select(assignment => paths.LastBackupInfo(assignment.Instance));
+            var folder = Path.GetDirectoryName(paths.LastBackupInfo(new InstanceId("any", 0)))!;
+            foreach (var file in Directory.Exists(folder) ? Directory.GetFiles(folder).Except(needed) : [])
+            {
+                File.Delete(file);
+            }
+        }) { DelaysFirstRun = true };
 
     private string StateFolder => $"{context.Self.Paths.Data}/backup";
 
@@ -45,18 +48,45 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
     public Task<IReadOnlyList<string>> ThawAbandonedAsync(IEnumerable<JobWork> wanted, CancellationToken cancel)
     {
         var state = context.Session.Store.Read().State;
-        return _writes.ThawAbandonedAsync(state, context.Self.Node, wanted.Where(work => work.Action == JobWork.Save).Select(work => runner.FindLocalAssignment(work.Command)).OfType<Assignment>().Select(assignment => assignment.Instance)
-            .Concat(state.Jobs.Values.Where(job => job.IsOpen).SelectMany(job => job.Subjects).Select(JobRules.InstanceOf).OfType<InstanceId>()).ToHashSet(), cancel);
+        return _writes.ThawAbandonedAsync(
+            state,
+            context.Self.Node,
+            wanted
+                .Where(work => work.Action == JobWork.Save)
+                .Select(work => runner.FindLocalAssignment(work.Command))
+                .OfType<Assignment>()
+                .Select(assignment => assignment.Instance)
+                .Concat(
+                    state
+                        .Jobs.Values.Where(job => job.IsOpen)
+                        .SelectMany(job => job.Subjects)
+                        .Select(JobRules.InstanceOf)
+                        .OfType<InstanceId>()
+                )
+                .ToHashSet(),
+            cancel
+        );
     }
 
     private async Task<string> SaveAsync(WorkRequest request, CancellationToken cancel)
     {
-        var saving = runner.RunAsync(request, stop => request.Work.Command == StoredBackup.ClusterSubject ? SaveStateAsync(stop) : SaveInstanceAsync(request.Job.Id, runner.RequireLocalAssignment(request.Work.Command), stop), cancel);
+        var saving = runner.RunAsync(
+            request,
+            stop =>
+                request.Work.Command == StoredBackup.ClusterSubject
+                    ? SaveStateAsync(stop)
+                    : SaveInstanceAsync(request.Job.Id, runner.RequireLocalAssignment(request.Work.Command), stop),
+            cancel
+        );
 
         // Writes must be thawed whatever the outcome.
         await ((Task)saving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var error = await CleanUpAsync(request);
-        return error is null ? await saving : throw new WorkException($"{(saving.IsCompletedSuccessfully ? await saving : saving.Exception?.InnerException?.Message ?? "it was cancelled")}; {error}");
+        return error is null
+            ? await saving
+            : throw new WorkException(
+                $"{(saving.IsCompletedSuccessfully ? await saving : saving.Exception?.InnerException?.Message ?? "it was cancelled")}; {error}"
+            );
     }
 
     /// <summary>Deletes temporary files and thaws writes. Returns an error message, or null.</summary>
@@ -68,14 +98,24 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             CopyStore.Delete(StateFolder);
         }
 
-        return runner.FindLocalAssignment(request.Work.Command) is { } assignment ? await _writes.ThawIfFrozenAsync(assignment, request.Shutdown) : null;
+        return runner.FindLocalAssignment(request.Work.Command) is { } assignment
+            ? await _writes.ThawIfFrozenAsync(assignment, request.Shutdown)
+            : null;
     }
 
     private Task<string> PruneAsync(WorkRequest request, CancellationToken cancel)
     {
         var state = context.Session.Store.Read().State;
-        var backupRequest = new BackupTaskSpec { Action = BackupTaskSpec.Prune, Subject = BackupLocations.NameOf(state.Cluster!), Keep = BackupSettings.From(state.Vars).Keep };
-        backupRequest = backupRequest with { Subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state)) };
+        var backupRequest = new BackupTaskSpec
+        {
+            Action = BackupTaskSpec.Prune,
+            Subject = BackupLocations.NameOf(state.Cluster!),
+            Keep = BackupSettings.From(state.Vars).Keep,
+        };
+        backupRequest = backupRequest with
+        {
+            Subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state)),
+        };
         return runner.RunAsync(request, _ => Task.FromResult<PreparedBackup>(new("/", backupRequest)), cancel);
     }
 
@@ -95,7 +135,18 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
 
         var pauseLimit = TimeSpan.FromMilliseconds(context.Session.Store.Read().State.Settings.PauseLimitMs);
         return await _writes.PrepareAsync(assignment, pauseLimit, cancel) is { } hooks
-            ? new PreparedBackup(home, backupRequest with { Beside = context.Self.Paths.Staging(assignment.Instance, job), Before = context.Self.Paths.LastBackupInfo(assignment.Instance), IsWritten = hooks.Before is null }) { Hooks = hooks }
+            ? new PreparedBackup(
+                home,
+                backupRequest with
+                {
+                    Beside = context.Self.Paths.Staging(assignment.Instance, job),
+                    Before = context.Self.Paths.LastBackupInfo(assignment.Instance),
+                    IsWritten = hooks.Before is null,
+                }
+            )
+            {
+                Hooks = hooks,
+            }
             : new PreparedBackup(home, backupRequest);
     }
 
@@ -107,7 +158,15 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         File.Delete(file);
         RequireFreeSpace();
         await Task.Run(() => context.Session.Store.SaveSnapshot(file, cancel), cancel);
-        return new PreparedBackup(context.Self.Paths.Data, runner.CreateSaveRequest(StoredBackup.ClusterSubject, 0, Path.GetRelativePath(context.Self.Paths.Data, file), Path.GetFileName(context.Self.Paths.Artifacts)));
+        return new PreparedBackup(
+            context.Self.Paths.Data,
+            runner.CreateSaveRequest(
+                StoredBackup.ClusterSubject,
+                0,
+                Path.GetRelativePath(context.Self.Paths.Data, file),
+                Path.GetFileName(context.Self.Paths.Artifacts)
+            )
+        );
     }
 
     /// <summary>Ensures that the copy of the state does not take disk space that the node needs.</summary>
@@ -117,7 +176,9 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         var free = new DriveInfo(StateFolder).AvailableFreeSpace - ReservedBytes;
         if (needed > free)
         {
-            throw new WorkException($"not enough free space for a copy of the state on {context.Self.Name}: it needs {Quantities.FormatApproximateSize(needed)}, and only {Quantities.FormatApproximateSize(Math.Max(0, free))} is usable; free some space there");
+            throw new WorkException(
+                $"not enough free space for a copy of the state on {context.Self.Name}: it needs {Quantities.FormatApproximateSize(needed)}, and only {Quantities.FormatApproximateSize(Math.Max(0, free))} is usable; free some space there"
+            );
         }
     }
 }

@@ -22,8 +22,13 @@ internal static class RepositoryProbe
         {
             // Catch up first, because the settings may have just been changed.
             _ = await context.Session.ReadIndexAsync().WaitAsync(cancel);
-            var repository = await new BackupProcessRunner(context, new JobProcess(context.Driver, context.Work, context.Self.Paths, context.Self.Name)).OpenAsync(cancel);
-            return await new BackupCatalog(repository) { OpenTimeout = ProbeTimeout }.ExistsAsync(cancel) ? "" : $"There are no backups at {repository.Location}.";
+            var repository = await new BackupProcessRunner(
+                context,
+                new JobProcess(context.Driver, context.Work, context.Self.Paths, context.Self.Name)
+            ).OpenAsync(cancel);
+            return await new BackupCatalog(repository) { OpenTimeout = ProbeTimeout }.ExistsAsync(cancel)
+                ? ""
+                : $"There are no backups at {repository.Location}.";
         }
         catch (Exception failure) when (failure is ResticException or WorkException or RpcException)
         {

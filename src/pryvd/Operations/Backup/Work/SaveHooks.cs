@@ -42,8 +42,11 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     public KeyValuePair<string, string> ToVariable()
     {
         var json = JsonSerializer.Serialize(this, HookJsonContext.Default.SaveHooks);
-        return json.Length <= MaxVariableLength ? KeyValuePair.Create(Variable, json)
-            : throw new WorkException($"the environment of the hooks of {Instance} has {json.Length} characters, but the limit is {MaxVariableLength}");
+        return json.Length <= MaxVariableLength
+            ? KeyValuePair.Create(Variable, json)
+            : throw new WorkException(
+                $"the environment of the hooks of {Instance} has {json.Length} characters, but the limit is {MaxVariableLength}"
+            );
     }
 
     /// <summary>
@@ -66,11 +69,15 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         lifetime.CancelAfter(Longest ?? Timeout.InfiniteTimeSpan);
         try
         {
-            return await RunBeforeHookAsync(driver, lifetime.Token) is { } error ? throw new ResticException(error) : await save(lifetime.Token);
+            return await RunBeforeHookAsync(driver, lifetime.Token) is { } error
+                ? throw new ResticException(error)
+                : await save(lifetime.Token);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new ResticException($"the backup of {Instance} was stopped because its writes were frozen for the maximum of {JobMessages.Time(Longest!.Value)}; the next backup reuses the data that is already saved");
+            throw new ResticException(
+                $"the backup of {Instance} was stopped because its writes were frozen for the maximum of {JobMessages.Time(Longest!.Value)}; the next backup reuses the data that is already saved"
+            );
         }
         finally
         {
@@ -174,22 +181,44 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
 /// <summary>Binds <see cref="SaveHooks"/> to a driver.</summary>
 internal sealed class SaveHooksRunner(SaveHooks hooks, IDriver driver) : IBackupHooks
 {
-    public Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel) => hooks.DuringAsync(driver, save, cancel);
+    public Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel) =>
+        hooks.DuringAsync(driver, save, cancel);
 
-    public Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel) => hooks.HoldAsync(driver, work, cancel);
+    public Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel) =>
+        hooks.HoldAsync(driver, work, cancel);
 }
 
 /// <summary>A prepared hook in serializable form.</summary>
 /// <param name="Run">Run number of the container in which the hook runs, or null if it runs on the host.</param>
-internal sealed record ReadyHook(string Name, IReadOnlyList<string> Words, IReadOnlyDictionary<string, string> Environment, string Folder, string? User, TimeSpan Timeout, string Instance, long? Run)
+internal sealed record ReadyHook(
+    string Name,
+    IReadOnlyList<string> Words,
+    IReadOnlyDictionary<string, string> Environment,
+    string Folder,
+    string? User,
+    TimeSpan Timeout,
+    string Instance,
+    long? Run
+)
 {
-    public static ReadyHook From(string name, BoundedCommand hook) => new(name, hook.Command, hook.Environment, hook.Folder, hook.User, hook.Timeout, $"{hook.Inside?.Instance}", hook.Inside?.Run);
+    public static ReadyHook From(string name, BoundedCommand hook) =>
+        new(
+            name,
+            hook.Command,
+            hook.Environment,
+            hook.Folder,
+            hook.User,
+            hook.Timeout,
+            $"{hook.Inside?.Instance}",
+            hook.Inside?.Run
+        );
 
-    public BoundedCommand Command(IDriver? driver) => new(Words, Environment, Folder)
-    {
-        Driver = driver,
-        User = User,
-        Timeout = Timeout,
-        Inside = Run is { } run && InstanceId.TryParseWithPart(Instance, out var instance) ? (instance, run) : null,
-    };
+    public BoundedCommand Command(IDriver? driver) =>
+        new(Words, Environment, Folder)
+        {
+            Driver = driver,
+            User = User,
+            Timeout = Timeout,
+            Inside = Run is { } run && InstanceId.TryParseWithPart(Instance, out var instance) ? (instance, run) : null,
+        };
 }

@@ -27,13 +27,21 @@ internal static class StoreStream
         exec chroot /mnt "$2" -d {BackupLocations.InsideStore}
         """;
 
-    private static readonly string[] Servers = ["/usr/lib/openssh/sftp-server", "/usr/libexec/openssh/sftp-server", "/usr/lib/ssh/sftp-server"];
+    private static readonly string[] Servers =
+    [
+        "/usr/lib/openssh/sftp-server",
+        "/usr/libexec/openssh/sftp-server",
+        "/usr/lib/ssh/sftp-server",
+    ];
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromDays(20);
 
     /// <summary>Path of sftp-server, or null if it is not installed.</summary>
     public static string? Server => Array.Find(Servers, File.Exists);
 
-    public static readonly StreamKind Kind = new(BackupLocations.StoreStream, (request, _) => Task.FromResult(Compose(request))) { IsForJobs = false };
+    public static readonly StreamKind Kind = new(BackupLocations.StoreStream, (request, _) => Task.FromResult(Compose(request)))
+    {
+        IsForJobs = false,
+    };
 
     public static string MissingServerMessage(string node) =>
         $"sftp-server, which serves the backups to other nodes, is missing on node {node}; install its package there (apt install openssh-sftp-server).";
@@ -47,6 +55,13 @@ internal static class StoreStream
         }
 
         var server = Server ?? throw Errors.Conflict(MissingServerMessage(self));
-        return new BoundedCommand(["/usr/bin/unshare", "--mount", "/bin/sh", "-ec", Jail, "sh", folder, server], new Dictionary<string, string> { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin" }, "/") { Timeout = SessionTimeout };
+        return new BoundedCommand(
+            ["/usr/bin/unshare", "--mount", "/bin/sh", "-ec", Jail, "sh", folder, server],
+            new Dictionary<string, string> { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin" },
+            "/"
+        )
+        {
+            Timeout = SessionTimeout,
+        };
     }
 }

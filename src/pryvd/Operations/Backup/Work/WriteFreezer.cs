@@ -34,15 +34,30 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         if (!await CanRunHookAsync(assignment, HookNames.Freeze, cancel))
         {
             return (await driver.ListAsync(cancel)).Any(run => run.Instance.Parent == assignment.Instance && run.End is null)
-                ? new SaveHooks($"{assignment.Instance}", paths.Data, null) { Moment = pauseLimit } : null;
+                ? new SaveHooks($"{assignment.Instance}", paths.Data, null) { Moment = pauseLimit }
+                : null;
         }
 
         try
         {
-            var freeze = ReadyHook.From(HookNames.Freeze, await hooks.PrepareAsync(assignment, HookNames.Freeze, HookRunner.NoVariables, cancel));
-            var thaw = assignment.Spec.Hooks.ContainsKey(HookNames.Thaw) ? ReadyHook.From(HookNames.Thaw, await hooks.PrepareAsync(assignment, HookNames.Thaw, HookRunner.NoVariables, cancel)) : null;
+            var freeze = ReadyHook.From(
+                HookNames.Freeze,
+                await hooks.PrepareAsync(assignment, HookNames.Freeze, HookRunner.NoVariables, cancel)
+            );
+            var thaw = assignment.Spec.Hooks.ContainsKey(HookNames.Thaw)
+                ? ReadyHook.From(
+                    HookNames.Thaw,
+                    await hooks.PrepareAsync(assignment, HookNames.Thaw, HookRunner.NoVariables, cancel)
+                )
+                : null;
             _pendingThaws.Write(assignment.Instance);
-            return new SaveHooks($"{assignment.Instance}", paths.Data, freeze) { After = thaw, Note = _pendingThaws.FileOf(assignment.Instance), Longest = MaxFreezeTime, Moment = pauseLimit };
+            return new SaveHooks($"{assignment.Instance}", paths.Data, freeze)
+            {
+                After = thaw,
+                Note = _pendingThaws.FileOf(assignment.Instance),
+                Longest = MaxFreezeTime,
+                Moment = pauseLimit,
+            };
         }
         catch (IOException failure)
         {
@@ -76,10 +91,19 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     /// <summary>Thaws all frozen instances that no job is working on.</summary>
     /// <param name="busy">Instances that a job is working on. The job thaws them itself.</param>
     /// <returns>Warnings for the operator.</returns>
-    public async Task<IReadOnlyList<string>> ThawAbandonedAsync(ClusterState state, NodeId self, IReadOnlySet<InstanceId> busy, CancellationToken cancel)
+    public async Task<IReadOnlyList<string>> ThawAbandonedAsync(
+        ClusterState state,
+        NodeId self,
+        IReadOnlySet<InstanceId> busy,
+        CancellationToken cancel
+    )
     {
         var errors = new List<string>();
-        foreach (var instance in _pendingThaws.All().Where(instance => (!busy.Contains(instance) || HasArrived(state, instance)) && IsDue(instance)))
+        foreach (
+            var instance in _pendingThaws
+                .All()
+                .Where(instance => (!busy.Contains(instance) || HasArrived(state, instance)) && IsDue(instance))
+        )
         {
             if (state.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != self)
             {
@@ -102,7 +126,9 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     {
         for (var attempt = 1; ; attempt++)
         {
-            var error = (await hooks.RunAsync(assignment, HookNames.Thaw, HookRunner.NoVariables, readsOutput: false, cancel)).Error;
+            var error = (
+                await hooks.RunAsync(assignment, HookNames.Thaw, HookRunner.NoVariables, readsOutput: false, cancel)
+            ).Error;
             if (error is null || attempt == MaxAttempts)
             {
                 return error;
@@ -121,9 +147,13 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         && state.Jobs.GetValueOrDefault(assignment.HomeJob) is { IsOpen: true }
         && state.Running.StatusOf(assignment) is not null;
 
-    private bool IsDue(InstanceId instance) => !_failedAt.TryGetValue(instance, out var failed) || Stopwatch.GetElapsedTime(failed) > FailureBackoff;
+    private bool IsDue(InstanceId instance) =>
+        !_failedAt.TryGetValue(instance, out var failed) || Stopwatch.GetElapsedTime(failed) > FailureBackoff;
 
     /// <summary>Whether the instance has the hook and the process that the hook belongs to is running.</summary>
     private async Task<bool> CanRunHookAsync(Assignment assignment, string hook, CancellationToken cancel) =>
-        assignment.Spec.Hooks.ContainsKey(hook) && (await driver.ListAsync(cancel)).Any(run => run.Instance == PartAssignments.ForHook(assignment, hook).Instance && run.End is null);
+        assignment.Spec.Hooks.ContainsKey(hook)
+        && (await driver.ListAsync(cancel)).Any(run =>
+            run.Instance == PartAssignments.ForHook(assignment, hook).Instance && run.End is null
+        );
 }

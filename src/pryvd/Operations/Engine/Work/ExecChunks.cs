@@ -24,7 +24,12 @@ internal static class ExecChunks
 
         for (var offset = 0; offset < input.Data.Length; offset += MaxChunkBytes)
         {
-            yield return new StreamPiece { Data = UnsafeByteOperations.UnsafeWrap(input.Data.Memory[offset..Math.Min(input.Data.Length, offset + MaxChunkBytes)]) };
+            yield return new StreamPiece
+            {
+                Data = UnsafeByteOperations.UnsafeWrap(
+                    input.Data.Memory[offset..Math.Min(input.Data.Length, offset + MaxChunkBytes)]
+                ),
+            };
         }
     }
 
@@ -43,6 +48,11 @@ internal static class ExecChunks
     {
         public WriteOptions? WriteOptions { get; set; }
 
-        public Task WriteAsync(ProgramOutput message) => to.WriteAsync(message.WhatCase == ProgramOutput.WhatOneofCase.Data ? new StreamPiece { Data = message.Data } : new StreamPiece { Output = message });
+        public Task WriteAsync(ProgramOutput message) =>
+            to.WriteAsync(
+                message.WhatCase == ProgramOutput.WhatOneofCase.Data
+                    ? new StreamPiece { Data = message.Data }
+                    : new StreamPiece { Output = message }
+            );
     }
 }

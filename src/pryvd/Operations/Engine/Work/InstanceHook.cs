@@ -13,14 +13,21 @@ internal sealed class InstanceHook(AgentContext context)
     private async Task<string> RunAsync(WorkRequest request, CancellationToken cancel)
     {
         var instance = MoveJob.InstanceOf(request.Job);
-        var assignment = context.Session.Store.Read().State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} is no longer on this node");
+        var assignment = context.Session.Store.Read().State.Running.Assignments.Find(instance)
+            ?? throw new WorkException($"{instance} is no longer on this node");
         if (request.Work.Command == HookNames.Freeze)
         {
             // The job may be ended while this node is down. The node then thaws the instance by itself.
             new PendingThaws(context.Self.Paths).Write(assignment.Instance);
         }
 
-        var outcome = await context.Hooks.RunAsync(assignment, request.Work.Command, HookRunner.NoVariables, readsOutput: false, cancel);
+        var outcome = await context.Hooks.RunAsync(
+            assignment,
+            request.Work.Command,
+            HookRunner.NoVariables,
+            readsOutput: false,
+            cancel
+        );
         if (outcome.Error is { } error)
         {
             throw new WorkException(error);

@@ -26,7 +26,11 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     /// <param name="prepare">Builds the final start request from a default one.</param>
     /// <param name="cancel">Stops the process.</param>
     /// <exception cref="WorkException">The outcome is unknown, or the process could not be started.</exception>
-    public async Task<RunEnd> RunAsync(WorkRequest request, Func<StartRequest, Task<StartRequest>> prepare, CancellationToken cancel)
+    public async Task<RunEnd> RunAsync(
+        WorkRequest request,
+        Func<StartRequest, Task<StartRequest>> prepare,
+        CancellationToken cancel
+    )
     {
         var (instance, number) = (JobWork.RunOf(request.Job.Id), request.Work.AssignedAt);
         for (var failedAt = 0L; ; await Task.Delay(PollInterval, request.Shutdown))
@@ -42,7 +46,12 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
 
                 if (run is null && request.IsAfterBoot)
                 {
-                    throw new WorkException("the machine was restarted while the command was running, so it is unknown whether the command finished") { IsLost = true };
+                    throw new WorkException(
+                        "the machine was restarted while the command was running, so it is unknown whether the command finished"
+                    )
+                    {
+                        IsLost = true,
+                    };
                 }
 
                 if (run is null)
@@ -79,50 +88,58 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     {
         if (end.Cause == RunEndCause.Lost)
         {
-            throw new WorkException("the command was lost together with the process that supervised it, so its result is unknown") { IsLost = true };
+            throw new WorkException("the command was lost together with the process that supervised it, so its result is unknown")
+            {
+                IsLost = true,
+            };
         }
 
         return end.ExitCode == 0 ? DescribeExit(end) : throw new WorkException(DescribeExit(end));
     }
 
-    private static string DescribeExit(RunEnd end) => end.ExitCode is { } code
-        ? string.Create(CultureInfo.InvariantCulture, $"exit code {code}")
-        : string.Create(CultureInfo.InvariantCulture, $"killed by signal {end.Signal}");
+    private static string DescribeExit(RunEnd end) =>
+        end.ExitCode is { } code
+            ? string.Create(CultureInfo.InvariantCulture, $"exit code {code}")
+            : string.Create(CultureInfo.InvariantCulture, $"killed by signal {end.Signal}");
 
     private async Task ForgetAsync(IEnumerable<DriverInstance> runs, CancellationToken cancel)
     {
-        var open = memory.All.Where(entry => entry.State == WorkState.Running).Select(entry => JobWork.ParseAssignedAt(entry.Id)).ToHashSet();
+        var open = memory
+            .All.Where(entry => entry.State == WorkState.Running)
+            .Select(entry => JobWork.ParseAssignedAt(entry.Id))
+            .ToHashSet();
         foreach (var run in runs.Where(run => JobWork.IsRun(run.Instance) && run.End is not null && !open.Contains(run.Run)))
         {
             await driver.ForgetAsync(run.Instance, run.Run, cancel);
         }
     }
 
-    private StartRequest CreateStartRequest(WorkRequest request, InstanceId instance, long number) => new()
-    {
-        Instance = instance,
-        Generation = number,
-        Run = number,
-        SpecVersion = 0,
-        Restart = 0,
-        Driver = Driver.Process,
-        Command = ["/bin/sh", "-c", request.Work.Command],
-        Environment = new Dictionary<string, string>(StringComparer.Ordinal)
+    private StartRequest CreateStartRequest(WorkRequest request, InstanceId instance, long number) =>
+        new()
         {
-            ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-            ["HOME"] = "/root",
+            Instance = instance,
+            Generation = number,
+            Run = number,
+            SpecVersion = 0,
+            Restart = 0,
+            Driver = Driver.Process,
+            Command = ["/bin/sh", "-c", request.Work.Command],
+            Environment = new Dictionary<string, string>(StringComparer.Ordinal)
+            {
+                ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+                ["HOME"] = "/root",
 
-            // The command has no terminal, so it must not prompt.
-            ["DEBIAN_FRONTEND"] = "noninteractive",
-            [InstanceVariables.Node] = node,
-            ["PRYVD_JOB"] = request.Job.Id.ToString(CultureInfo.InvariantCulture),
-        },
-        WorkingDirectory = "/",
-        User = null,
-        Stop = Stop,
-        Limits = ResourceLimits.None,
-        LogFolder = paths.LogsOf(instance),
-        Logs = Logs,
-        LeaseEndBootMs = null,
-    };
+                // The command has no terminal, so it must not prompt.
+                ["DEBIAN_FRONTEND"] = "noninteractive",
+                [InstanceVariables.Node] = node,
+                ["PRYVD_JOB"] = request.Job.Id.ToString(CultureInfo.InvariantCulture),
+            },
+            WorkingDirectory = "/",
+            User = null,
+            Stop = Stop,
+            Limits = ResourceLimits.None,
+            LogFolder = paths.LogsOf(instance),
+            Logs = Logs,
+            LeaseEndBootMs = null,
+        };
 }

@@ -13,7 +13,9 @@ internal static class LastLine
     public static async Task<string> ReadAsync(string folder, CancellationToken cancel)
     {
         var last = "";
-        await foreach (var lines in new LogReader(folder, TimeProvider.System).ReadAsync(TailLines, follow: false, after: null, cancel))
+        await foreach (
+            var lines in new LogReader(folder, TimeProvider.System).ReadAsync(TailLines, follow: false, after: null, cancel)
+        )
         {
             last = lines.Lines.LastOrDefault(line => line.Stream == "stdout")?.Text.ToStringUtf8() ?? last;
         }

@@ -35,12 +35,25 @@ internal static class NodeOperations
         // No failure here may stop the daemon, which has instances to supervise.
         var (faults, ended) = (context.Session.Faults, context.Session.Ended);
         return Task.WhenAll(
-            faults.RunWithRestartAsync("the work of jobs", () => work.RunAsync(cancel), ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.RunWithRestartAsync("standby rounds", () => standbys.RunAsync(cancel), ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(
+                "the work of jobs",
+                () => work.RunAsync(cancel),
+                ended,
+                cancel,
+                FailurePolicy.LogAndRetryAll
+            ),
+            faults.RunWithRestartAsync(
+                "standby rounds",
+                () => standbys.RunAsync(cancel),
+                ended,
+                cancel,
+                FailurePolicy.LogAndRetryAll
+            ),
             faults.RunWithRestartAsync(new UserReplicator(context, local).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(backups.Cleanup, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(OwnedImages.Cleanup(context), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new RemovedUserCleanup(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.RunWithRestartAsync(new UserRegistrar(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll));
+            faults.RunWithRestartAsync(new UserRegistrar(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll)
+        );
     }
 }

@@ -29,7 +29,11 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
     /// <param name="drain">Reads the standard output to the end.</param>
     /// <param name="cancel">Kills the process and all its children.</param>
     /// <exception cref="DriverException">The process could not be started, or was lost.</exception>
-    public async Task<PipedProcessExit> RunAsync(Func<Stream, CancellationToken, Task> feed, Func<Stream, CancellationToken, Task> drain, CancellationToken cancel)
+    public async Task<PipedProcessExit> RunAsync(
+        Func<Stream, CancellationToken, Task> feed,
+        Func<Stream, CancellationToken, Task> drain,
+        CancellationToken cancel
+    )
     {
         if (command.Release is not { } release)
         {
@@ -50,7 +54,11 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
         return end!;
     }
 
-    private async Task<PipedProcessExit> RunPipedAsync(Func<Stream, CancellationToken, Task> feed, Func<Stream, CancellationToken, Task> drain, CancellationToken cancel)
+    private async Task<PipedProcessExit> RunPipedAsync(
+        Func<Stream, CancellationToken, Task> feed,
+        Func<Stream, CancellationToken, Task> drain,
+        CancellationToken cancel
+    )
     {
         await using var input = new AnonymousPipeServerStream(PipeDirection.Out);
         await using var output = new AnonymousPipeServerStream(PipeDirection.In);
@@ -60,11 +68,16 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
         var request = CreateRequest(input, output, errors);
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var feeding = CancelOnFailureAsync(FeedAsync(input, feed, lifetime.Token), lifetime);
-        var reading = Task.WhenAll(CancelOnFailureAsync(drain(output, lifetime.Token), lifetime), ReadStderrTailAsync(errors, lifetime.Token));
+        var reading = Task.WhenAll(
+            CancelOnFailureAsync(drain(output, lifetime.Token), lifetime),
+            ReadStderrTailAsync(errors, lifetime.Token)
+        );
         try
         {
             var end = (driver is null ? null : await driver.RunAsync(request, lifetime.Token))
-                ?? new CommandExit(await command.RunAsChildAsync(ClientEnd(input), ClientEnd(output), ClientEnd(errors), lifetime.Token));
+                ?? new CommandExit(
+                    await command.RunAsChildAsync(ClientEnd(input), ClientEnd(output), ClientEnd(errors), lifetime.Token)
+                );
 
             // The process has closed its handles by exiting. Closing our copies of them lets the readers reach the end of the
             // output.
@@ -92,18 +105,37 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
     private static AnonymousPipeClientStream ClientEnd(AnonymousPipeServerStream pipe) =>
         new(pipe.CanWrite ? PipeDirection.In : PipeDirection.Out, pipe.ClientSafePipeHandle);
 
-    private CommandRequest CreateRequest(AnonymousPipeServerStream input, AnonymousPipeServerStream output, AnonymousPipeServerStream errors) => new(
-        command.Command, command.Environment, command.Folder, command.User, (int)command.Timeout.TotalMilliseconds, PathOf(output), PathOf(errors))
-    {
-        Inside = command.Inside,
-        Input = PathOf(input),
-    };
+    private CommandRequest CreateRequest(
+        AnonymousPipeServerStream input,
+        AnonymousPipeServerStream output,
+        AnonymousPipeServerStream errors
+    ) =>
+        new(
+            command.Command,
+            command.Environment,
+            command.Folder,
+            command.User,
+            (int)command.Timeout.TotalMilliseconds,
+            PathOf(output),
+            PathOf(errors)
+        )
+        {
+            Inside = command.Inside,
+            Input = PathOf(input),
+        };
 
     /// <summary>Returns the path through which another process opens its end of a pipe.</summary>
     public static string PathOf(AnonymousPipeServerStream pipe) =>
-        string.Create(CultureInfo.InvariantCulture, $"/proc/{Environment.ProcessId}/fd/{pipe.ClientSafePipeHandle.DangerousGetHandle()}");
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"/proc/{Environment.ProcessId}/fd/{pipe.ClientSafePipeHandle.DangerousGetHandle()}"
+        );
 
-    private static async Task FeedAsync(AnonymousPipeServerStream input, Func<Stream, CancellationToken, Task> feed, CancellationToken cancel)
+    private static async Task FeedAsync(
+        AnonymousPipeServerStream input,
+        Func<Stream, CancellationToken, Task> feed,
+        CancellationToken cancel
+    )
     {
         try
         {
@@ -136,7 +168,7 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
         using var lines = new StreamReader(errors, Encoding.UTF8);
         var buffered = "";
         var buffer = new char[1_024];
-        for (int read; (read = await lines.ReadAsync(buffer, cancel)) > 0;)
+        for (int read; (read = await lines.ReadAsync(buffer, cancel)) > 0; )
         {
             buffered = string.Concat(buffered, buffer.AsSpan(0, read));
             buffered = buffered[Math.Max(0, buffered.Length - MaxBufferedLength)..];

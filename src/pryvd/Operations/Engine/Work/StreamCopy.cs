@@ -14,7 +14,7 @@ internal static class StreamCopy
     public static async Task SendAsync(Stream from, Func<StreamPiece, Task> to, CancellationToken cancel)
     {
         var buffer = new byte[ChunkBytes];
-        for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0;)
+        for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0; )
         {
             // The buffer can be reused, because the transport has copied the chunk by the time the call returns.
             await to(new StreamPiece { Data = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, read)) });

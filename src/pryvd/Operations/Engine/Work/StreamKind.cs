@@ -16,7 +16,21 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
     /// </summary>
     public bool IsForJobs { get; init; } = true;
 
-    public static readonly IReadOnlyList<StreamKind> All = [HomeStream.Kind, HomeStream.Files, HomeStream.Size, HomeStream.Digests, UserStreams.Export, UserStreams.Verify, UserStreams.Replica, UserStreams.OperatorExport, StoreStream.Kind, .. StandbyStream.All, .. PreUpdateFetcher.Streams, .. CopyFetch.Streams];
+    public static readonly IReadOnlyList<StreamKind> All =
+    [
+        HomeStream.Kind,
+        HomeStream.Files,
+        HomeStream.Size,
+        HomeStream.Digests,
+        UserStreams.Export,
+        UserStreams.Verify,
+        UserStreams.Replica,
+        UserStreams.OperatorExport,
+        StoreStream.Kind,
+        .. StandbyStream.All,
+        .. PreUpdateFetcher.Streams,
+        .. CopyFetch.Streams,
+    ];
 }
 
 /// <summary>Another node's request for a stream, resolved against this node's own copy of the state.</summary>

@@ -18,12 +18,21 @@ namespace Pryvd.Operations.Work;
 /// <param name="agent">Runs exec sessions for operators. Null if the node has no agent.</param>
 /// <param name="onExec">Called with the caller and the request before an exec session starts.</param>
 internal sealed class StreamServer(
-    Func<string, StreamOpening, CancellationToken, Task<(BoundedCommand Program, IDriver Driver)>> buildCommand, NodeAgent? agent = null, Action<string, Pryv.V1.ProgramOrder>? onExec = null)
+    Func<string, StreamOpening, CancellationToken, Task<(BoundedCommand Program, IDriver Driver)>> buildCommand,
+    NodeAgent? agent = null,
+    Action<string, Pryv.V1.ProgramOrder>? onExec = null
+)
 {
     /// <summary>After this long without traffic in either direction, the other end is assumed to be dead or hung.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(10);
 
-    private static readonly Job NoJob = new() { Kind = "", Subjects = [], Values = ImmutableSortedDictionary<string, string>.Empty, Step = "" };
+    private static readonly Job NoJob = new()
+    {
+        Kind = "",
+        Subjects = [],
+        Values = ImmutableSortedDictionary<string, string>.Empty,
+        Step = "",
+    };
 
     private readonly StreamSlots _slots = new();
 
@@ -31,10 +40,16 @@ internal sealed class StreamServer(
     public static readonly StreamServer None = new((_, _, _) => throw Errors.Conflict("This node runs no programs."));
 
     /// <summary>Creates a server for the kinds in <see cref="StreamKind.All"/>.</summary>
-    public static StreamServer Create(NodeAgent agent, Action<string, Pryv.V1.ProgramOrder> onExec) => new((node, opening, cancel) => BuildCommandAsync(agent, node, opening, cancel), agent, onExec);
+    public static StreamServer Create(NodeAgent agent, Action<string, Pryv.V1.ProgramOrder> onExec) =>
+        new((node, opening, cancel) => BuildCommandAsync(agent, node, opening, cancel), agent, onExec);
 
     /// <param name="node">The calling node, identified by its certificate.</param>
-    public async Task ServeAsync(string node, IAsyncStreamReader<StreamPiece> from, IServerStreamWriter<StreamPiece> to, CancellationToken aborted)
+    public async Task ServeAsync(
+        string node,
+        IAsyncStreamReader<StreamPiece> from,
+        IServerStreamWriter<StreamPiece> to,
+        CancellationToken aborted
+    )
     {
         if (!await from.MoveNext(aborted) || from.Current.Opening is not { } opening)
         {
@@ -64,12 +79,21 @@ internal sealed class StreamServer(
             var end = await new PipedProcess(command, driver).RunAsync(
                 (input, cancel) => StreamCopy.ReceiveAsync(new IdleResettingReader(from, lifetime), input, cancel),
                 (output, cancel) => StreamCopy.SendAsync(output, chunk => SendAsync(to, chunk, lifetime), cancel),
-                lifetime.Token);
-            await to.WriteAsync(new StreamPiece { End = new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.StderrTail } }, aborted);
+                lifetime.Token
+            );
+            await to.WriteAsync(
+                new StreamPiece
+                {
+                    End = new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.StderrTail },
+                },
+                aborted
+            );
         }
         catch (DriverException lost) when (!aborted.IsCancellationRequested)
         {
-            throw new RpcException(new Status(StatusCode.Aborted, $"The process for the stream could not be run: {lost.Message}"));
+            throw new RpcException(
+                new Status(StatusCode.Aborted, $"The process for the stream could not be run: {lost.Message}")
+            );
         }
         catch (IOException failure) when (!aborted.IsCancellationRequested)
         {
@@ -77,7 +101,12 @@ internal sealed class StreamServer(
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
-            throw new RpcException(new Status(StatusCode.Aborted, $"The stream was closed: another stream replaced it, or it was idle for {IdleTimeout.TotalMinutes:0} minutes."));
+            throw new RpcException(
+                new Status(
+                    StatusCode.Aborted,
+                    $"The stream was closed: another stream replaced it, or it was idle for {IdleTimeout.TotalMinutes:0} minutes."
+                )
+            );
         }
         finally
         {
@@ -91,10 +120,20 @@ internal sealed class StreamServer(
         return to.WriteAsync(chunk, lifetime.Token);
     }
 
-    private static async Task<(BoundedCommand Program, IDriver Driver)> BuildCommandAsync(NodeAgent agent, string node, StreamOpening opening, CancellationToken cancel)
+    private static async Task<(BoundedCommand Program, IDriver Driver)> BuildCommandAsync(
+        NodeAgent agent,
+        string node,
+        StreamOpening opening,
+        CancellationToken cancel
+    )
     {
         var kind = StreamKind.All.FirstOrDefault(kind => kind.Name == opening.What)
-            ?? throw new RpcException(new Status(StatusCode.Unimplemented, $"This node's version of pryvd does not support the stream '{Clip.To(opening.What, Names.MaxName)}'."));
+            ?? throw new RpcException(
+                new Status(
+                    StatusCode.Unimplemented,
+                    $"This node's version of pryvd does not support the stream '{Clip.To(opening.What, Names.MaxName)}'."
+                )
+            );
         if (agent.Context is not { } context || await context.Session.ReadIndexAsync().WaitAsync(cancel) is null)
         {
             throw Errors.NoLeader("The stream was not opened");
@@ -109,11 +148,15 @@ internal sealed class StreamServer(
                 : throw Errors.Conflict($"Job {opening.Job} is not running, so no stream can be opened for it.");
         }
 
-        return (await kind.BuildCommand(new StreamRequest(state, job, new NodeId(node), context, opening), cancel), context.Driver);
+        return (
+            await kind.BuildCommand(new StreamRequest(state, job, new NodeId(node), context, opening), cancel),
+            context.Driver
+        );
     }
 
     /// <summary>Resets the idle timeout on every read.</summary>
-    private sealed class IdleResettingReader(IAsyncStreamReader<StreamPiece> from, CancellationTokenSource lifetime) : IAsyncStreamReader<StreamPiece>
+    private sealed class IdleResettingReader(IAsyncStreamReader<StreamPiece> from, CancellationTokenSource lifetime)
+        : IAsyncStreamReader<StreamPiece>
     {
         public StreamPiece Current => from.Current;
 

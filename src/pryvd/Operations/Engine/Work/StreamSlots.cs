@@ -24,7 +24,12 @@ internal sealed class StreamSlots
             if (!_open.Remove((purpose, job), out previous) && _open.Count >= MaxStreams)
             {
                 slot.Dispose();
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"This node has reached its limit of {MaxStreams} open streams; the request will be retried."));
+                throw new RpcException(
+                    new Status(
+                        StatusCode.ResourceExhausted,
+                        $"This node has reached its limit of {MaxStreams} open streams; the request will be retried."
+                    )
+                );
             }
 
             _open[(purpose, job)] = slot;

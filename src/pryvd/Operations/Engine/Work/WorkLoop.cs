@@ -48,7 +48,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     {
         // The runner survives a failure of this loop, so that running work is not started twice.
         var runner = _runner ??= new WorkRunner(kinds, context.Work, Reboot.BootIdentity, FindAsync, Log);
-        for (var cleanedAt = 0L; ;)
+        for (var cleanedAt = 0L; ; )
         {
             var state = State;
             var wanted = JobWork.For(state, context.Self.Node);
@@ -58,8 +58,23 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
                 cleanedAt = Stopwatch.GetTimestamp();
                 _takeOver.Poll(cancel);
                 _returned.Poll(cancel);
-                _cleanup = _cleanup.IsCompleted ? Task.Run(() => TryAsync("Could not clean up the files that operations left on this node", CleanUpAsync, cancel), cancel) : _cleanup;
-                _thawing = _thawing.IsCompleted ? Task.Run(() => TryAsync("Could not thaw writes that were frozen for a backup (will retry)", stop => ThawAbandonedAsync(wanted, stop), cancel), cancel) : _thawing;
+                _cleanup = _cleanup.IsCompleted
+                    ? Task.Run(
+                        () => TryAsync("Could not clean up the files that operations left on this node", CleanUpAsync, cancel),
+                        cancel
+                    )
+                    : _cleanup;
+                _thawing = _thawing.IsCompleted
+                    ? Task.Run(
+                        () =>
+                            TryAsync(
+                                "Could not thaw writes that were frozen for a backup (will retry)",
+                                stop => ThawAbandonedAsync(wanted, stop),
+                                cancel
+                            ),
+                        cancel
+                    )
+                    : _thawing;
             }
 
             await WaitForChangeAsync(state.Jobs, cancel);
@@ -70,7 +85,11 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     private async Task WaitForChangeAsync(ImmutableSortedDictionary<long, Job> known, CancellationToken cancel)
     {
         var isBusy = known.Values.Any(job => job.IsOpen);
-        for (var startedAt = Stopwatch.GetTimestamp(); ReferenceEquals(State.Jobs, known) && Stopwatch.GetElapsedTime(startedAt) < PollInterval;)
+        for (
+            var startedAt = Stopwatch.GetTimestamp();
+            ReferenceEquals(State.Jobs, known) && Stopwatch.GetElapsedTime(startedAt) < PollInterval;
+
+        )
         {
             await Task.Delay(isBusy ? BusyPollInterval : PollInterval, cancel);
         }
@@ -80,7 +99,11 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     /// A node that is catching up sees outdated work, so nothing starts before the leader has confirmed the read index (O4).
     /// </summary>
     private async Task<Job?> FindAsync(long job, JobWork work) =>
-        (context.Work.Find(work.Id) is not null || await context.Session.ReadIndexAsync() is not null) && State.Jobs.GetValueOrDefault(job) is { IsOpen: true } found && found.Work == work ? found : null;
+        (context.Work.Find(work.Id) is not null || await context.Session.ReadIndexAsync() is not null)
+        && State.Jobs.GetValueOrDefault(job) is { IsOpen: true } found
+        && found.Work == work
+            ? found
+            : null;
 
     /// <summary>Failed work is retried at the next poll. Each distinct error is logged once.</summary>
     private async Task TryAsync(string failureText, Func<CancellationToken, Task> work, CancellationToken cancel)
@@ -126,7 +149,12 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
             var isCurrent = await context.Session.ReadIndexAsync().WaitAsync(cancel) is not null;
             decisions = isCurrent
                 ? _retention.Plan(copies, State, now)
-                : [.. decisions.Where(decision => decision.Action != RetentionAction.Delete || decision.Copy.Role == CopyRole.Trash)];
+                :
+                [
+                    .. decisions.Where(decision =>
+                        decision.Action != RetentionAction.Delete || decision.Copy.Role == CopyRole.Trash
+                    ),
+                ];
         }
 
         foreach (var message in _retention.Apply(decisions))

@@ -16,7 +16,13 @@ namespace Pryvd.Operations.Work;
 /// <param name="memory">Records started work and its results.</param>
 /// <param name="bootId">An id that changes with every boot of the machine.</param>
 /// <param name="find">Returns the job from an up-to-date state, or null if the job no longer wants the work.</param>
-internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkJournal memory, string bootId, Func<long, JobWork, Task<Job?>> find, ILogger log)
+internal sealed class WorkRunner(
+    IReadOnlyList<WorkKind> kinds,
+    WorkJournal memory,
+    string bootId,
+    Func<long, JobWork, Task<Job?>> find,
+    ILogger log
+)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
@@ -59,7 +65,16 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkJournal memo
             if (await find(job, work) is { } currentJob)
             {
                 await PersistAsync(work, WorkState.Running, recorded?.Detail ?? "", shutdown);
-                var (state, detail) = await DoAsync(new WorkRequest(currentJob, work, recorded is not null, recorded is not null && recorded.Boot != bootId, shutdown), lifetime.Token);
+                var (state, detail) = await DoAsync(
+                    new WorkRequest(
+                        currentJob,
+                        work,
+                        recorded is not null,
+                        recorded is not null && recorded.Boot != bootId,
+                        shutdown
+                    ),
+                    lifetime.Token
+                );
                 await PersistAsync(work, state, detail, shutdown);
                 await (KindOf(work)?.After(shutdown) ?? Task.CompletedTask);
             }
@@ -88,7 +103,8 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkJournal memo
                 return (WorkState.Failed, "it was cancelled before it started");
             }
 
-            var kind = KindOf(request.Work) ?? throw new WorkException($"this node's version of pryvd does not support '{request.Work.Action}'");
+            var kind = KindOf(request.Work)
+                ?? throw new WorkException($"this node's version of pryvd does not support '{request.Work.Action}'");
             return (WorkState.Done, await kind.Do(request, cancel));
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested && !request.Shutdown.IsCancellationRequested)
@@ -102,7 +118,10 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkJournal memo
                 log.LogError(failure, "Job {Job} ({Kind}) has failed on this node", request.Job.Id, request.Job.Kind);
             }
 
-            return (failure is WorkException { IsLost: true } ? WorkState.Lost : WorkState.Failed, failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message);
+            return (
+                failure is WorkException { IsLost: true } ? WorkState.Lost : WorkState.Failed,
+                failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message
+            );
         }
     }
 
@@ -114,7 +133,12 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkJournal memo
     /// </summary>
     private async Task PersistAsync(JobWork work, WorkState state, string detail, CancellationToken shutdown)
     {
-        var next = new WorkJournal.StartedWork(work.Id, memory.Find(work.Id)?.Boot ?? bootId, state, Clip.To(detail, Job.MaxMessage));
+        var next = new WorkJournal.StartedWork(
+            work.Id,
+            memory.Find(work.Id)?.Boot ?? bootId,
+            state,
+            Clip.To(detail, Job.MaxMessage)
+        );
         while (next != memory.Find(work.Id))
         {
             shutdown.ThrowIfCancellationRequested();

@@ -75,7 +75,11 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         {
             // Nothing has changed since the first round, so the standby has only this tree and must keep it.
             await LocalCopy.CopyAsync(driver, standby.TreeOf(complete.Tree), folder, cancel);
-            File.Copy(File.Exists(standby.FilesOf(complete.Tree)) ? standby.FilesOf(complete.Tree) : NullDevice.Path, PreviousList, overwrite: true);
+            File.Copy(
+                File.Exists(standby.FilesOf(complete.Tree)) ? standby.FilesOf(complete.Tree) : NullDevice.Path,
+                PreviousList,
+                overwrite: true
+            );
         }
     }
 
@@ -94,7 +98,22 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         }
 
         string[] command = ["/bin/sh", "-ec", Script, "sh", folder, lists, all ? "all" : ""];
-        var marking = new BoundedCommand(command, new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", ["TMPDIR"] = lists }, "/") { Driver = driver, Timeout = ScriptTimeout, MaxOutput = 500, IncludesStderr = true };
+        var marking = new BoundedCommand(
+            command,
+            new Dictionary<string, string>
+            {
+                ["PATH"] = Rsync.SearchPath,
+                ["LC_ALL"] = "C",
+                ["TMPDIR"] = lists,
+            },
+            "/"
+        )
+        {
+            Driver = driver,
+            Timeout = ScriptTimeout,
+            MaxOutput = 500,
+            IncludesStderr = true,
+        };
         if (await marking.RunAsync(cancel) is { ExitCode: not 0 } failed)
         {
             throw new WorkException($"the copied files in {folder} could not be marked: {failed.Output.Trim()}");
@@ -117,7 +136,9 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     /// <summary>Verifies the files of the last list that have not changed at the source since then.</summary>
     /// <returns>Null if the source's version of pryvd cannot compute digests.</returns>
     public async Task<CheckResult?> CheckLiveAsync(CancellationToken cancel) =>
-        await Check.FetchAsync(CurrentList, isLive: true, Timeout.InfiniteTimeSpan, cancel) ? await Check.CompareAsync(cancel) : null;
+        await Check.FetchAsync(CurrentList, isLive: true, Timeout.InfiniteTimeSpan, cancel)
+            ? await Check.CompareAsync(cancel)
+            : null;
 
     /// <summary>Runs the last copy and verifies it. The stopped source computes its digests meanwhile, which saves downtime.</summary>
     /// <exception cref="WorkException">The copy failed or differs.</exception>
@@ -147,7 +168,13 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     public async Task CopyOnceAsync(Func<CancellationToken, Task> copy, TimeSpan retryTimeout, CancellationToken cancel)
     {
         ForgetChecks();
-        var listed = await source.AskAsync(HomeCopy.Files, () => Stream.Null, () => File.Create(CurrentList), retryTimeout, cancel);
+        var listed = await source.AskAsync(
+            HomeCopy.Files,
+            () => Stream.Null,
+            () => File.Create(CurrentList),
+            retryTimeout,
+            cancel
+        );
         if (listed is { ExitCode: not 0 })
         {
             throw new WorkException($"the files on {source.Name} could not be listed: {listed.LastWords}");

@@ -168,7 +168,8 @@ internal sealed record CheckResult(long Different, long Missing)
             // No path is named: paths may contain names of users, and this message is stored on all nodes.
             throw new WorkException(
                 $"the copy differs from the data on {source}, although copying reported success "
-                + $"(files with other contents: {Different}, missing files: {Missing}). Check the disk and the rsync of this node");
+                    + $"(files with other contents: {Different}, missing files: {Missing}). Check the disk and the rsync of this node"
+            );
         }
     }
 }

@@ -45,7 +45,11 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
             }
 
             lostAt = lostAt == 0 ? Stopwatch.GetTimestamp() : lostAt;
-            if (!end.IsRetryable(isLive) || failures.Count == SourceResult.MaxFailures || (retryTimeout != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(lostAt) > retryTimeout))
+            if (
+                !end.IsRetryable(isLive)
+                || failures.Count == SourceResult.MaxFailures
+                || (retryTimeout != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(lostAt) > retryTimeout)
+            )
             {
                 throw new WorkException(end.Reason);
             }
@@ -60,7 +64,8 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     /// If files change constantly, every pass is disturbed and the next one catches up. The same error every time, however, is a
     /// real failure.
     /// </summary>
-    private static bool AreTransient(List<string> failures) => failures.Count == SourceResult.MaxFailures && failures.Distinct(StringComparer.Ordinal).Count() > 1;
+    private static bool AreTransient(List<string> failures) =>
+        failures.Count == SourceResult.MaxFailures && failures.Distinct(StringComparer.Ordinal).Count() > 1;
 
     /// <summary>
     /// An old rsync corrupts files that it updates sparsely (<see cref="Rsync.CanUpdateSparselyAsync"/>), so its last run over
@@ -112,7 +117,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         await using (down)
         {
             var buffer = new byte[BufferBytes];
-            for (int read; (read = await received.ReadAsync(buffer, lifetime.Token)) > 0;)
+            for (int read; (read = await received.ReadAsync(buffer, lifetime.Token)) > 0; )
             {
                 lifetime.CancelAfter(copy.IdleTimeout);
                 await down.WriteAsync(buffer.AsMemory(0, read), lifetime.Token);
@@ -133,7 +138,13 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return new PipedProcessExit(null, string.Create(CultureInfo.InvariantCulture, $"rsync on {source.Name} has sent nothing for {copy.IdleTimeout.TotalSeconds:0} s"));
+            return new PipedProcessExit(
+                null,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"rsync on {source.Name} has sent nothing for {copy.IdleTimeout.TotalSeconds:0} s"
+                )
+            );
         }
     }
 }

@@ -25,7 +25,7 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
     {
         using var reader = new StreamReader(output, Encoding.Latin1);
         var (line, buffer) = (new StringBuilder(), new char[1_024]);
-        for (int read; (read = await reader.ReadAsync(buffer, cancel)) > 0;)
+        for (int read; (read = await reader.ReadAsync(buffer, cancel)) > 0; )
         {
             foreach (var c in buffer.AsSpan(0, read))
             {
@@ -56,13 +56,21 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
     public void Dispose() => _log.Dispose();
 
     /// <summary>Converts a line of rsync's output into a progress line. Returns null if it contains no progress.</summary>
-    public static (int Percent, string Text)? ParseLine(string line) => Progress().Match(line) is { Success: true } match
-        ? (int.Parse(match.Groups[2].ValueSpan, CultureInfo.InvariantCulture), $"{match.Groups[2]} %, {match.Groups[1]} bytes, {match.Groups[3]}, {match.Groups[4]} left")
-        : null;
+    public static (int Percent, string Text)? ParseLine(string line) =>
+        Progress().Match(line) is { Success: true } match
+            ? (
+                int.Parse(match.Groups[2].ValueSpan, CultureInfo.InvariantCulture),
+                $"{match.Groups[2]} %, {match.Groups[1]} bytes, {match.Groups[3]}, {match.Groups[4]} left"
+            )
+            : null;
 
     private void HandleLine(string line)
     {
-        if (ParseLine(line) is { Percent: > 0 } now && clock.GetElapsedTime(_reportedAt) is var elapsed && (elapsed >= MaxInterval || (elapsed >= MinInterval && now.Percent != _reportedPercent)))
+        if (
+            ParseLine(line) is { Percent: > 0 } now
+            && clock.GetElapsedTime(_reportedAt) is var elapsed
+            && (elapsed >= MaxInterval || (elapsed >= MinInterval && now.Percent != _reportedPercent))
+        )
         {
             _reportedPercent = now.Percent;
             Report(now.Text);

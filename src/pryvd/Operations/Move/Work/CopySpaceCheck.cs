@@ -11,7 +11,8 @@ internal static class CopySpaceCheck
     private const long ReservedBytes = 256L << 20;
 
     /// <summary>Whether the folder's disk has space for one more copy of it.</summary>
-    public static bool HasSpaceForCopy(string folder) => DirectoryTree.Size(folder) <= new DriveInfo(folder).AvailableFreeSpace - ReservedBytes;
+    public static bool HasSpaceForCopy(string folder) =>
+        DirectoryTree.Size(folder) <= new DriveInfo(folder).AvailableFreeSpace - ReservedBytes;
 
     /// <param name="source">The node that has the home.</param>
     /// <param name="folder">Any folder on the destination disk.</param>
@@ -22,7 +23,12 @@ internal static class CopySpaceCheck
         var (needed, free) = (copies * await SizeAsync(source, cancel), new DriveInfo(folder).AvailableFreeSpace - ReservedBytes);
         if (needed > free)
         {
-            throw new WorkException(string.Create(CultureInfo.InvariantCulture, $"not enough free space: the data needs {needed >> 20} MiB, but only {Math.Max(0, free) >> 20} MiB of disk space is available"));
+            throw new WorkException(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"not enough free space: the data needs {needed >> 20} MiB, but only {Math.Max(0, free) >> 20} MiB of disk space is available"
+                )
+            );
         }
     }
 
@@ -30,7 +36,12 @@ internal static class CopySpaceCheck
     {
         var output = Stream.Null;
         _ = await source.ReadAsync(HomeCopy.Size, () => output = new MemoryStream(), source.MaxWait, cancel);
-        return long.TryParse(Encoding.UTF8.GetString(((MemoryStream)output).ToArray()).Split('\t')[0], CultureInfo.InvariantCulture, out var size) ? size
+        return long.TryParse(
+            Encoding.UTF8.GetString(((MemoryStream)output).ToArray()).Split('\t')[0],
+            CultureInfo.InvariantCulture,
+            out var size
+        )
+            ? size
             : throw new WorkException($"node {source.Name} did not report the size of the data");
     }
 }

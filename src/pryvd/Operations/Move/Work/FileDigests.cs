@@ -145,8 +145,7 @@ internal static class FileDigests
     {
         var (seconds, nanoseconds) = Math.DivRem(entry.Changed, TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick);
         var time = string.Create(CultureInfo.InvariantCulture, $"{seconds}.{nanoseconds:D9}");
-        return inode == entry.Inode.ToString(CultureInfo.InvariantCulture)
-            && changed.StartsWith(time, StringComparison.Ordinal);
+        return inode == entry.Inode.ToString(CultureInfo.InvariantCulture) && changed.StartsWith(time, StringComparison.Ordinal);
     }
 
     private static long NextDataBlock(SafeFileHandle file, long offset, long length)

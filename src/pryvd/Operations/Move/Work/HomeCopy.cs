@@ -46,14 +46,41 @@ internal sealed record HomeCopy(string Executable, string Folder)
     /// </summary>
     /// <param name="up">Path of the pipe from rsync to the source node.</param>
     /// <param name="down">Path of the pipe from the source node to rsync.</param>
-    public BoundedCommand Command(string up, string down) => new(
-        [
-            Executable, "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--delete", "--inplace", "--no-whole-file", "--modify-window=-1",
-            "--no-inc-recursive", "--info=progress2", "--blocking-io", $"--timeout={IdleTimeout.TotalSeconds}", .. Limit > 0 ? [$"--bwlimit={Math.Max(1, Limit / 1024)}"] : Array.Empty<string>(),
-            IsSparse ? "--sparse" : "--no-sparse", SetsTimes ? "--times" : "--no-times",
-            .. Excludes.Select(path => $"--exclude={path}"),
-            .. IncludeFile is null ? Array.Empty<string>() : ["--from0", $"--include-from={IncludeFile}", "--exclude=*"],
-            $"--rsh=/bin/sh -c 'exec 3<&0 2>/dev/null; cat <&3 >{up} & exec cat <{down}'", $"node::{Module}/", $"{Folder}/",
-        ],
-        new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", ["HOME"] = "/root" }, "/") { Timeout = MaxRunTime };
+    public BoundedCommand Command(string up, string down) =>
+        new(
+            [
+                Executable,
+                "--archive",
+                "--hard-links",
+                "--acls",
+                "--xattrs",
+                "--numeric-ids",
+                "--delete",
+                "--inplace",
+                "--no-whole-file",
+                "--modify-window=-1",
+                "--no-inc-recursive",
+                "--info=progress2",
+                "--blocking-io",
+                $"--timeout={IdleTimeout.TotalSeconds}",
+                .. Limit > 0 ? [$"--bwlimit={Math.Max(1, Limit / 1024)}"] : Array.Empty<string>(),
+                IsSparse ? "--sparse" : "--no-sparse",
+                SetsTimes ? "--times" : "--no-times",
+                .. Excludes.Select(path => $"--exclude={path}"),
+                .. IncludeFile is null ? Array.Empty<string>() : ["--from0", $"--include-from={IncludeFile}", "--exclude=*"],
+                $"--rsh=/bin/sh -c 'exec 3<&0 2>/dev/null; cat <&3 >{up} & exec cat <{down}'",
+                $"node::{Module}/",
+                $"{Folder}/",
+            ],
+            new Dictionary<string, string>
+            {
+                ["PATH"] = Rsync.SearchPath,
+                ["LC_ALL"] = "C",
+                ["HOME"] = "/root",
+            },
+            "/"
+        )
+        {
+            Timeout = MaxRunTime,
+        };
 }

@@ -36,9 +36,18 @@ internal sealed class HomeMove(AgentContext context)
         {
             Limit = long.TryParse(job[MoveJob.Limit], CultureInfo.InvariantCulture, out var limit) ? limit : 0,
         };
-        var home = new HomeSource(context.Session, source, what => new Pryv.Internal.V1.StreamOpening { What = what, Job = job.Id });
+        var home = new HomeSource(context.Session, source, what => new Pryv.Internal.V1.StreamOpening
+        {
+            What = what,
+            Job = job.Id,
+        });
         var sourceReader = new SourceReader(home, progress);
-        var files = new ChangedFileTracker(context.Driver, folder, $"{self.Paths.CopyLists(instance, job.Id)}/{ProcessTable.BootId}", sourceReader);
+        var files = new ChangedFileTracker(
+            context.Driver,
+            folder,
+            $"{self.Paths.CopyLists(instance, job.Id)}/{ProcessTable.BootId}",
+            sourceReader
+        );
         var rounds = new CopyRounds(new CopyPass(context.Driver, copy, progress, home), files);
         if (request.Work.Command == MoveJob.FinalPass)
         {
@@ -56,7 +65,11 @@ internal sealed class HomeMove(AgentContext context)
                 }
 
                 using var instanceLock = await acquiring;
-                await files.SeedAsync(new StandbyFolder(self.Paths.Standby(instance)), () => CopySpaceCheck.RequireAsync(sourceReader, self.Paths.Homes, copies: 1, cancel), cancel);
+                await files.SeedAsync(
+                    new StandbyFolder(self.Paths.Standby(instance)),
+                    () => CopySpaceCheck.RequireAsync(sourceReader, self.Paths.Homes, copies: 1, cancel),
+                    cancel
+                );
             }
 
             DurableFile.CreateFolder(folder);
@@ -77,7 +90,13 @@ internal sealed class HomeMove(AgentContext context)
         {
             try
             {
-                await context.Versions.InstallAsync(VersionKey.For(partAssignment), partAssignment.Spec, Configuration.None, _ => { }, cancel);
+                await context.Versions.InstallAsync(
+                    VersionKey.For(partAssignment),
+                    partAssignment.Spec,
+                    Configuration.None,
+                    _ => { },
+                    cancel
+                );
             }
             catch (ArtifactException failure)
             {

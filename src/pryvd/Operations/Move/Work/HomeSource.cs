@@ -46,7 +46,8 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
         }
     }
 
-    private static SourceResult ConnectionLost(string reason) => new(new RpcException(new Status(StatusCode.Unavailable, reason)), null);
+    private static SourceResult ConnectionLost(string reason) =>
+        new(new RpcException(new Status(StatusCode.Unavailable, reason)), null);
 
     private static async Task SendAsync(Stream up, IClientStreamWriter<StreamPiece> to, CancellationToken cancel)
     {

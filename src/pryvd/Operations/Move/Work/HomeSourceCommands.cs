@@ -94,12 +94,16 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
 
     /// <summary>Serves <see cref="FileDigests"/>.</summary>
     /// <param name="daemonCommand">The command that starts this daemon's program.</param>
-    public BoundedCommand Digests(IReadOnlyList<string> daemonCommand) => OwnCommand([.. daemonCommand, HotSource.Verb, FileDigests.Option]);
+    public BoundedCommand Digests(IReadOnlyList<string> daemonCommand) =>
+        OwnCommand([.. daemonCommand, HotSource.Verb, FileDigests.Option]);
 
     private BoundedCommand OwnCommand(string[] command)
     {
         var plain = CommandOf(command);
-        return plain with { Environment = plain.Environment.Concat(GuardLauncher.OwnEnvironment).ToDictionary(StringComparer.Ordinal) };
+        return plain with
+        {
+            Environment = plain.Environment.Concat(GuardLauncher.OwnEnvironment).ToDictionary(StringComparer.Ordinal),
+        };
     }
 
     /// <summary>
@@ -125,5 +129,18 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
     }
 
     private BoundedCommand CommandOf(params string[] command) =>
-        new(command, new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", [Variable] = Folder, [ClockVariable] = ClockFile }, "/") { Timeout = MaxRunTime };
+        new(
+            command,
+            new Dictionary<string, string>
+            {
+                ["PATH"] = Rsync.SearchPath,
+                ["LC_ALL"] = "C",
+                [Variable] = Folder,
+                [ClockVariable] = ClockFile,
+            },
+            "/"
+        )
+        {
+            Timeout = MaxRunTime,
+        };
 }

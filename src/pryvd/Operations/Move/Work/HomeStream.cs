@@ -13,14 +13,23 @@ internal static class HomeStream
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(10);
 
     /// <summary>Streams the data itself.</summary>
-    public static readonly StreamKind Kind = new(HomeCopy.Module, (request, cancel) => WhenStoppedAsync(request, home => home.Data(Rsync.Find(request.Context.Self.Name), isLive: !MoveJob.IsFinalPass(request.Job)), cancel));
+    public static readonly StreamKind Kind = new(HomeCopy.Module, (request, cancel) =>
+        WhenStoppedAsync(
+            request,
+            home => home.Data(Rsync.Find(request.Context.Self.Name), isLive: !MoveJob.IsFinalPass(request.Job)),
+            cancel
+        )
+    );
 
     /// <summary>Lists the change time of each file.</summary>
-    public static readonly StreamKind Files = new(HomeCopy.Files, (request, cancel) => WhenStoppedAsync(request, home => home.Files(), cancel));
+    public static readonly StreamKind Files = new(HomeCopy.Files, (request, cancel) =>
+        WhenStoppedAsync(request, home => home.Files(), cancel)
+    );
 
     /// <summary>Digests of file contents, by which the target verifies its copy.</summary>
-    public static readonly StreamKind Digests =
-        new(ContentCheck.Stream, (request, cancel) => WhenStoppedAsync(request, home => home.Digests(GuardLauncher.OwnCommand), cancel));
+    public static readonly StreamKind Digests = new(ContentCheck.Stream, (request, cancel) =>
+        WhenStoppedAsync(request, home => home.Digests(GuardLauncher.OwnCommand), cancel)
+    );
 
     /// <summary>Reports the disk usage of the home.</summary>
     public static readonly StreamKind Size = new(HomeCopy.Size, (request, cancel) =>
@@ -30,7 +39,11 @@ internal static class HomeStream
     });
 
     /// <summary>To save time, the final copy is requested while the instance is still stopping.</summary>
-    private static async Task<BoundedCommand> WhenStoppedAsync(StreamRequest request, Func<HomeSourceCommands, BoundedCommand> buildCommand, CancellationToken cancel)
+    private static async Task<BoundedCommand> WhenStoppedAsync(
+        StreamRequest request,
+        Func<HomeSourceCommands, BoundedCommand> buildCommand,
+        CancellationToken cancel
+    )
     {
         var home = HomeOf(request);
         if (MoveJob.IsFinalPass(request.Job))
@@ -44,11 +57,17 @@ internal static class HomeStream
     private static HomeSourceCommands HomeOf(StreamRequest request)
     {
         var self = request.Context.Self;
-        var instance = MoveJob.MovedInstance(request.State, request.Job, self.Node, request.Caller) ?? throw Errors.Conflict($"Job {request.Job.Id} does not move an instance from node {self.Name} to node {request.Caller}.");
+        var instance = MoveJob.MovedInstance(request.State, request.Job, self.Node, request.Caller)
+            ?? throw Errors.Conflict(
+                $"Job {request.Job.Id} does not move an instance from node {self.Name} to node {request.Caller}."
+            );
         var home = self.Paths.Home(instance);
-        return MountedHome.SourceProblem(home) is { } mounted ? throw Errors.Conflict($"{instance} stays on node {self.Name}: {mounted}.")
-            : request.State.Running.Assignments.Find(instance) is not { } assignment ? throw Errors.Conflict($"{instance} is not there any more.")
-            : HomeFolders.FindDataError(assignment, home) is { } lost ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
+        return MountedHome.SourceProblem(home) is { } mounted
+                ? throw Errors.Conflict($"{instance} stays on node {self.Name}: {mounted}.")
+            : request.State.Running.Assignments.Find(instance) is not { } assignment
+                ? throw Errors.Conflict($"{instance} is not there any more.")
+            : HomeFolders.FindDataError(assignment, home) is { } lost
+                ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
             : new HomeSourceCommands(home, $"{self.Paths.Data}/rsync-home.conf");
     }
 
@@ -58,7 +77,13 @@ internal static class HomeStream
         var grace = request.State.Running.Assignments.Find(instance)?.Spec.MaxStopMs ?? 0;
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         deadline.CancelAfter(TimeSpan.FromMilliseconds(grace) + Margin);
-        while (IsWanted(request, instance) || request.Context.ExecSessions.AnyIn(instance) || (await request.Context.Driver.ListAsync(deadline.Token)).Any(run => run.Instance.Parent == instance && run.End is null))
+        while (
+            IsWanted(request, instance)
+            || request.Context.ExecSessions.AnyIn(instance)
+            || (await request.Context.Driver.ListAsync(deadline.Token)).Any(run =>
+                run.Instance.Parent == instance && run.End is null
+            )
+        )
         {
             await Task.Delay(PollInterval, deadline.Token);
         }

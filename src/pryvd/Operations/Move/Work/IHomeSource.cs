@@ -31,5 +31,10 @@ internal sealed record SourceResult(RpcException? Failure, StreamEnd? Exit)
 
     /// <summary>Whether the node rejected the request. Other failures are worth retrying.</summary>
     public bool IsRefused =>
-        Failure?.StatusCode is StatusCode.FailedPrecondition or StatusCode.NotFound or StatusCode.Unimplemented or StatusCode.PermissionDenied or StatusCode.InvalidArgument;
+        Failure?.StatusCode
+            is StatusCode.FailedPrecondition
+                or StatusCode.NotFound
+                or StatusCode.Unimplemented
+                or StatusCode.PermissionDenied
+                or StatusCode.InvalidArgument;
 }

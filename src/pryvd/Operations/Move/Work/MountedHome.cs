@@ -9,7 +9,8 @@ internal static class MountedHome
     public static string? FindError(string home) => MountTable.Read().FindIn(home) is { } point ? Message(home, point) : null;
 
     /// <summary>Why the home cannot be moved away, or null. The content of mounts below the home is copied along.</summary>
-    public static string? SourceProblem(string home) => FileStat.FromPath(home) is { IsMountPoint: true } ? Message(home, home) : null;
+    public static string? SourceProblem(string home) =>
+        FileStat.FromPath(home) is { IsMountPoint: true } ? Message(home, home) : null;
 
     private static string Message(string home, string point) =>
         $"a file system is mounted at {point}, so {home} cannot be put aside. Stop the component, unmount the disk, copy its "

@@ -15,8 +15,11 @@ internal static partial class Rsync
     private static readonly ConcurrentDictionary<string, (DateTime Modified, bool IsSafe)> _known = new(StringComparer.Ordinal);
 
     /// <exception cref="IOException">Rsync is not installed.</exception>
-    public static string Find(string node) => SearchPath.Split(':').Select(folder => $"{folder}/rsync").FirstOrDefault(File.Exists)
-        ?? throw new IOException($"rsync, which copies the data, is missing on node {node}; install its package there (apt install rsync)");
+    public static string Find(string node) =>
+        SearchPath.Split(':').Select(folder => $"{folder}/rsync").FirstOrDefault(File.Exists)
+        ?? throw new IOException(
+            $"rsync, which copies the data, is missing on node {node}; install its package there (apt install rsync)"
+        );
 
     /// <summary>
     /// Whether <c>--sparse --inplace</c> is safe on existing files. Before 3.3.0, rsync leaves the old bytes where a file now ends
@@ -36,7 +39,8 @@ internal static partial class Rsync
             MaxOutput = 16 << 10,
         };
         var end = await command.RunAsync(cancel);
-        var isSafe = Version.TryParse(VersionLine().Match(end.Output).Groups[1].Value, out var version)
+        var isSafe =
+            Version.TryParse(VersionLine().Match(end.Output).Groups[1].Value, out var version)
             && version >= ClearsTrailingZerosSince;
         if (end.ExitCode == 0)
         {

@@ -54,7 +54,13 @@ internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, 
     public bool MayBeConcurrentChange => Local.ExitCode is Partial or ProtocolError;
 
     /// <summary>Whether another run might succeed.</summary>
-    public bool IsRetryable(bool isLive) => !Remote.IsRefused && (IsConnectionError(Local.ExitCode) || Local.ExitCode is null or Crashed or Terminated or > SignalBase || (isLive && MayBeConcurrentChange));
+    public bool IsRetryable(bool isLive) =>
+        !Remote.IsRefused
+        && (
+            IsConnectionError(Local.ExitCode)
+            || Local.ExitCode is null or Crashed or Terminated or > SignalBase
+            || (isLive && MayBeConcurrentChange)
+        );
 
     /// <summary>Whether the exit code means that the connection was lost or could not be established.</summary>
     private static bool IsConnectionError(int? code) => code is 5 or 10 or 12 or 14 or 20 or 30 or 35 or 255;
@@ -63,9 +69,14 @@ internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, 
     {
         if (code > SignalBase)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"rsync on {node} was killed by signal {code - SignalBase}; 'journalctl -k' shows whether the machine ran out of memory");
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"rsync on {node} was killed by signal {code - SignalBase}; 'journalctl -k' shows whether the machine ran out of memory"
+            );
         }
 
-        return stderr.Length > 0 ? stderr : string.Create(CultureInfo.InvariantCulture, $"rsync on {node} exited with code {code}");
+        return stderr.Length > 0
+            ? stderr
+            : string.Create(CultureInfo.InvariantCulture, $"rsync on {node} exited with code {code}");
     }
 }

@@ -20,12 +20,23 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
     /// <returns>The exit status of the remote process.</returns>
     /// <exception cref="WorkException">The node rejects the request, its process fails repeatedly, or it is unreachable for too
     /// long.</exception>
-    public async Task<StreamEnd> ReadAsync(string streamName, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel) =>
+    public async Task<StreamEnd> ReadAsync(
+        string streamName,
+        Func<Stream> open,
+        TimeSpan retryTimeout,
+        CancellationToken cancel
+    ) =>
         await AskAsync(streamName, () => Stream.Null, open, retryTimeout, cancel)
         ?? throw new WorkException($"the version of pryvd on {Name} does not know the stream '{streamName}'");
 
     /// <summary>Like <see cref="ReadAsync"/>, for a program that reads input. Returns null if the node's version lacks it.</summary>
-    public async Task<StreamEnd?> AskAsync(string streamName, Func<Stream> input, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel)
+    public async Task<StreamEnd?> AskAsync(
+        string streamName,
+        Func<Stream> input,
+        Func<Stream> open,
+        TimeSpan retryTimeout,
+        CancellationToken cancel
+    )
     {
         var failures = 0;
         for (var lostAt = 0L; ; await Task.Delay(RetryDelay, cancel))
@@ -47,7 +58,11 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
             var reason = end.Failure is { } lost ? ConnectionFailure.Reason(lost) : $"{Name} gave no reason";
             lostAt = lostAt == 0 ? Stopwatch.GetTimestamp() : lostAt;
             failures += end.IsUnreachable ? 0 : 1;
-            if (end.IsRefused || failures == SourceResult.MaxFailures || (retryTimeout != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(lostAt) > retryTimeout))
+            if (
+                end.IsRefused
+                || failures == SourceResult.MaxFailures
+                || (retryTimeout != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(lostAt) > retryTimeout)
+            )
             {
                 throw new WorkException(reason);
             }

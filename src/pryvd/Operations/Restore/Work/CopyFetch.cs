@@ -24,13 +24,16 @@ internal sealed class CopyFetch(AgentContext parts)
     /// <summary>The streams that <see cref="TransferAsync"/> needs on the other node.</summary>
     /// <param name="offer">Checks the request and returns the folder to serve.</param>
     public static IReadOnlyList<StreamKind> StreamsOf(string prefix, Func<StreamRequest, HomeSourceCommands> offer) =>
-    [
-        new(prefix + HomeCopy.Module, (ask, cancel) =>
-            Task.Run(() => offer(ask).Data(Rsync.Find(ask.Context.Self.Name), isLive: false), cancel)),
-        new(prefix + HomeCopy.Size, (ask, cancel) => Task.Run(() => offer(ask).Size(), cancel)),
-        new(prefix + HomeCopy.Files, (ask, cancel) => Task.Run(() => offer(ask).Files(), cancel)),
-        new(prefix + ContentCheck.Stream, (ask, cancel) => Task.Run(() => offer(ask).Digests(GuardLauncher.OwnCommand), cancel)),
-    ];
+        [
+            new(prefix + HomeCopy.Module, (ask, cancel) =>
+                Task.Run(() => offer(ask).Data(Rsync.Find(ask.Context.Self.Name), isLive: false), cancel)
+            ),
+            new(prefix + HomeCopy.Size, (ask, cancel) => Task.Run(() => offer(ask).Size(), cancel)),
+            new(prefix + HomeCopy.Files, (ask, cancel) => Task.Run(() => offer(ask).Files(), cancel)),
+            new(prefix + ContentCheck.Stream, (ask, cancel) =>
+                Task.Run(() => offer(ask).Digests(GuardLauncher.OwnCommand), cancel)
+            ),
+        ];
 
     /// <returns>Where the data came from, for the message of the job.</returns>
     /// <exception cref="WorkException">The copy cannot be fetched.</exception>
@@ -55,8 +58,12 @@ internal sealed class CopyFetch(AgentContext parts)
         await Task.Run(() => CopyStore.Delete(folder), cancel);
         CopiedHome.CreateStaging(paths, instance, job.Id);
         var source = new FolderSource(parts.Self.Name, new HomeSourceCommands(from, ConfigPath: ""));
-        await new ChangedFileTracker(parts.Driver, folder, paths.CopyLists(instance, job.Id), new SourceReader(source, progress: null))
-            .CopyOnceAsync(stop => LocalCopy.CopyAsync(parts.Driver, from, folder, stop), ReconnectTimeout, cancel);
+        await new ChangedFileTracker(
+            parts.Driver,
+            folder,
+            paths.CopyLists(instance, job.Id),
+            new SourceReader(source, progress: null)
+        ).CopyOnceAsync(stop => LocalCopy.CopyAsync(parts.Driver, from, folder, stop), ReconnectTimeout, cancel);
         CopiedHome.Delete(paths, instance, job.Id);
         return $"from node {parts.Self.Name}";
     }
@@ -80,8 +87,12 @@ internal sealed class CopyFetch(AgentContext parts)
         }
 
         var pass = new CopyPass(parts.Driver, new HomeCopy(Rsync.Find(parts.Self.Name), closed), progress, source);
-        await new ChangedFileTracker(parts.Driver, closed, paths.CopyLists(instance, job.Id), new SourceReader(source, progress))
-            .CopyOnceAsync(stop => pass.RunAsync(isLive: false, ReconnectTimeout, stop), ReconnectTimeout, cancel);
+        await new ChangedFileTracker(
+            parts.Driver,
+            closed,
+            paths.CopyLists(instance, job.Id),
+            new SourceReader(source, progress)
+        ).CopyOnceAsync(stop => pass.RunAsync(isLive: false, ReconnectTimeout, stop), ReconnectTimeout, cancel);
         CopyStore.Rename(closed, paths.Staging(instance, job.Id));
         CopiedHome.Delete(paths, instance, job.Id);
         return $"from node {from.Name}";
@@ -90,22 +101,27 @@ internal sealed class CopyFetch(AgentContext parts)
     private static HomeSourceCommands Offer(StreamRequest ask)
     {
         var self = ask.Context.Self;
-        if (RestoreJob.SourceOf(ask.Job) is not { } source
+        if (
+            RestoreJob.SourceOf(ask.Job) is not { } source
             || source.Node != self.Node
             || JobRules.InstanceOf(ask.Job.Subjects[0]) is not { } instance
-            || ask.State.Running.Assignments.Find(instance)?.Node != ask.Caller)
+            || ask.State.Running.Assignments.Find(instance)?.Node != ask.Caller
+        )
         {
             throw Errors.Conflict($"Job {ask.Job.Id} does not restore a copy from node {self.Name} to node {ask.Caller}.");
         }
 
-        var folder = Find(ask.Context, source, instance) ?? throw Errors.Conflict($"Node {self.Name} no longer has copy {source.Id}.");
+        var folder = Find(ask.Context, source, instance)
+            ?? throw Errors.Conflict($"Node {self.Name} no longer has copy {source.Id}.");
         return new HomeSourceCommands(folder, $"{self.Paths.Data}/rsync-home.conf");
     }
 
     /// <summary>The absolute path of the data. Null unless the copy is a good copy of this instance.</summary>
     private static string? Find(AgentContext parts, CopySource source, InstanceId instance)
     {
-        var found = CopyCatalog.Of(parts.Session).Scan()
+        var found = CopyCatalog
+            .Of(parts.Session)
+            .Scan()
             .FirstOrDefault(copy => copy.Id == source.Id && copy.Instance?.First == instance.First && CopyPolicy.IsGood(copy));
         return found is null ? null : $"{parts.Self.Paths.Homes}/{found.DataFolder}";
     }

@@ -23,7 +23,8 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         if (!Directory.Exists(restored))
         {
             // Either this is a repetition, or the node has returned with a disk from before the copy was fetched.
-            var isExchanged = HomeMarker.Read(home) is { } present
+            var isExchanged =
+                HomeMarker.Read(home) is { } present
                 && present.IsHomeOf(assignment)
                 && (isEmpty || Directory.Exists(previous) || present.ReplacedAt is not null);
             if (!isExchanged)
@@ -38,14 +39,22 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         new PendingThaws(paths).Write(assignment.Instance);
 
         // A new marker makes the copy this instance's current data. An empty home contains no removed users.
-        (isEmpty ? HomeMarker.Create(clusterId, assignment, now) : HomeMarker.ForRestoredCopy(clusterId, assignment, now, HomeMarker.Read(restored))).Write(restored);
+        (
+            isEmpty
+                ? HomeMarker.Create(clusterId, assignment, now)
+                : HomeMarker.ForRestoredCopy(clusterId, assignment, now, HomeMarker.Read(restored))
+        ).Write(restored);
         DurableFile.FlushAll(restored);
         if (Directory.Exists(home))
         {
             // Only a current home has the data of this moment. Older data is dated by its files.
             var nowMs = now.ToUnixTimeMilliseconds();
             var timeMs = HomeMarker.TryRead(home)?.IsHomeOf(assignment) == true ? nowMs : 0;
-            CopyStore.Retire(home, previous, new RetentionTerms(CopyReason.Replaced, nowMs + CopyPolicy.DefaultRetentionMs, timeMs));
+            CopyStore.Retire(
+                home,
+                previous,
+                new RetentionTerms(CopyReason.Replaced, nowMs + CopyPolicy.DefaultRetentionMs, timeMs)
+            );
         }
 
         CopyStore.Rename(restored, home);

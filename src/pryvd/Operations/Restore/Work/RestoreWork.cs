@@ -24,15 +24,32 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         }
 
         var folder = context.Self.Paths.Staging(assignment.Instance, request.Job.Id);
-        var order = new PreparedBackup("/", new BackupTaskSpec { Action = BackupTaskSpec.Fetch, Copy = arguments[^1], Target = folder });
+        var order = new PreparedBackup(
+            "/",
+            new BackupTaskSpec
+            {
+                Action = BackupTaskSpec.Fetch,
+                Copy = arguments[^1],
+                Target = folder,
+            }
+        );
         var summary = RestoreJob.SourceOf(request.Job) switch
         {
             { } source => await new CopyFetch(context).RunAsync(request.Job, source, assignment.Instance, cancel),
-            _ when arguments[^1] == RestoreJob.PreUpdate => await new PreUpdateFetcher(context).RunAsync(request.Job, assignment, cancel),
+            _ when arguments[^1] == RestoreJob.PreUpdate => await new PreUpdateFetcher(context).RunAsync(
+                request.Job,
+                assignment,
+                cancel
+            ),
             _ => await backupRunner.RunAsync(request, _ => Task.FromResult(order), cancel),
         };
         var error = await CheckAsync(assignment, folder, cancel)
-            ?? (request.Job.Kind != RestoreJob.Verification.Name && _removedUsers.Check(assignment, HomeMarker.Read(folder)).Problem is { Length: > 0 } usersError ? $"{usersError}. Choose a newer backup, or get its files with --to FOLDER" : "");
+            ?? (
+                request.Job.Kind != RestoreJob.Verification.Name
+                && _removedUsers.Check(assignment, HomeMarker.Read(folder)).Problem is { Length: > 0 } usersError
+                    ? $"{usersError}. Choose a newer backup, or get its files with --to FOLDER"
+                    : ""
+            );
         return error.Length > 0 ? throw new WorkException($"{summary}; {error}") : summary;
     }
 
@@ -41,7 +58,11 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
     /// </summary>
     private async Task<string?> CheckAsync(Assignment assignment, string folder, CancellationToken cancel)
     {
-        if (HomeMarker.Read(folder) is not { } marker || !InstanceId.TryParse(marker.Instance, out var owner) || owner.First != assignment.Instance.First)
+        if (
+            HomeMarker.Read(folder) is not { } marker
+            || !InstanceId.TryParse(marker.Instance, out var owner)
+            || owner.First != assignment.Instance.First
+        )
         {
             return $"it is not the data of {assignment.Instance.First}";
         }
@@ -57,30 +78,48 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         }
 
         UserAccount.ChownToComponentUser(folder, assignment.Spec);
-        var environment = new Dictionary<string, string> { [InstanceVariables.Data] = folder + AgentPaths.SubfolderOf(hookAssignment) };
+        var environment = new Dictionary<string, string>
+        {
+            [InstanceVariables.Data] = folder + AgentPaths.SubfolderOf(hookAssignment),
+        };
         return (await context.Hooks.RunAsync(assignment, HookNames.CheckRestore, environment, readsOutput: false, cancel)).Error;
     }
 
-    private Task<string> SwapAsync(WorkRequest request, CancellationToken cancel) => Task.Run(() =>
-    {
-        var homes = new HomeSwapper(context.Self.Paths, context.Session.ClusterId);
-        var arguments = request.Work.Command.Split(' ');
-        var assignment = (InstanceId.TryParse(arguments[^1], out var instance) ? context.Session.Store.Read().State.Running.Assignments.Find(instance) : null) ?? throw new WorkException($"{arguments[^1]} is no longer on this node");
-        switch (arguments[0])
-        {
-            case RestoreJob.Back:
-                return homes.RollBack(assignment, request.Job.Id, context.Session.Time.Now) is { } aside ? $"The data it had in the meantime is kept for a day in {Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}" : "";
-            case RestoreJob.Empty:
-                homes.Empty(assignment, request.Job.Id, context.Session.Time.Now);
-                break;
-            default:
-                // Update the current home first, because a rollback may bring it back.
-                _removedUsers.TryMarkClean(assignment.Instance);
-                homes.Put(assignment, request.Job.Id, context.Session.Time.Now);
-                return !assignment.Spec.Hooks.ContainsKey(HookNames.Delete) && _removedUsers.FindInHome(assignment.Instance) is { Count: > 0 } removedUsers ? RemovedUserCleaner.ManualDeletionMessage(assignment, removedUsers)
-                    : _removedUsers.Check(assignment, HomeMarker.Read(context.Self.Paths.Home(assignment.Instance))).Notice;
-        }
+    private Task<string> SwapAsync(WorkRequest request, CancellationToken cancel) =>
+        Task.Run(
+            () =>
+            {
+                var homes = new HomeSwapper(context.Self.Paths, context.Session.ClusterId);
+                var arguments = request.Work.Command.Split(' ');
+                var assignment = (
+                    InstanceId.TryParse(arguments[^1], out var instance)
+                        ? context.Session.Store.Read().State.Running.Assignments.Find(instance)
+                        : null
+                ) ?? throw new WorkException($"{arguments[^1]} is no longer on this node");
+                switch (arguments[0])
+                {
+                    case RestoreJob.Back:
+                        return homes.RollBack(assignment, request.Job.Id, context.Session.Time.Now) is { } aside
+                            ? $"The data it had in the meantime is kept for a day in {Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}"
+                            : "";
+                    case RestoreJob.Empty:
+                        homes.Empty(assignment, request.Job.Id, context.Session.Time.Now);
+                        break;
+                    default:
+                        // Update the current home first, because a rollback may bring it back.
+                        _removedUsers.TryMarkClean(assignment.Instance);
+                        homes.Put(assignment, request.Job.Id, context.Session.Time.Now);
+                        return
+                            !assignment.Spec.Hooks.ContainsKey(HookNames.Delete)
+                            && _removedUsers.FindInHome(assignment.Instance) is { Count: > 0 } removedUsers
+                            ? RemovedUserCleaner.ManualDeletionMessage(assignment, removedUsers)
+                            : _removedUsers
+                                .Check(assignment, HomeMarker.Read(context.Self.Paths.Home(assignment.Instance)))
+                                .Notice;
+                }
 
-        return "";
-    }, cancel);
+                return "";
+            },
+            cancel
+        );
 }

@@ -16,7 +16,8 @@ internal sealed class Reboot(IDriver driver, bool isService)
     /// <summary>
     /// Changes with every boot. This also holds in a container, which shares the kernel's boot id with other containers.
     /// </summary>
-    public static string BootIdentity { get; } = string.Create(CultureInfo.InvariantCulture, $"{ProcessTable.BootId}.{ProcessTable.Find(1)?.StartTicks}");
+    public static string BootIdentity { get; } =
+        string.Create(CultureInfo.InvariantCulture, $"{ProcessTable.BootId}.{ProcessTable.Find(1)?.StartTicks}");
 
     public WorkKind Kind => new(JobWork.Reboot, (request, _) => RunAsync(request));
 
@@ -39,14 +40,23 @@ internal sealed class Reboot(IDriver driver, bool isService)
     {
         if (!isService)
         {
-            throw new WorkException("the daemon is not a systemd service here, so nothing would start it after a reboot; reboot the machine manually");
+            throw new WorkException(
+                "the daemon is not a systemd service here, so nothing would start it after a reboot; reboot the machine manually"
+            );
         }
 
         var systemctl = ExecutablePath.Find("systemctl", "/", Variables["PATH"]);
-        var outcome = await new BoundedCommand([systemctl, "reboot"], Variables, "/") { Driver = driver, Timeout = SystemctlTimeout, MaxOutput = 4_096 }.RunAsync(cancel);
+        var outcome = await new BoundedCommand([systemctl, "reboot"], Variables, "/")
+        {
+            Driver = driver,
+            Timeout = SystemctlTimeout,
+            MaxOutput = 4_096,
+        }.RunAsync(cancel);
         if (outcome.ExitCode != 0)
         {
-            throw new WorkException($"'systemctl reboot' failed{(outcome.ExitCode is { } code ? $" with exit code {code}" : " to finish in time")}");
+            throw new WorkException(
+                $"'systemctl reboot' failed{(outcome.ExitCode is { } code ? $" with exit code {code}" : " to finish in time")}"
+            );
         }
     }
 }

@@ -5,5 +5,11 @@ namespace Pryvd.Operations.Work;
 /// <summary>Runs the command that the operator specified for a rolling update.</summary>
 internal sealed class RollCommandWork(JobProcess processes)
 {
-    public WorkKind Kind => new(JobWork.Run, async (request, cancel) => JobProcess.DescribeOrThrow(await processes.RunAsync(request, Task.FromResult, cancel))) { After = processes.ForgetAsync };
+    public WorkKind Kind =>
+        new(JobWork.Run, async (request, cancel) =>
+            JobProcess.DescribeOrThrow(await processes.RunAsync(request, Task.FromResult, cancel))
+        )
+        {
+            After = processes.ForgetAsync,
+        };
 }

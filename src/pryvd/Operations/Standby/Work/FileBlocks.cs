@@ -22,13 +22,18 @@ internal static class FileBlocks
     {
         var length = RandomAccess.GetLength(file);
         var hashes = new ulong[(length + BlockBytes - 1) / BlockBytes];
-        ForEachChunk(file, length, (at, chunk) =>
-        {
-            for (var offset = 0; offset < chunk.Length; offset += BlockBytes)
+        ForEachChunk(
+            file,
+            length,
+            (at, chunk) =>
             {
-                hashes[(at + offset) / BlockBytes] = HashAt(chunk.Span, offset);
-            }
-        }, cancel);
+                for (var offset = 0; offset < chunk.Length; offset += BlockBytes)
+                {
+                    hashes[(at + offset) / BlockBytes] = HashAt(chunk.Span, offset);
+                }
+            },
+            cancel
+        );
         return hashes;
     }
 
@@ -38,37 +43,49 @@ internal static class FileBlocks
     /// <param name="changed">Receives the offset and content of each differing range, from several threads. Zero blocks beyond
     /// the end of the other file do not count as different.</param>
     /// <returns>The hashes of this file, which the other file has too once the differences are applied.</returns>
-    public static ulong[] Compare(SafeFileHandle file, long length, ulong[] otherHashes, Action<long, ReadOnlyMemory<byte>> changed, CancellationToken cancel)
+    public static ulong[] Compare(
+        SafeFileHandle file,
+        long length,
+        ulong[] otherHashes,
+        Action<long, ReadOnlyMemory<byte>> changed,
+        CancellationToken cancel
+    )
     {
         var hashes = new ulong[(length + BlockBytes - 1) / BlockBytes];
-        ForEachChunk(file, length, (at, chunk) =>
-        {
-            var from = -1;
-            for (var offset = 0; offset < chunk.Length; offset += BlockBytes)
+        ForEachChunk(
+            file,
+            length,
+            (at, chunk) =>
             {
-                var number = (at + offset) / BlockBytes;
-                hashes[number] = HashAt(chunk.Span, offset);
-                var isSame = number < otherHashes.Length ? otherHashes[number] == hashes[number] : IsZero(BlockAt(chunk.Span, offset));
-                if (isSame && from >= 0)
+                var from = -1;
+                for (var offset = 0; offset < chunk.Length; offset += BlockBytes)
                 {
-                    changed(at + from, chunk[from..offset]);
+                    var number = (at + offset) / BlockBytes;
+                    hashes[number] = HashAt(chunk.Span, offset);
+                    var isSame =
+                        number < otherHashes.Length ? otherHashes[number] == hashes[number] : IsZero(BlockAt(chunk.Span, offset));
+                    if (isSame && from >= 0)
+                    {
+                        changed(at + from, chunk[from..offset]);
+                    }
+
+                    if (isSame)
+                    {
+                        from = -1;
+                    }
+                    else if (from < 0)
+                    {
+                        from = offset;
+                    }
                 }
 
-                if (isSame)
+                if (from >= 0)
                 {
-                    from = -1;
+                    changed(at + from, chunk[from..]);
                 }
-                else if (from < 0)
-                {
-                    from = offset;
-                }
-            }
-
-            if (from >= 0)
-            {
-                changed(at + from, chunk[from..]);
-            }
-        }, cancel);
+            },
+            cancel
+        );
         return hashes;
     }
 
@@ -88,20 +105,33 @@ internal static class FileBlocks
 
     private static bool IsZero(ReadOnlySpan<byte> block) => !block.ContainsAnyExcept((byte)0);
 
-    private static ReadOnlySpan<byte> BlockAt(ReadOnlySpan<byte> chunk, int offset) => chunk[offset..Math.Min(chunk.Length, offset + BlockBytes)];
+    private static ReadOnlySpan<byte> BlockAt(ReadOnlySpan<byte> chunk, int offset) =>
+        chunk[offset..Math.Min(chunk.Length, offset + BlockBytes)];
 
     private static ulong HashAt(ReadOnlySpan<byte> chunk, int offset) => XxHash3.HashToUInt64(BlockAt(chunk, offset));
 
-    private static void ForEachChunk(SafeFileHandle file, long length, Action<long, ReadOnlyMemory<byte>> visit, CancellationToken cancel)
+    private static void ForEachChunk(
+        SafeFileHandle file,
+        long length,
+        Action<long, ReadOnlyMemory<byte>> visit,
+        CancellationToken cancel
+    )
     {
         try
         {
-            Parallel.For(0L, (length + ChunkBytes - 1) / ChunkBytes, new ParallelOptions { CancellationToken = cancel }, () => new byte[ChunkBytes], (number, _, buffer) =>
-            {
-                var at = number * ChunkBytes;
-                visit(at, buffer.AsMemory(0, Read(file, buffer.AsSpan(0, (int)Math.Min(ChunkBytes, length - at)), at)));
-                return buffer;
-            }, _ => { });
+            Parallel.For(
+                0L,
+                (length + ChunkBytes - 1) / ChunkBytes,
+                new ParallelOptions { CancellationToken = cancel },
+                () => new byte[ChunkBytes],
+                (number, _, buffer) =>
+                {
+                    var at = number * ChunkBytes;
+                    visit(at, buffer.AsMemory(0, Read(file, buffer.AsSpan(0, (int)Math.Min(ChunkBytes, length - at)), at)));
+                    return buffer;
+                },
+                _ => { }
+            );
         }
         catch (AggregateException failures)
         {
@@ -112,7 +142,7 @@ internal static class FileBlocks
     private static int Read(SafeFileHandle file, Span<byte> buffer, long at)
     {
         var length = 0;
-        for (int read; length < buffer.Length && (read = RandomAccess.Read(file, buffer[length..], at + length)) > 0;)
+        for (int read; length < buffer.Length && (read = RandomAccess.Read(file, buffer[length..], at + length)) > 0; )
         {
             length += read;
         }

@@ -1,5 +1,5 @@
-using System.IO.Pipelines;
 using System.Globalization;
+using System.IO.Pipelines;
 using System.Text;
 
 namespace Pryvd.Operations.Work;
@@ -44,7 +44,9 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
     {
         await up.Writer.CompleteAsync();
         var end = await remote;
-        return end.Exit is { ExitCode: 0 } exit && int.TryParse(exit.LastWords, CultureInfo.InvariantCulture, out var ms) ? ms : throw new WorkException(DescribeFailure(end));
+        return end.Exit is { ExitCode: 0 } exit && int.TryParse(exit.LastWords, CultureInfo.InvariantCulture, out var ms)
+            ? ms
+            : throw new WorkException(DescribeFailure(end));
     }
 
     /// <summary>
@@ -75,7 +77,7 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
     {
         await using var to = File.Create(file);
         var buffer = new byte[BufferBytes];
-        for (int read; FindTrailer(to) is null && (read = await from.ReadAsync(buffer, cancel)) > 0;)
+        for (int read; FindTrailer(to) is null && (read = await from.ReadAsync(buffer, cancel)) > 0; )
         {
             await to.WriteAsync(buffer.AsMemory(0, read), cancel);
         }
@@ -93,7 +95,8 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
         var tail = buffer.AsSpan(0, list.ReadAtLeast(buffer, (int)(length - from), throwOnEndOfStream: false));
         list.Position = length;
         var at = tail.Length == 0 || tail[^1] != 0 ? -1 : tail[..^1].LastIndexOf((byte)0) + 1;
-        return at < 0 || (at == 0 && from > 0) || !tail[at..].StartsWith(TrailerPrefix) ? null
+        return at < 0 || (at == 0 && from > 0) || !tail[at..].StartsWith(TrailerPrefix)
+            ? null
             : (from + at, int.Parse(tail[(at + TrailerPrefix.Length)..^1], CultureInfo.InvariantCulture));
     }
 

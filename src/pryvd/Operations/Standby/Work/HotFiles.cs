@@ -55,7 +55,8 @@ internal sealed class HotFiles : IAsyncDisposable
     }
 
     /// <summary>Whether the large changed files of a copy are so big that rsync would take too long.</summary>
-    public static bool IsWorthUsing(string tree, IEnumerable<string> names, long minFileBytes) => Find(tree, names, minFileBytes).Bytes >= MinTotalFactor * minFileBytes;
+    public static bool IsWorthUsing(string tree, IEnumerable<string> names, long minFileBytes) =>
+        Find(tree, names, minFileBytes).Bytes >= MinTotalFactor * minFileBytes;
 
     /// <summary>Sends the block hashes to the source and catches up.</summary>
     /// <param name="source">The node that has the home.</param>
@@ -63,7 +64,13 @@ internal sealed class HotFiles : IAsyncDisposable
     /// <param name="names">Recently changed files, encoded with one character per byte.</param>
     /// <param name="minFileBytes">Smaller files are left to rsync.</param>
     /// <returns>Null if this is not worthwhile or not possible. Rsync then copies everything.</returns>
-    public static async Task<HotFiles?> StartAsync(IHomeSource source, string tree, IEnumerable<string> names, long minFileBytes, CancellationToken cancel)
+    public static async Task<HotFiles?> StartAsync(
+        IHomeSource source,
+        string tree,
+        IEnumerable<string> names,
+        long minFileBytes,
+        CancellationToken cancel
+    )
     {
         var (hot, bytes) = Find(tree, names, minFileBytes);
         if (bytes < MinTotalFactor * minFileBytes)
@@ -137,7 +144,12 @@ internal sealed class HotFiles : IAsyncDisposable
                     open[number] = file = HotSource.Open(root, _names[number].Split('/'), forWriting: true);
                 }
 
-                await ApplyRecordAsync(file, BinaryPrimitives.ReadInt64LittleEndian(header.AsSpan(sizeof(int))), BinaryPrimitives.ReadInt32LittleEndian(header.AsSpan(sizeof(int) + sizeof(long))), cancel);
+                await ApplyRecordAsync(
+                    file,
+                    BinaryPrimitives.ReadInt64LittleEndian(header.AsSpan(sizeof(int))),
+                    BinaryPrimitives.ReadInt32LittleEndian(header.AsSpan(sizeof(int) + sizeof(long))),
+                    cancel
+                );
             }
         }
         catch (IOException)
@@ -184,7 +196,10 @@ internal sealed class HotFiles : IAsyncDisposable
             using var file = HotSource.Open(root, name.Split('/')) ?? throw new IOException($"{name} no longer exists.");
             var hashes = await Task.Run(() => FileBlocks.Hash(file, cancel), cancel);
             var path = Encoding.Latin1.GetBytes(name);
-            await _to.WriteAsync((byte[])[.. BitConverter.GetBytes(path.Length), .. path, .. BitConverter.GetBytes(hashes.Length)], cancel);
+            await _to.WriteAsync(
+                (byte[])[.. BitConverter.GetBytes(path.Length), .. path, .. BitConverter.GetBytes(hashes.Length)],
+                cancel
+            );
             await _to.WriteAsync(MemoryMarshal.AsBytes(hashes.AsSpan()).ToArray(), cancel);
         }
 

@@ -36,7 +36,7 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         using var reader = new BinaryReader(new BufferedStream(from, BufferBytes));
         using var writer = new BinaryWriter(new BufferedStream(to, BufferBytes));
         var files = new List<(string Path, ulong[] Known)>();
-        for (int length; (length = reader.ReadInt32()) != End;)
+        for (int length; (length = reader.ReadInt32()) != End; )
         {
             files.Add((Encoding.Latin1.GetString(reader.ReadBytes(CheckLength(length, MaxPathBytes))), ReadHashes(reader)));
         }
@@ -71,7 +71,8 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         }
     }
 
-    private static int CheckLength(int length, int max) => length >= 0 && length <= max ? length : throw new InvalidDataException($"{length} exceeds the maximum of {max}.");
+    private static int CheckLength(int length, int max) =>
+        length >= 0 && length <= max ? length : throw new InvalidDataException($"{length} exceeds the maximum of {max}.");
 
     private static ulong[] ReadHashes(BinaryReader reader)
     {
@@ -86,7 +87,13 @@ internal sealed class HotSource(string home, Stream from, Stream to)
 
     /// <summary>Sends nothing if the path is no longer a regular file with a single link. Rsync then copies it.</summary>
     /// <returns>The hashes that the copy has afterwards.</returns>
-    private ulong[] Send(BinaryWriter writer, DiskFolder root, int number, (string Path, ulong[] Known) copy, CancellationToken cancel)
+    private ulong[] Send(
+        BinaryWriter writer,
+        DiskFolder root,
+        int number,
+        (string Path, ulong[] Known) copy,
+        CancellationToken cancel
+    )
     {
         using var file = Open(root, copy.Path.Split('/'));
         if (file is null || DiskFolder.StatHandle(file) is not { IsFile: true, Links: 1 } stat)
@@ -94,16 +101,22 @@ internal sealed class HotSource(string home, Stream from, Stream to)
             return copy.Known;
         }
 
-        var hashes = FileBlocks.Compare(file, stat.Length, copy.Known, (at, blocks) =>
-        {
-            lock (_gate)
+        var hashes = FileBlocks.Compare(
+            file,
+            stat.Length,
+            copy.Known,
+            (at, blocks) =>
             {
-                writer.Write(number);
-                writer.Write(at);
-                writer.Write(blocks.Length);
-                writer.Write(blocks.Span);
-            }
-        }, cancel);
+                lock (_gate)
+                {
+                    writer.Write(number);
+                    writer.Write(at);
+                    writer.Write(blocks.Length);
+                    writer.Write(blocks.Span);
+                }
+            },
+            cancel
+        );
 
         // The final record of a file holds its length and modification time.
         writer.Write(number);

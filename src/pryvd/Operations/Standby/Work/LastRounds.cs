@@ -30,8 +30,11 @@ internal static class LastRounds
     /// <param name="extendTimeout">Tells the service manager how long this may take.</param>
     public static async Task RunAsync(AgentContext parts, Action<TimeSpan> extendTimeout)
     {
-        var assignments = parts.Session.Store.Read().State.Running.Assignments.On(parts.Self.Node)
-            .Where(assignment => assignment.Standby is not null).ToList();
+        var assignments = parts
+            .Session.Store.Read()
+            .State.Running.Assignments.On(parts.Self.Node)
+            .Where(assignment => assignment.Standby is not null)
+            .ToList();
         if (assignments.Count == 0)
         {
             return;
@@ -39,14 +42,21 @@ internal static class LastRounds
 
         extendTimeout(ShutdownTimeout + TimeSpan.FromSeconds(30));
         using var timeout = new CancellationTokenSource(ShutdownTimeout);
-        await Parallel.ForEachAsync(assignments, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel }, async (assignment, _) =>
-        {
-            if (await RequestAsync(parts, assignment, timeout.Token) is { } error)
+        await Parallel.ForEachAsync(
+            assignments,
+            new ParallelOptions { MaxDegreeOfParallelism = MaxParallel },
+            async (assignment, _) =>
             {
-                parts.Session.Context.Logger.LogWarning(
-                    "The standby of {Instance} lacks the last writes before the shutdown: {Error}", assignment.Instance, error);
+                if (await RequestAsync(parts, assignment, timeout.Token) is { } error)
+                {
+                    parts.Session.Context.Logger.LogWarning(
+                        "The standby of {Instance} lacks the last writes before the shutdown: {Error}",
+                        assignment.Instance,
+                        error
+                    );
+                }
             }
-        });
+        );
     }
 
     /// <returns>The error, or null if the round succeeded.</returns>
@@ -54,12 +64,19 @@ internal static class LastRounds
     {
         for (var attempt = 1; ; attempt++)
         {
-            if (parts.Session.Store.Read().State.Nodes.Find(assignment.Standby!.Value) is not { IsRemoved: false, IsUnresponsive: false } node)
+            if (
+                parts.Session.Store.Read().State.Nodes.Find(assignment.Standby!.Value)
+                is not { IsRemoved: false, IsUnresponsive: false } node
+            )
             {
                 return "its node is down";
             }
 
-            var standby = new HomeSource(parts.Session, node, what => new StreamOpening { What = what, Replica = $"{assignment.Instance}" });
+            var standby = new HomeSource(parts.Session, node, what => new StreamOpening
+            {
+                What = what,
+                Replica = $"{assignment.Instance}",
+            });
             var end = await standby.ConnectAsync(StreamName, Stream.Null, Stream.Null, cancel);
             if (end.Exit is not null)
             {
@@ -83,7 +100,9 @@ internal static class LastRounds
     private static async Task<BoundedCommand> ServeAsync(StreamRequest ask, CancellationToken cancel)
     {
         var self = ask.Context.Self;
-        var assignment = InstanceId.TryParse(ask.Opening.Replica, out var instance) ? ask.State.Running.Assignments.Find(instance) : null;
+        var assignment = InstanceId.TryParse(ask.Opening.Replica, out var instance)
+            ? ask.State.Running.Assignments.Find(instance)
+            : null;
         if (assignment is null || assignment.Node != ask.Caller || assignment.Standby != self.Node)
         {
             throw Errors.Conflict($"Node {self.Name} has no standby of that instance of node {ask.Caller}.");

@@ -24,9 +24,16 @@ internal static class LocalCopy
         var isComplete = false;
         try
         {
-            var command = new BoundedCommand(["/bin/cp", "-a", "--reflink=auto", "--", from, to], new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C" }, "/")
+            var command = new BoundedCommand(
+                ["/bin/cp", "-a", "--reflink=auto", "--", from, to],
+                new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C" },
+                "/"
+            )
             {
-                Driver = driver, Timeout = CopyTimeout, MaxOutput = 500, IncludesStderr = true,
+                Driver = driver,
+                Timeout = CopyTimeout,
+                MaxOutput = 500,
+                IncludesStderr = true,
             };
             var end = await command.RunAsync(freeSpace.Token);
             isComplete = end.ExitCode == 0;

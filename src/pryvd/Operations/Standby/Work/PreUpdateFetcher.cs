@@ -23,7 +23,10 @@ internal sealed class PreUpdateFetcher(AgentContext context)
     public Task<string> RunAsync(Job job, Assignment assignment, CancellationToken cancel)
     {
         var fetch = new CopyFetch(context);
-        if (new StandbyFolder(context.Self.Paths.Standby(assignment.Instance)).PreUpdateTreeOf(RestoreJob.SnapshotTimeOf(job)) is { } local)
+        if (
+            new StandbyFolder(context.Self.Paths.Standby(assignment.Instance)).PreUpdateTreeOf(RestoreJob.SnapshotTimeOf(job)) is
+            { } local
+        )
         {
             return fetch.CopyLocalAsync(job, local, assignment.Instance, cancel);
         }
@@ -37,12 +40,21 @@ internal sealed class PreUpdateFetcher(AgentContext context)
     private static HomeSourceCommands CopyOf(StreamRequest request)
     {
         var self = request.Context.Self;
-        if (request.Job.Kind != RestoreJob.Kind.Name || JobRules.InstanceOf(request.Job.Subjects[0]) is not { } instance || request.State.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != request.Caller || (assignment.Rollback.Copy?.Node ?? assignment.Standby) != self.Node)
+        if (
+            request.Job.Kind != RestoreJob.Kind.Name
+            || JobRules.InstanceOf(request.Job.Subjects[0]) is not { } instance
+            || request.State.Running.Assignments.Find(instance) is not { } assignment
+            || assignment.Node != request.Caller
+            || (assignment.Rollback.Copy?.Node ?? assignment.Standby) != self.Node
+        )
         {
             throw Errors.Conflict($"Job {request.Job.Id} does not copy data from node {self.Name} to node {request.Caller}.");
         }
 
-        return new StandbyFolder(self.Paths.Standby(instance)).PreUpdateTreeOf(RestoreJob.SnapshotTimeOf(request.Job)) is { } preUpdate ? new HomeSourceCommands(preUpdate, $"{self.Paths.Data}/rsync-home.conf")
+        return
+            new StandbyFolder(self.Paths.Standby(instance)).PreUpdateTreeOf(RestoreJob.SnapshotTimeOf(request.Job))
+                is { } preUpdate
+            ? new HomeSourceCommands(preUpdate, $"{self.Paths.Data}/rsync-home.conf")
             : throw Errors.Conflict($"Node {self.Name} has no copy of {instance} from before the update.");
     }
 }

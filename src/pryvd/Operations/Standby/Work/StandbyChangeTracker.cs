@@ -79,7 +79,11 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         cancel.ThrowIfCancellationRequested();
         if (end.Exit is not { ExitCode: 0 })
         {
-            throw new WorkException(end.Failure is { } lost ? ConnectionFailure.Reason(lost) : $"the files of the home on {source.Name} could not be listed: {end.Exit?.LastWords}");
+            throw new WorkException(
+                end.Failure is { } lost
+                    ? ConnectionFailure.Reason(lost)
+                    : $"the files of the home on {source.Name} could not be listed: {end.Exit?.LastWords}"
+            );
         }
 
         FrozenHome.RemoveTrailer(CurrentList, source.Name, isLive: true);
@@ -140,7 +144,13 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         }
 
         await AppendAsync(folder.TouchedOf(tree), names, cancel);
-        Marked = names.Length > MaxNameBytes ? new HashSet<string>() : Encoding.Latin1.GetString(names).Split('\0', StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.Ordinal);
+        Marked =
+            names.Length > MaxNameBytes
+                ? new HashSet<string>()
+                : Encoding
+                    .Latin1.GetString(names)
+                    .Split('\0', StringSplitOptions.RemoveEmptyEntries)
+                    .ToHashSet(StringComparer.Ordinal);
         if (_hasBaseline)
         {
             Changing.UnionWith(Marked);
@@ -165,7 +175,12 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     /// <exception cref="WorkException">The tree differs. The next round repairs it.</exception>
     public async Task CheckAsync(string tree, CancellationToken cancel)
     {
-        var check = new ContentCheck(driver, folder.TreeOf(tree), CheckedList(folder, tree), new SourceReader(source, progress: null));
+        var check = new ContentCheck(
+            driver,
+            folder.TreeOf(tree),
+            CheckedList(folder, tree),
+            new SourceReader(source, progress: null)
+        );
         try
         {
             if (!await check.FetchAsync(CurrentList, isLive: true, TimeSpan.Zero, cancel))
@@ -192,9 +207,21 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
 
     private async Task RunAsync(string script, string[] arguments, CancellationToken cancel)
     {
-        var command = new BoundedCommand(["/bin/sh", "-ec", script, "sh", .. arguments], new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", ["TMPDIR"] = folder.Work }, "/")
+        var command = new BoundedCommand(
+            ["/bin/sh", "-ec", script, "sh", .. arguments],
+            new Dictionary<string, string>
+            {
+                ["PATH"] = Rsync.SearchPath,
+                ["LC_ALL"] = "C",
+                ["TMPDIR"] = folder.Work,
+            },
+            "/"
+        )
         {
-            Driver = driver, Timeout = ScriptTimeout, MaxOutput = 500, IncludesStderr = true,
+            Driver = driver,
+            Timeout = ScriptTimeout,
+            MaxOutput = 500,
+            IncludesStderr = true,
         };
         if (await command.RunAsync(cancel) is { ExitCode: not 0 } failed)
         {

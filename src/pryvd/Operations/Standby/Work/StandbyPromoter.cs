@@ -14,7 +14,8 @@ internal sealed class StandbyPromoter(AgentContext context)
     private string Promote(Job job)
     {
         var (instance, paths) = (MoveJob.InstanceOf(job), context.Self.Paths);
-        var assignment = context.Session.Store.Read().State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} no longer exists");
+        var assignment = context.Session.Store.Read().State.Running.Assignments.Find(instance)
+            ?? throw new WorkException($"{instance} no longer exists");
         OwnershipMapper.RequireUsers(assignment);
         if (MountedHome.FindError(paths.Home(instance)) is { } mounted)
         {

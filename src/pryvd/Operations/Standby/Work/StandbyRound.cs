@@ -15,7 +15,14 @@ namespace Pryvd.Operations.Work;
 /// <param name="source">The node that has the home.</param>
 /// <param name="clock">Returns the cluster time in milliseconds.</param>
 /// <param name="pauseLimit">Maximum time for which the instance may be paused.</param>
-internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeSource source, CopyProgress progress, Func<long> clock, TimeSpan pauseLimit)
+internal sealed class StandbyRound(
+    IDriver? driver,
+    StandbyFolder folder,
+    IHomeSource source,
+    CopyProgress progress,
+    Func<long> clock,
+    TimeSpan pauseLimit
+)
 {
     /// <summary>
     /// Maximum number of passes while the instance runs. Passes are repeated until one takes less than <see cref="TargetPassTime"/>, so
@@ -70,7 +77,17 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
             return Record(complete with { MomentMs = startedAt, HeldMs = 0 });
         }
 
-        if (await Task.Run(() => folder.MoveReplacedAside(DateTimeOffset.FromUnixTimeMilliseconds(startedAt + CopyPolicy.DefaultRetentionMs), CopySpaceCheck.HasSpaceForCopy), cancel) is { } aside)
+        if (
+            await Task.Run(
+                () =>
+                    folder.MoveReplacedAside(
+                        DateTimeOffset.FromUnixTimeMilliseconds(startedAt + CopyPolicy.DefaultRetentionMs),
+                        CopySpaceCheck.HasSpaceForCopy
+                    ),
+                cancel
+            ) is
+            { } aside
+        )
         {
             ReportWarning($"the instance's data was replaced; the previous content of its standby is kept in {aside} for a day");
         }
@@ -94,7 +111,11 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
             await _files.MarkChangedAsync(tree, cancel);
             await PassOf(tree).RunAsync(isLive: true, RetryTimeout, cancel);
             await _files.CommitListAsync(tree, cancel);
-            if (number == MaxLivePasses || Stopwatch.GetElapsedTime(passStartedAt) < TargetPassTime || HotFiles.IsWorthUsing(folder.TreeOf(tree), _files.Changing, MinHotFileBytes))
+            if (
+                number == MaxLivePasses
+                || Stopwatch.GetElapsedTime(passStartedAt) < TargetPassTime
+                || HotFiles.IsWorthUsing(folder.TreeOf(tree), _files.Changing, MinHotFileBytes)
+            )
             {
                 return;
             }
@@ -159,7 +180,9 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new WorkException($"the last changes could not be copied within the pause limit of {JobMessages.Time(pauseLimit)} ({SettingRule.PauseLimitMs.Key})");
+            throw new WorkException(
+                $"the last changes could not be copied within the pause limit of {JobMessages.Time(pauseLimit)} ({SettingRule.PauseLimitMs.Key})"
+            );
         }
     }
 
@@ -181,7 +204,17 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         return await frozen.ResumeAsync();
     }
 
-    private CopyPass PassOf(string tree) => new(driver, new HomeCopy(Rsync.Find("this node"), folder.TreeOf(tree)) { IncludeFile = _files.IncludeFile, IdleTimeout = IdleTimeout }, progress, source);
+    private CopyPass PassOf(string tree) =>
+        new(
+            driver,
+            new HomeCopy(Rsync.Find("this node"), folder.TreeOf(tree))
+            {
+                IncludeFile = _files.IncludeFile,
+                IdleTimeout = IdleTimeout,
+            },
+            progress,
+            source
+        );
 
     private CompleteCopy Record(CompleteCopy complete)
     {

@@ -46,14 +46,17 @@ internal sealed class StandbyScheduler(AgentContext context)
     /// <summary>Runs until cancelled. An interrupted round leaves the complete copy unchanged.</summary>
     public async Task RunAsync(CancellationToken cancel)
     {
-        for (HashSet<InstanceId>? previous = null; ;)
+        for (HashSet<InstanceId>? previous = null; ; )
         {
             var state = State;
             var standbys = state.Running.Assignments.All.Where(assignment => assignment.Standby == context.Self.Node).ToList();
             foreach (var assignment in standbys)
             {
                 // Until 0.6: from command set 5 on, the term of a copy shows that it is stale.
-                if (previous?.Contains(assignment.Instance) == false && state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth })
+                if (
+                    previous?.Contains(assignment.Instance) == false
+                    && state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth }
+                )
                 {
                     _since[assignment.Instance] = context.Session.Time.NowMs;
                     Report(assignment.Instance, "");
@@ -67,7 +70,11 @@ internal sealed class StandbyScheduler(AgentContext context)
 
             StartRounds(state, standbys, cancel);
 
-            foreach (var assignment in state.Running.Assignments.On(context.Self.Node).Where(assignment => assignment.Spec.EffectiveUpdatePolicy.RollsBackData))
+            foreach (
+                var assignment in state
+                    .Running.Assignments.On(context.Self.Node)
+                    .Where(assignment => assignment.Spec.EffectiveUpdatePolicy.RollsBackData)
+            )
             {
                 ReportLocalStandby(assignment.Instance);
             }
@@ -108,7 +115,8 @@ internal sealed class StandbyScheduler(AgentContext context)
         }
     }
 
-    private bool IsIdle(Assignment assignment) => !_rounds.TryGetValue(assignment.Instance, out var latest) || latest.Round.IsCompleted;
+    private bool IsIdle(Assignment assignment) =>
+        !_rounds.TryGetValue(assignment.Instance, out var latest) || latest.Round.IsCompleted;
 
     private RoundEnd LatestEnd(InstanceId instance) =>
         _rounds.TryGetValue(instance, out var latest) && latest.Round.IsCompletedSuccessfully ? latest.Round.Result : default;
@@ -116,7 +124,9 @@ internal sealed class StandbyScheduler(AgentContext context)
     private DueRound? DueRoundOf(ClusterState state, Assignment assignment)
     {
         var copy = context.Standbys.Find(assignment.Instance);
-        var isUrgent = context.Standbys.IsRoundRequested(assignment.Instance) || StandbySchedule.IsAwaitedByUpdate(state, assignment, copy)
+        var isUrgent =
+            context.Standbys.IsRoundRequested(assignment.Instance)
+            || StandbySchedule.IsAwaitedByUpdate(state, assignment, copy)
             || StandbySchedule.IsAwaitedByFailover(state, assignment, copy);
         var interval = isUrgent ? PollInterval : TimeSpan.FromMilliseconds(Standbys.IntervalMs(state.Settings, assignment.Spec));
         if (interval == TimeSpan.Zero)
@@ -125,10 +135,15 @@ internal sealed class StandbyScheduler(AgentContext context)
         }
 
         var end = LatestEnd(assignment.Instance);
-        var isDue = !_rounds.TryGetValue(assignment.Instance, out var latest)
-            || (Stopwatch.GetElapsedTime(latest.Began) >= interval
-                && Stopwatch.GetElapsedTime(end.Timestamp) >= StandbySchedule.Backoff(interval, end.Failures));
-        return isDue && StandbySchedule.MayCopy(state, assignment) ? new DueRound(assignment, copy?.SnapshotTimeMs ?? 0, isUrgent) : null;
+        var isDue =
+            !_rounds.TryGetValue(assignment.Instance, out var latest)
+            || (
+                Stopwatch.GetElapsedTime(latest.Began) >= interval
+                && Stopwatch.GetElapsedTime(end.Timestamp) >= StandbySchedule.Backoff(interval, end.Failures)
+            );
+        return isDue && StandbySchedule.MayCopy(state, assignment)
+            ? new DueRound(assignment, copy?.SnapshotTimeMs ?? 0, isUrgent)
+            : null;
     }
 
     /// <param name="lastRound">The request of a node that is shutting down; null for a regular round.</param>
@@ -163,14 +178,27 @@ internal sealed class StandbyScheduler(AgentContext context)
             using var instanceLock = await context.UserLocks.EnterAsync(instance, LockKey, cancel);
             var state = State;
             var assignment = state.Running.Assignments.Find(instance);
-            if (assignment is null || assignment.Standby != context.Self.Node || (!isLast && !StandbySchedule.MayCopy(state, assignment)))
+            if (
+                assignment is null
+                || assignment.Standby != context.Self.Node
+                || (!isLast && !StandbySchedule.MayCopy(state, assignment))
+            )
             {
                 return "";
             }
 
             await RoundAsync(state, assignment, cancel);
         }
-        catch (Exception failure) when (failure is WorkException or IOException or UnauthorizedAccessException or DriverException or RpcException or OperationCanceledException && !cancel.IsCancellationRequested)
+        catch (Exception failure)
+            when (failure
+                    is WorkException
+                        or IOException
+                        or UnauthorizedAccessException
+                        or DriverException
+                        or RpcException
+                        or OperationCanceledException
+                && !cancel.IsCancellationRequested
+            )
         {
             error = failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message;
         }
@@ -187,11 +215,20 @@ internal sealed class StandbyScheduler(AgentContext context)
     private void Report(InstanceId instance, string error)
     {
         var folder = new StandbyFolder(Paths.Standby(instance));
-        var complete = folder.Complete is { } recorded && recorded.MomentMs >= _since.GetValueOrDefault(instance) ? recorded : null;
+        var complete =
+            folder.Complete is { } recorded && recorded.MomentMs >= _since.GetValueOrDefault(instance) ? recorded : null;
 
         // After a failover to this node, the pre-update copy is all that the folder has.
         var preUpdate = folder.Complete is null ? folder.Kept : complete?.Kept;
-        context.Standbys.Put(instance, new StandbyCopy(complete?.MomentMs ?? 0, complete?.HeldMs ?? 0, error) { Lineage = complete?.Lineage ?? 0, Term = complete?.Term ?? 0, PreUpdate = preUpdate is { } kept ? new PreUpdateSnapshot(kept.Version, kept.MomentMs) : null });
+        context.Standbys.Put(
+            instance,
+            new StandbyCopy(complete?.MomentMs ?? 0, complete?.HeldMs ?? 0, error)
+            {
+                Lineage = complete?.Lineage ?? 0,
+                Term = complete?.Term ?? 0,
+                PreUpdate = preUpdate is { } kept ? new PreUpdateSnapshot(kept.Version, kept.MomentMs) : null,
+            }
+        );
     }
 
     private async Task RoundAsync(ClusterState state, Assignment assignment, CancellationToken cancel)
@@ -202,8 +239,16 @@ internal sealed class StandbyScheduler(AgentContext context)
             folder.Release();
         }
 
-        if (folder.Kept is { } preUpdate
-            && CopyPolicy.HasPreUpdateCopyExpired(state, assignment.Instance, context.Self.Node, preUpdate.MomentMs, context.Session.Time.NowMs))
+        if (
+            folder.Kept is { } preUpdate
+            && CopyPolicy.HasPreUpdateCopyExpired(
+                state,
+                assignment.Instance,
+                context.Self.Node,
+                preUpdate.MomentMs,
+                context.Session.Time.NowMs
+            )
+        )
         {
             folder.ReleasePreUpdateCopy();
         }
@@ -211,7 +256,12 @@ internal sealed class StandbyScheduler(AgentContext context)
         // A round that starts after a stop has all writes up to that stop, even if this node's clock is slightly behind.
         var stoppedAtMs = StandbySchedule.StoppedAtMs(state, assignment);
         long NowMs() => Math.Max(context.Session.Time.NowMs, stoppedAtMs ?? 0);
-        var source = new HomeSource(context.Session, home, what => new StreamOpening { What = what.StartsWith(StandbyStream.Prefix, StringComparison.Ordinal) ? what : StandbyStream.Prefix + what, Replica = $"{assignment.Instance}", TimeMs = NowMs() });
+        var source = new HomeSource(context.Session, home, what => new StreamOpening
+        {
+            What = what.StartsWith(StandbyStream.Prefix, StringComparison.Ordinal) ? what : StandbyStream.Prefix + what,
+            Replica = $"{assignment.Instance}",
+            TimeMs = NowMs(),
+        });
         using var progress = new CopyProgress($"{folder.Path}/log", TimeProvider.System);
         if (!Directory.Exists(folder.Path))
         {
@@ -220,18 +270,28 @@ internal sealed class StandbyScheduler(AgentContext context)
         }
 
         var isRequested = context.Standbys.IsRoundRequested(assignment.Instance);
-        await new StandbyRound(context.Driver, folder, source, progress, NowMs, StandbySchedule.MaxHold(state, isRunning: stoppedAtMs is null))
+        await new StandbyRound(
+            context.Driver,
+            folder,
+            source,
+            progress,
+            NowMs,
+            StandbySchedule.MaxHold(state, isRunning: stoppedAtMs is null)
+        )
         {
             IsForced = isRequested,
             History = assignment.History,
-            ReportWarning = message => context.Session.Context.Logger.LogInformation("{Instance}: {Said}", assignment.Instance, message),
+            ReportWarning = message =>
+                context.Session.Context.Logger.LogInformation("{Instance}: {Said}", assignment.Instance, message),
         }.RunAsync(cancel);
         if (isRequested)
         {
             context.Standbys.CompleteRound(assignment.Instance);
         }
 
-        if (StandbySchedule.VersionToKeep(state, assignment, context.Standbys.Find(assignment.Instance)?.PreUpdate) is { } version)
+        if (
+            StandbySchedule.VersionToKeep(state, assignment, context.Standbys.Find(assignment.Instance)?.PreUpdate) is { } version
+        )
         {
             folder.KeepPreUpdateCopy(version, hasRun: StandbySchedule.ReplacesKeptCopy(state, assignment));
 

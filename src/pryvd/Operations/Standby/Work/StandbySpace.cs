@@ -34,7 +34,10 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
         catch (Exception failure) when (failure is WorkException or IOException && tree == folder.Next)
         {
             // A tree that is missing could not be created from the complete one, which has the same cause.
-            if (new DriveInfo(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes || !Directory.Exists(folder.TreeOf(tree)))
+            if (
+                new DriveInfo(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes
+                || !Directory.Exists(folder.TreeOf(tree))
+            )
             {
                 await Task.Run(() => Discard(tree), CancellationToken.None);
             }

@@ -32,7 +32,8 @@ internal static class StandbyStream
         LastRounds.Request,
     ];
 
-    private static StreamKind Create(string name, Func<StreamRequest, HomeSourceCommands, BoundedCommand> buildCommand) => new(name, (request, cancel) => Task.Run(() => buildCommand(request, HomeOf(request).Home), cancel)) { IsForJobs = false };
+    private static StreamKind Create(string name, Func<StreamRequest, HomeSourceCommands, BoundedCommand> buildCommand) =>
+        new(name, (request, cancel) => Task.Run(() => buildCommand(request, HomeOf(request).Home), cancel)) { IsForJobs = false };
 
     /// <summary>
     /// Pauses the instance. It resumes when the stream closes, when this daemon exits, or at the latest when the pause limit is
@@ -44,7 +45,9 @@ internal static class StandbyStream
         var runs = await request.Context.Driver.ListAsync(cancel);
         var isRunning = runs.Any(run => run.Instance.Parent == instance && run.End is null);
         var pause = await request.Context.Driver.FreezeAsync(instance, StandbySchedule.MaxHold(request.State, isRunning), cancel)
-            ?? throw Errors.Conflict($"The guard on node {request.Context.Self.Name} is older than the daemon and cannot pause {instance}. 'systemctl restart pryvd-guard' starts the new guard; running instances continue.");
+            ?? throw Errors.Conflict(
+                $"The guard on node {request.Context.Self.Name} is older than the daemon and cannot pause {instance}. 'systemctl restart pryvd-guard' starts the new guard; running instances continue."
+            );
         return home.AllEntries(isPaused: true) with { Release = () => ResumeAsync(request, pause) };
     }
 
@@ -52,19 +55,30 @@ internal static class StandbyStream
     /// A copy counts as complete only after this disk has recorded a later time. A standby is therefore newer than a disk if its
     /// snapshot time is later.
     /// </summary>
-    private static void RecordUse(StreamRequest request) => request.Context.Session.Context.RecordHomesInUse(Math.Max(request.Context.Session.Time.NowMs, request.Opening.TimeMs), LastUsedIntervalMs);
+    private static void RecordUse(StreamRequest request) =>
+        request.Context.Session.Context.RecordHomesInUse(
+            Math.Max(request.Context.Session.Time.NowMs, request.Opening.TimeMs),
+            LastUsedIntervalMs
+        );
 
     private static async Task<(int ExitCode, string LastWords)> ResumeAsync(StreamRequest request, FrozenInstance pause)
     {
         var time = await pause.ThawAsync();
         RecordUse(request);
-        return time.Error is { } broken ? (1, broken) : (0, ((int)time.Time.TotalMilliseconds).ToString(CultureInfo.InvariantCulture));
+        return time.Error is { } broken
+            ? (1, broken)
+            : (0, ((int)time.Time.TotalMilliseconds).ToString(CultureInfo.InvariantCulture));
     }
 
     private static (InstanceId Instance, HomeSourceCommands Home) HomeOf(StreamRequest request)
     {
         var self = request.Context.Self;
-        if (!InstanceId.TryParse(request.Opening.Replica, out var instance) || request.State.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != self.Node || assignment.Standby != request.Caller)
+        if (
+            !InstanceId.TryParse(request.Opening.Replica, out var instance)
+            || request.State.Running.Assignments.Find(instance) is not { } assignment
+            || assignment.Node != self.Node
+            || assignment.Standby != request.Caller
+        )
         {
             throw Errors.Conflict($"Node {request.Caller} is not the standby node of this home on node {self.Name}.");
         }
@@ -77,7 +91,8 @@ internal static class StandbyStream
         var home = self.Paths.Home(instance);
 
         // Do not serve a lost home: the standby may be the only copy of the instance's latest writes.
-        return HomeFolders.FindDataError(assignment, home) is { } lost ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
+        return HomeFolders.FindDataError(assignment, home) is { } lost
+            ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
             : (instance, new HomeSourceCommands(home, $"{self.Paths.Data}/rsync-home.conf"));
     }
 }

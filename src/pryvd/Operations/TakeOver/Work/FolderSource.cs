@@ -29,7 +29,11 @@ internal sealed class FolderSource(string name, HomeSourceCommands folder) : IHo
                     HomeCopy.Files => folder.Files(),
                     _ => folder.Size(),
                 };
-                var end = await new PipedProcess(command, driver: null).RunAsync(up.CopyToAsync, (output, token) => ForwardAsync(output, down, token), cancel);
+                var end = await new PipedProcess(command, driver: null).RunAsync(
+                    up.CopyToAsync,
+                    (output, token) => ForwardAsync(output, down, token),
+                    cancel
+                );
                 return new SourceResult(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.StderrTail });
             }
             catch (OperationCanceledException)

@@ -32,7 +32,9 @@ internal sealed class OrphanedRuns(string data, InstanceId instance)
         await using var driver = new GuardDriver(data);
         for (var stopRequested = new HashSet<long>(); ; await Task.Delay(PollInterval))
         {
-            var runs = (await driver.ListAsync(CancellationToken.None)).Where(run => run.Instance.Parent == instance && run.End is null).ToList();
+            var runs = (await driver.ListAsync(CancellationToken.None))
+                .Where(run => run.Instance.Parent == instance && run.End is null)
+                .ToList();
             if (runs.Count == 0)
             {
                 return true;

@@ -8,7 +8,15 @@ namespace Pryvd.Operations.Work;
 /// <param name="WasRunning">Containers that were not running are left alone.</param>
 /// <param name="Restart">The restart policy, as the engine names it.</param>
 /// <param name="Retries">The retry count of the policy <c>on-failure</c>.</param>
-internal sealed record ProjectContainer(string Id, string Name, string Service, int Wave, bool WasRunning, string Restart, int Retries)
+internal sealed record ProjectContainer(
+    string Id,
+    string Name,
+    string Service,
+    int Wave,
+    bool WasRunning,
+    string Restart,
+    int Retries
+)
 {
     public const string ProjectLabel = "com.docker.compose.project";
     public const string ServiceLabel = "com.docker.compose.service";
@@ -35,26 +43,47 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
         foreach (var item in all)
         {
             // podman-compose does not record dependencies, but it creates them first.
-            dependencies.TryAdd(ServiceOf(item), LabelOf(item, DependsOnLabel) is { } dependsOn ? [.. dependsOn.Split(',').Select(dependency => dependency.Split(':')[0])] : [.. dependencies.Keys]);
+            dependencies.TryAdd(
+                ServiceOf(item),
+                LabelOf(item, DependsOnLabel) is { } dependsOn
+                    ? [.. dependsOn.Split(',').Select(dependency => dependency.Split(':')[0])]
+                    : [.. dependencies.Keys]
+            );
         }
 
-        return [.. all.Select(item => From(item, WaveOf(ServiceOf(item), dependencies, dependencies.Count))).OrderBy(item => item.Wave)];
+        return
+        [
+            .. all.Select(item => From(item, WaveOf(ServiceOf(item), dependencies, dependencies.Count)))
+                .OrderBy(item => item.Wave),
+        ];
     }
 
     public static string? LabelOf(JsonElement inspected, string name) =>
-        inspected.GetProperty("Config").GetProperty("Labels") is { ValueKind: JsonValueKind.Object } labels && labels.TryGetProperty(name, out var value) ? value.GetString() : null;
+        inspected.GetProperty("Config").GetProperty("Labels") is { ValueKind: JsonValueKind.Object } labels
+        && labels.TryGetProperty(name, out var value)
+            ? value.GetString()
+            : null;
 
     public static string ServiceOf(JsonElement inspected) => LabelOf(inspected, ServiceLabel) ?? "";
 
     /// <param name="maxDepth">Limits the recursion in case of a dependency cycle.</param>
     private static int WaveOf(string service, Dictionary<string, IReadOnlyList<string>> dependencies, int maxDepth) =>
-        maxDepth == 0 ? 0 : dependencies[service].Where(dependencies.ContainsKey).Select(dependency => WaveOf(dependency, dependencies, maxDepth - 1) + 1).DefaultIfEmpty(0).Max();
+        maxDepth == 0
+            ? 0
+            : dependencies[service]
+                .Where(dependencies.ContainsKey)
+                .Select(dependency => WaveOf(dependency, dependencies, maxDepth - 1) + 1)
+                .DefaultIfEmpty(0)
+                .Max();
 
     /// <summary>Returns the container's restart policy.</summary>
     public static (string Name, int Retries) PolicyOf(JsonElement inspected)
     {
         var policy = inspected.GetProperty("HostConfig").GetProperty("RestartPolicy");
-        return (policy.GetProperty("Name").GetString() is { Length: > 0 } name ? name : "no", policy.GetProperty("MaximumRetryCount").GetInt32());
+        return (
+            policy.GetProperty("Name").GetString() is { Length: > 0 } name ? name : "no",
+            policy.GetProperty("MaximumRetryCount").GetInt32()
+        );
     }
 
     /// <summary>
@@ -64,7 +93,12 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
     public static IEnumerable<(string Key, string Text)> SettingsOf(JsonElement inspected)
     {
         var (config, host) = (inspected.GetProperty("Config"), inspected.GetProperty("HostConfig"));
-        var volumes = inspected.GetProperty("Mounts").EnumerateArray().Select(mount => $"{(TextOf(mount, "Type") == "volume" ? TextOf(mount, "Name") : TextOf(mount, "Source"))}:{TextOf(mount, "Destination")}");
+        var volumes = inspected
+            .GetProperty("Mounts")
+            .EnumerateArray()
+            .Select(mount =>
+                $"{(TextOf(mount, "Type") == "volume" ? TextOf(mount, "Name") : TextOf(mount, "Source"))}:{TextOf(mount, "Destination")}"
+            );
         return
         [
             ("container_name", inspected.GetProperty("Name").GetString()!.TrimStart('/')),
@@ -72,8 +106,13 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
             ("command", string.Join(' ', ItemsOf(config, "Cmd").Select(word => word.GetString()))),
             .. ItemsOf(config, "Env").Select(variable => ("environment", variable.GetString()!)),
             .. EntriesOf(config, "Labels").Select(label => ("labels", $"{label.Name}={label.Value.GetString()}")),
-            .. volumes.SelectMany(volume => ((string, string)[])[("volumes", volume), ("volumes", $"{volume}:ro"), ("volumes", $"{volume}:rw")]),
-            .. EntriesOf(host, "PortBindings").SelectMany(port => ItemsOf(host.GetProperty("PortBindings"), port.Name).Select(binding => ("ports", PortOf(port.Name, binding)))),
+            .. volumes.SelectMany(volume =>
+                ((string, string)[])[("volumes", volume), ("volumes", $"{volume}:ro"), ("volumes", $"{volume}:rw")]
+            ),
+            .. EntriesOf(host, "PortBindings")
+                .SelectMany(port =>
+                    ItemsOf(host.GetProperty("PortBindings"), port.Name).Select(binding => ("ports", PortOf(port.Name, binding)))
+                ),
         ];
     }
 
@@ -81,18 +120,29 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
     private static string PortOf(string inside, JsonElement binding) =>
         $"{(TextOf(binding, "HostIp") is { Length: > 0 } address and not ("0.0.0.0" or "::") ? $"{address}:" : "")}{TextOf(binding, "HostPort")}:{inside.Replace("/tcp", "", StringComparison.Ordinal)}";
 
-    private static string TextOf(JsonElement item, string name) => item.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
+    private static string TextOf(JsonElement item, string name) =>
+        item.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
 
-    private static IEnumerable<JsonElement> ItemsOf(JsonElement item, string name) => item.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array ? list.EnumerateArray() : [];
+    private static IEnumerable<JsonElement> ItemsOf(JsonElement item, string name) =>
+        item.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array ? list.EnumerateArray() : [];
 
-    private static IEnumerable<JsonProperty> EntriesOf(JsonElement item, string name) => item.TryGetProperty(name, out var map) && map.ValueKind == JsonValueKind.Object ? map.EnumerateObject() : [];
+    private static IEnumerable<JsonProperty> EntriesOf(JsonElement item, string name) =>
+        item.TryGetProperty(name, out var map) && map.ValueKind == JsonValueKind.Object ? map.EnumerateObject() : [];
 
     private static ProjectContainer From(JsonElement item, int wave)
     {
         var (policy, retries) = PolicyOf(item);
         return new ProjectContainer(
-            item.GetProperty("Id").GetString()!, item.GetProperty("Name").GetString()!.TrimStart('/'), ServiceOf(item), wave,
+            item.GetProperty("Id").GetString()!,
+            item.GetProperty("Name").GetString()!.TrimStart('/'),
+            ServiceOf(item),
+            wave,
             item.GetProperty("State").GetProperty("Status").GetString() is "running" or "restarting",
-            policy, retries) { Folder = LabelOf(item, FolderLabel) ?? "" };
+            policy,
+            retries
+        )
+        {
+            Folder = LabelOf(item, FolderLabel) ?? "",
+        };
     }
 }

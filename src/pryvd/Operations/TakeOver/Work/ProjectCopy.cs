@@ -10,7 +10,8 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 /// <param name="home">Path of the home.</param>
 /// <param name="work">Folder for the working files of the copies.</param>
-internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string home, string work, Action<string> report) : IDisposable
+internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string home, string work, Action<string> report)
+    : IDisposable
 {
     /// <summary>Disk space reserved for the log and the state of this node.</summary>
     private const long ReservedBytes = 256L << 20;
@@ -51,7 +52,10 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
     /// <summary>A single file is copied only after the project has stopped writing to it.</summary>
     private void CopyFile(ProjectFolder file)
     {
-        var (target, stat) = (home + file.HomePath, FileStat.FromPath(file.Source) ?? throw new WorkException($"{file.Name} no longer exists."));
+        var (target, stat) = (
+            home + file.HomePath,
+            FileStat.FromPath(file.Source) ?? throw new WorkException($"{file.Name} no longer exists.")
+        );
         Directory.CreateDirectory(Path.GetDirectoryName(target)!);
         File.Copy(file.Source, target, overwrite: true);
         if (Libc.ChangeOwner(target, stat.Owner, stat.Group) != 0)
@@ -65,14 +69,33 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
         var workFolder = string.Create(CultureInfo.InvariantCulture, $"{work}/{number}");
         Directory.CreateDirectory(workFolder, OwnerOnly);
         File.WriteAllBytes($"{workFolder}/clock", []);
-        var progress = new CopyProgress($"{workFolder}/log", TimeProvider.System) { OnLine = text => report($"{folder.Name}: {text}") };
-        var source = new FolderSource(folder.Name, new HomeSourceCommands(folder.Source, $"{workFolder}/rsync.conf") { ClockFile = $"{workFolder}/clock" });
-        var copy = new HomeCopy(Rsync.Find("this machine"), home + folder.HomePath) { Excludes = [.. folder.NestedPaths(folders)] };
-        var files = new ChangedFileTracker(driver: null, home + folder.HomePath, $"{workFolder}/lists", new SourceReader(source, progress))
+        var progress = new CopyProgress($"{workFolder}/log", TimeProvider.System)
+        {
+            OnLine = text => report($"{folder.Name}: {text}"),
+        };
+        var source = new FolderSource(
+            folder.Name,
+            new HomeSourceCommands(folder.Source, $"{workFolder}/rsync.conf") { ClockFile = $"{workFolder}/clock" }
+        );
+        var copy = new HomeCopy(Rsync.Find("this machine"), home + folder.HomePath)
+        {
+            Excludes = [.. folder.NestedPaths(folders)],
+        };
+        var files = new ChangedFileTracker(
+            driver: null,
+            home + folder.HomePath,
+            $"{workFolder}/lists",
+            new SourceReader(source, progress)
+        )
         {
             Without = copy.Excludes,
         };
-        return new FolderCopy(folder, source, progress, new CopyRounds(new CopyPass(driver: null, copy, progress, source), files));
+        return new FolderCopy(
+            folder,
+            source,
+            progress,
+            new CopyRounds(new CopyPass(driver: null, copy, progress, source), files)
+        );
     }
 
     private async Task RequireFreeSpaceAsync(CancellationToken stop)
@@ -82,13 +105,24 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
         {
             using var output = new MemoryStream();
             _ = await copy.Source.ConnectAsync(HomeCopy.Size, Stream.Null, output, stop);
-            needed += long.TryParse(Encoding.UTF8.GetString(output.ToArray()).Split('\t')[0], CultureInfo.InvariantCulture, out var size) ? size : throw new WorkException($"cannot determine the size of {copy.Folder.Name}");
+            needed += long.TryParse(
+                Encoding.UTF8.GetString(output.ToArray()).Split('\t')[0],
+                CultureInfo.InvariantCulture,
+                out var size
+            )
+                ? size
+                : throw new WorkException($"cannot determine the size of {copy.Folder.Name}");
         }
 
         var free = new DriveInfo(home).AvailableFreeSpace - ReservedBytes;
         if (needed > free)
         {
-            throw new WorkException(string.Create(CultureInfo.InvariantCulture, $"Not enough free space: the volumes need {needed >> 20} MiB, but only {Math.Max(0, free) >> 20} MiB of disk space is available."));
+            throw new WorkException(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"Not enough free space: the volumes need {needed >> 20} MiB, but only {Math.Max(0, free) >> 20} MiB of disk space is available."
+                )
+            );
         }
     }
 }

@@ -32,14 +32,20 @@ internal sealed class ProjectEngine(Engine engine)
         {
             if (own.Count > 0)
             {
-                throw new WorkException($"The containers of the compose project '{project}' are stopped, and only a running project can be taken over. Start them first.");
+                throw new WorkException(
+                    $"The containers of the compose project '{project}' are stopped, and only a running project can be taken over. Start them first."
+                );
             }
 
             var others = all.Select(ProjectOf).OfType<string>().Distinct().Order(StringComparer.Ordinal).ToList();
-            throw new WorkException($"No container of the compose project '{project}' runs at {engine.Path}. {(others.Count == 0 ? "No other project does either" : $"There are: {string.Join(", ", others)}; name one with --project")}.");
+            throw new WorkException(
+                $"No container of the compose project '{project}' runs at {engine.Path}. {(others.Count == 0 ? "No other project does either" : $"There are: {string.Join(", ", others)}; name one with --project")}."
+            );
         }
 
-        var mounts = own.SelectMany(ProjectMount.FromContainer).Select(mount => mount.Volume.Length == 0 ? mount : ResolveVolume(mount)).ToList();
+        var mounts = own.SelectMany(ProjectMount.FromContainer)
+            .Select(mount => mount.Volume.Length == 0 ? mount : ResolveVolume(mount))
+            .ToList();
         RequireRestartable(own);
         return (containers, mounts);
     }
@@ -47,23 +53,46 @@ internal sealed class ProjectEngine(Engine engine)
     /// <summary>
     /// Returns the settings that the containers of each service were created with; see <see cref="ProjectContainer.SettingsOf"/>.
     /// </summary>
-    public IReadOnlyDictionary<string, ILookup<string, string>> SettingsOf(string project) => List().Where(item => ProjectOf(item) == project).Select(Inspect)
-        .Where(container => ProjectContainer.LabelOf(container, ProjectContainer.OneOffLabel) != "True").GroupBy(ProjectContainer.ServiceOf)
-        .ToDictionary(service => service.Key, service => service.SelectMany(ProjectContainer.SettingsOf).ToLookup(setting => setting.Key, setting => setting.Text, StringComparer.Ordinal), StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, ILookup<string, string>> SettingsOf(string project) =>
+        List()
+            .Where(item => ProjectOf(item) == project)
+            .Select(Inspect)
+            .Where(container => ProjectContainer.LabelOf(container, ProjectContainer.OneOffLabel) != "True")
+            .GroupBy(ProjectContainer.ServiceOf)
+            .ToDictionary(
+                service => service.Key,
+                service =>
+                    service
+                        .SelectMany(ProjectContainer.SettingsOf)
+                        .ToLookup(setting => setting.Key, setting => setting.Text, StringComparer.Ordinal),
+                StringComparer.Ordinal
+            );
 
     /// <summary>Whether any container of the project is running.</summary>
     /// <exception cref="GuardException">The engine returned an error or did not answer.</exception>
-    public bool Runs(string project) => List().Any(item => ProjectOf(item) == project && item.GetProperty("State").GetString() == "running");
+    public bool Runs(string project) =>
+        List().Any(item => ProjectOf(item) == project && item.GetProperty("State").GetString() == "running");
 
     /// <summary>Checks that no container outside the project writes to the folders that are copied.</summary>
     /// <exception cref="WorkException">Another container does. The message names it.</exception>
     public void RequireNoOtherWriters(string project, IReadOnlyList<ProjectFolder> folders)
     {
-        foreach (var other in List().Where(item => ProjectOf(item) != project && item.GetProperty("State").GetString() == "running").Select(Inspect))
+        foreach (
+            var other in List()
+                .Where(item => ProjectOf(item) != project && item.GetProperty("State").GetString() == "running")
+                .Select(Inspect)
+        )
         {
-            if (ProjectMount.FromContainer(other).FirstOrDefault(theirs => theirs.IsWritable && folders.Any(folder => folder.Source == theirs.Source)) is { } shared)
+            if (
+                ProjectMount
+                    .FromContainer(other)
+                    .FirstOrDefault(theirs => theirs.IsWritable && folders.Any(folder => folder.Source == theirs.Source)) is
+                { } shared
+            )
             {
-                throw new WorkException($"{other.GetProperty("Name").GetString()!.TrimStart('/')}, which is not part of the project, writes to {shared.Name} as well. Stop it first.");
+                throw new WorkException(
+                    $"{other.GetProperty("Name").GetString()!.TrimStart('/')}, which is not part of the project, writes to {shared.Name} as well. Stop it first."
+                );
             }
         }
     }
@@ -74,9 +103,17 @@ internal sealed class ProjectEngine(Engine engine)
     public async Task<IReadOnlyList<string>> StopAsync(IEnumerable<ProjectContainer> containers)
     {
         var unchanged = new List<string>();
-        foreach (var wave in containers.Where(container => container.WasRunning).GroupBy(container => container.Wave).OrderByDescending(wave => wave.Key))
+        foreach (
+            var wave in containers
+                .Where(container => container.WasRunning)
+                .GroupBy(container => container.Wave)
+                .OrderByDescending(wave => wave.Key)
+        )
         {
-            unchanged.AddRange(wave.Where(container => container.Restart != NoRestart && !SetRestart(container, NoRestart, 0)).Select(container => container.Name));
+            unchanged.AddRange(
+                wave.Where(container => container.Restart != NoRestart && !SetRestart(container, NoRestart, 0))
+                    .Select(container => container.Name)
+            );
             await Task.WhenAll(wave.Select(container => Task.Run(() => SendAction(container, "stop", StopTimeoutMs))));
         }
 
@@ -90,7 +127,12 @@ internal sealed class ProjectEngine(Engine engine)
     public async Task<IReadOnlyList<string>> StartAsync(IReadOnlyList<ProjectContainer> containers)
     {
         var errors = new List<string>();
-        foreach (var wave in containers.Where(container => container.WasRunning).GroupBy(container => container.Wave).OrderBy(wave => wave.Key))
+        foreach (
+            var wave in containers
+                .Where(container => container.WasRunning)
+                .GroupBy(container => container.Wave)
+                .OrderBy(wave => wave.Key)
+        )
         {
             foreach (var container in wave)
             {
@@ -98,7 +140,9 @@ internal sealed class ProjectEngine(Engine engine)
                 {
                     if (container.Restart != NoRestart && !SetRestart(container, container.Restart, container.Retries))
                     {
-                        errors.Add($"{container.Name} no longer restarts automatically; fix it with: docker update --restart={container.Restart} {container.Name}");
+                        errors.Add(
+                            $"{container.Name} no longer restarts automatically; fix it with: docker update --restart={container.Restart} {container.Name}"
+                        );
                     }
 
                     SendAction(container, "start");
@@ -127,12 +171,17 @@ internal sealed class ProjectEngine(Engine engine)
         }
     }
 
-    private bool IsStarting(ProjectContainer container) => engine.Find($"/containers/{container.Id}/json") is { } found
-        && found.GetProperty("State").TryGetProperty("Health", out var health) && health.ValueKind == JsonValueKind.Object && health.GetProperty("Status").GetString() == "starting";
+    private bool IsStarting(ProjectContainer container) =>
+        engine.Find($"/containers/{container.Id}/json") is { } found
+        && found.GetProperty("State").TryGetProperty("Health", out var health)
+        && health.ValueKind == JsonValueKind.Object
+        && health.GetProperty("Status").GetString() == "starting";
 
     private void SendAction(ProjectContainer container, string action, int? timeoutMs = null)
     {
-        using var answer = timeoutMs is { } timeout ? engine.Send("POST", $"/containers/{container.Id}/{action}", timeoutMs: timeout) : engine.Send("POST", $"/containers/{container.Id}/{action}");
+        using var answer = timeoutMs is { } timeout
+            ? engine.Send("POST", $"/containers/{container.Id}/{action}", timeoutMs: timeout)
+            : engine.Send("POST", $"/containers/{container.Id}/{action}");
         if (action != "stop" || answer.Status != NotFoundStatus)
         {
             answer.EnsureSuccess();
@@ -143,7 +192,10 @@ internal sealed class ProjectEngine(Engine engine)
     /// <returns>Whether the container now has the policy.</returns>
     private bool SetRestart(ProjectContainer container, string policy, int retries)
     {
-        var update = new JsonObject { ["RestartPolicy"] = new JsonObject { ["Name"] = policy, ["MaximumRetryCount"] = retries } };
+        var update = new JsonObject
+        {
+            ["RestartPolicy"] = new JsonObject { ["Name"] = policy, ["MaximumRetryCount"] = retries },
+        };
         try
         {
             engine.Post($"/containers/{container.Id}/update", System.Text.Encoding.UTF8.GetBytes(update.ToJsonString()));
@@ -153,39 +205,62 @@ internal sealed class ProjectEngine(Engine engine)
             // The inspection below shows whether the update worked.
         }
 
-        return engine.Find($"/containers/{container.Id}/json") is not { } found || ProjectContainer.PolicyOf(found).Name == policy;
+        return engine.Find($"/containers/{container.Id}/json") is not { } found
+            || ProjectContainer.PolicyOf(found).Name == policy;
     }
 
     private List<JsonElement> List() => [.. engine.Find("/containers/json?all=1")!.Value.EnumerateArray()];
 
     private JsonElement Inspect(JsonElement listed) =>
-        engine.Find($"/containers/{listed.GetProperty("Id").GetString()}/json") ?? throw new WorkException("A container disappeared while it was being inspected; try again.");
+        engine.Find($"/containers/{listed.GetProperty("Id").GetString()}/json")
+        ?? throw new WorkException("A container disappeared while it was being inspected; try again.");
 
     private static string? ProjectOf(JsonElement listed) =>
-        listed.GetProperty("Labels") is { ValueKind: JsonValueKind.Object } labels && labels.TryGetProperty(ProjectContainer.ProjectLabel, out var project) ? project.GetString() : null;
+        listed.GetProperty("Labels") is { ValueKind: JsonValueKind.Object } labels
+        && labels.TryGetProperty(ProjectContainer.ProjectLabel, out var project)
+            ? project.GetString()
+            : null;
 
     /// <summary>The engine mounts some volumes only while a container uses them, so they would be empty after the stop.</summary>
     private ProjectMount ResolveVolume(ProjectMount mount)
     {
-        var volume = engine.Find($"/volumes/{Uri.EscapeDataString(mount.Volume)}") ?? throw new WorkException($"The volume {mount.Volume} no longer exists.");
-        var options = volume.TryGetProperty("Options", out var set) && set.ValueKind == JsonValueKind.Object ? set.EnumerateObject().ToDictionary(option => option.Name, option => option.Value.GetString() ?? "") : [];
+        var volume = engine.Find($"/volumes/{Uri.EscapeDataString(mount.Volume)}")
+            ?? throw new WorkException($"The volume {mount.Volume} no longer exists.");
+        var options =
+            volume.TryGetProperty("Options", out var set) && set.ValueKind == JsonValueKind.Object
+                ? set.EnumerateObject().ToDictionary(option => option.Name, option => option.Value.GetString() ?? "")
+                : [];
         var isFolder = options.GetValueOrDefault("o", "").Split(',').Contains("bind");
         if (volume.GetProperty("Driver").GetString() == "local" && (isFolder || !options.ContainsKey("type")))
         {
             return isFolder ? mount with { Source = options["device"] } : mount;
         }
 
-        return mount with { Error = $"The engine mounts the volume {mount.Volume} only while a container uses it, so it cannot be copied after the stop. Copy it into a plain volume first." };
+        return mount with
+        {
+            Error =
+                $"The engine mounts the volume {mount.Volume} only while a container uses it, so it cannot be copied after the stop. Copy it into a plain volume first.",
+        };
     }
 
     private static void RequireRestartable(List<JsonElement> containers)
     {
         foreach (var container in containers)
         {
-            var (name, state) = (container.GetProperty("Name").GetString()!.TrimStart('/'), container.GetProperty("State").GetProperty("Status").GetString());
-            if (state == "paused" || (state == "running" && container.GetProperty("HostConfig").GetProperty("AutoRemove").GetBoolean()))
+            var (name, state) = (
+                container.GetProperty("Name").GetString()!.TrimStart('/'),
+                container.GetProperty("State").GetProperty("Status").GetString()
+            );
+            if (
+                state == "paused"
+                || (state == "running" && container.GetProperty("HostConfig").GetProperty("AutoRemove").GetBoolean())
+            )
             {
-                throw new WorkException(state == "paused" ? $"{name} is paused. Resume it first: docker unpause {name}" : $"{name} is removed when it stops ('--rm'), so it could not be restarted after a failure. Stop it first.");
+                throw new WorkException(
+                    state == "paused"
+                        ? $"{name} is paused. Resume it first: docker unpause {name}"
+                        : $"{name} is removed when it stops ('--rm'), so it could not be restarted after a failure. Stop it first."
+                );
             }
         }
     }

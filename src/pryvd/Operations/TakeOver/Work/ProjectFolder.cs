@@ -21,7 +21,11 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
     /// </summary>
     /// <param name="isFolder">Tests whether a path is a folder.</param>
     /// <exception cref="WorkException">The component persists no data, or not everything that is in volumes.</exception>
-    public static IReadOnlyList<ProjectFolder> Collect(ComponentSpec spec, IReadOnlyList<ProjectMount> mounts, Func<string, bool> isFolder)
+    public static IReadOnlyList<ProjectFolder> Collect(
+        ComponentSpec spec,
+        IReadOnlyList<ProjectMount> mounts,
+        Func<string, bool> isFolder
+    )
     {
         var folders = new List<ProjectFolder>();
         foreach (var mount in mounts.Where(mount => !IsMounted(spec, mount)))
@@ -44,27 +48,39 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
             }
             else if (mount is { Volume.Length: > 0, IsWritable: true })
             {
-                throw new WorkException($"The volume {mount.Name} of {mount.Service} would be left behind: {spec.Name} keeps nothing at {mount.Target}. Name that path under 'data', or take the volume out of the project.");
+                throw new WorkException(
+                    $"The volume {mount.Name} of {mount.Service} would be left behind: {spec.Name} keeps nothing at {mount.Target}. Name that path under 'data', or take the volume out of the project."
+                );
             }
         }
 
-        var all = folders.DistinctBy(folder => (folder.Source, folder.HomePath)).OrderBy(folder => folder.HomePath, StringComparer.Ordinal).ToList();
+        var all = folders
+            .DistinctBy(folder => (folder.Source, folder.HomePath))
+            .OrderBy(folder => folder.HomePath, StringComparer.Ordinal)
+            .ToList();
         return all.GroupBy(folder => folder.HomePath).FirstOrDefault(same => same.Count() > 1) is { } both
-            ? throw new WorkException($"{string.Join(" and ", both.Select(folder => folder.Name))} would both become the folder {both.Key[1..]} of {spec.Name}. Give one of them another name under 'data'.")
+            ? throw new WorkException(
+                $"{string.Join(" and ", both.Select(folder => folder.Name))} would both become the folder {both.Key[1..]} of {spec.Name}. Give one of them another name under 'data'."
+            )
             : all;
     }
 
     /// <summary>Returns the paths of other folders nested in this one. They are copied separately.</summary>
     public IEnumerable<string> NestedPaths(IEnumerable<ProjectFolder> all) =>
-        all.Where(other => other.HomePath.StartsWith(HomePath + "/", StringComparison.Ordinal)).Select(other => other.HomePath[HomePath.Length..]);
+        all.Where(other => other.HomePath.StartsWith(HomePath + "/", StringComparison.Ordinal))
+            .Select(other => other.HomePath[HomePath.Length..]);
 
-    private static ComponentSpec? PartOf(ComponentSpec spec, ProjectMount mount) => spec.ProcessSpecs.FirstOrDefault(part => spec.Parts.Count == 0 || part.Name == mount.Service);
+    private static ComponentSpec? PartOf(ComponentSpec spec, ProjectMount mount) =>
+        spec.ProcessSpecs.FirstOrDefault(part => spec.Parts.Count == 0 || part.Name == mount.Service);
 
     /// <summary>Whether the component has the same mount, so that nothing needs copying.</summary>
     private static bool IsMounted(ComponentSpec spec, ProjectMount mount) =>
-        PartOf(spec, mount)?.Container.GetValueOrDefault(ContainerSettings.Shares, []).Any(share => share.Split(' ')[1] == mount.Target) == true;
+        PartOf(spec, mount)
+            ?.Container.GetValueOrDefault(ContainerSettings.Shares, [])
+            .Any(share => share.Split(' ')[1] == mount.Target) == true;
 
-    private static bool IsWritten(ComponentSpec spec, ProjectMount mount, string homePath) => PartOf(spec, mount)!.Files.Any(file => file.IsWritten && $"/{file.Path}" == homePath);
+    private static bool IsWritten(ComponentSpec spec, ProjectMount mount, string homePath) =>
+        PartOf(spec, mount)!.Files.Any(file => file.IsWritten && $"/{file.Path}" == homePath);
 
     /// <summary>Returns null for a mount that the component does not persist.</summary>
     private static string? HomePathOf(ComponentSpec spec, ProjectMount mount, IReadOnlyList<ProjectMount> mounts)
@@ -75,10 +91,20 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
         }
 
         // An image can declare volumes that no file mentions. A path below another one is stored in that one's folder.
-        var dataPaths = image.Data.Concat(mounts.Where(other => other.Service == mount.Service && other.Volume.Length == AnonymousNameLength).Select(other => other.Target));
+        var dataPaths = image.Data.Concat(
+            mounts
+                .Where(other => other.Service == mount.Service && other.Volume.Length == AnonymousNameLength)
+                .Select(other => other.Target)
+        );
         var own = spec.Parts.Count == 0 ? "" : $"/{SpecRules.PrivateFolders}/{part.Name}";
         var all = dataPaths.ToList();
-        return all.Where(path => (path == mount.Target || mount.Target.StartsWith(path + "/", StringComparison.Ordinal)) && SpecRules.IsMount(path, all, part.Folders)).MaxBy(path => path.Length) is { } top
+        return
+            all.Where(path =>
+                    (path == mount.Target || mount.Target.StartsWith(path + "/", StringComparison.Ordinal))
+                    && SpecRules.IsMount(path, all, part.Folders)
+                )
+                .MaxBy(path => path.Length)
+                is { } top
             ? (part.Folders.TryGetValue(top, out var name) ? $"/{name}" : own + top) + mount.Target[top.Length..]
             : null;
     }

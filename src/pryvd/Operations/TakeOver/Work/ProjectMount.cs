@@ -16,9 +16,16 @@ internal sealed record ProjectMount(string Service, string Volume, string Source
     public string Name => Volume.Length > 0 ? Volume : Source;
 
     /// <param name="container">The engine's inspect result.</param>
-    public static IEnumerable<ProjectMount> FromContainer(JsonElement container) => container.GetProperty("Mounts").EnumerateArray()
-        .Where(mount => mount.GetProperty("Type").GetString() is "volume" or "bind")
-        .Select(mount => new ProjectMount(
-            ProjectContainer.ServiceOf(container), mount.GetProperty("Type").GetString() == "volume" ? mount.GetProperty("Name").GetString()! : "",
-            mount.GetProperty("Source").GetString()!, mount.GetProperty("Destination").GetString()!, mount.GetProperty("RW").GetBoolean()));
+    public static IEnumerable<ProjectMount> FromContainer(JsonElement container) =>
+        container
+            .GetProperty("Mounts")
+            .EnumerateArray()
+            .Where(mount => mount.GetProperty("Type").GetString() is "volume" or "bind")
+            .Select(mount => new ProjectMount(
+                ProjectContainer.ServiceOf(container),
+                mount.GetProperty("Type").GetString() == "volume" ? mount.GetProperty("Name").GetString()! : "",
+                mount.GetProperty("Source").GetString()!,
+                mount.GetProperty("Destination").GetString()!,
+                mount.GetProperty("RW").GetBoolean()
+            ));
 }

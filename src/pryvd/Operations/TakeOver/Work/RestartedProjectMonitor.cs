@@ -34,7 +34,9 @@ internal sealed class RestartedProjectMonitor(AgentContext context)
         foreach (var journal in _folder.ListCompleted())
         {
             // An operator may have stopped the component and returned to the project on purpose.
-            var isWanted = context.Session.Store.Read().State.Running.Components.GetValueOrDefault(journal.Component) is { Stopped: false, Deleting: false };
+            var isWanted =
+                context.Session.Store.Read().State.Running.Components.GetValueOrDefault(journal.Component) is
+                { Stopped: false, Deleting: false };
             if (isWanted && Runs(journal))
             {
                 yield return new ReturnedProject(journal.Project, journal.Engine.Contains("podman", StringComparison.Ordinal));
@@ -50,7 +52,11 @@ internal sealed class RestartedProjectMonitor(AgentContext context)
         }
         catch (GuardException failure)
         {
-            context.Session.Context.Logger.LogDebug("Could not determine whether {Project} is running again: {Reason}", journal.Project, failure.Message);
+            context.Session.Context.Logger.LogDebug(
+                "Could not determine whether {Project} is running again: {Reason}",
+                journal.Project,
+                failure.Message
+            );
             return false;
         }
     }

@@ -10,7 +10,14 @@ namespace Pryvd.Operations.Work;
 /// <param name="copy">Copies the project's data: while it runs (false), or the remaining changes after it has stopped
 /// (true).</param>
 /// <param name="progress">Reports progress to the operator.</param>
-internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, TakeOverHome home, ISuccessor successor, Func<bool, Task> copy, Action<string> progress)
+internal sealed class TakeOver(
+    TakeOverFolder folder,
+    ProjectEngine engine,
+    TakeOverHome home,
+    ISuccessor successor,
+    Func<bool, Task> copy,
+    Action<string> progress
+)
 {
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
@@ -96,10 +103,14 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Take
         folder.RecordCompleted(journal);
         Starters.Disable(Starters.Units(journal.Project, journal.Folder)).ToList().ForEach(progress);
         folder.Close();
-        progress($"{journal.Component} runs in the cluster with all data of {journal.Project}. The containers of the project are stopped and will stay stopped.");
+        progress(
+            $"{journal.Component} runs in the cluster with all data of {journal.Project}. The containers of the project are stopped and will stay stopped."
+        );
         if (policies.Count > 0)
         {
-            progress($"The engine cannot change the restart policy of {string.Join(", ", policies)}, so they may start at boot. Remove them before the machine restarts.");
+            progress(
+                $"The engine cannot change the restart policy of {string.Join(", ", policies)}, so they may start at boot. Remove them before the machine restarts."
+            );
         }
 
         foreach (var line in Starters.Lines(journal.Project, journal.Folder))
@@ -185,7 +196,8 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Take
                 await step();
                 return;
             }
-            catch (Exception failure) when (failure is not (OutOfMemoryException or InvalidOperationException or NullReferenceException))
+            catch (Exception failure)
+                when (failure is not (OutOfMemoryException or InvalidOperationException or NullReferenceException))
             {
                 if (failure.Message != lastError)
                 {

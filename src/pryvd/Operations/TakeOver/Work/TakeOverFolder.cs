@@ -56,7 +56,8 @@ internal sealed class TakeOverFolder(string data)
 
     /// <summary>Returns the projects that were taken over and must not run again.</summary>
     /// <exception cref="IOException">A journal cannot be read.</exception>
-    public IEnumerable<TakeOverJournal> ListCompleted() => Directory.Exists(CompletedFolder) ? Directory.EnumerateFiles(CompletedFolder).Select(TakeOverJournal.Read) : [];
+    public IEnumerable<TakeOverJournal> ListCompleted() =>
+        Directory.Exists(CompletedFolder) ? Directory.EnumerateFiles(CompletedFolder).Select(TakeOverJournal.Read) : [];
 
     /// <summary>Deletes the journal and working files of a finished take-over.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>

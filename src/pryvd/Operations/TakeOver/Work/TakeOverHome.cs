@@ -28,7 +28,9 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
     {
         if (Directory.Exists(Folder))
         {
-            throw new IOException($"There is data of an earlier {instance} in {Folder}. Move that folder away if you no longer need it.");
+            throw new IOException(
+                $"There is data of an earlier {instance} in {Folder}. Move that folder away if you no longer need it."
+            );
         }
     }
 

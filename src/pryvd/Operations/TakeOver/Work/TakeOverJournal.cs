@@ -10,7 +10,13 @@ namespace Pryvd.Operations.Work;
 /// <param name="Project">The compose project name.</param>
 /// <param name="Component">The component that replaces the project.</param>
 /// <param name="Engine">Socket of the engine that runs the project.</param>
-internal sealed partial record TakeOverJournal(string Project, string Component, string Engine, TakeOverStage Stage, IReadOnlyList<ProjectContainer> Containers)
+internal sealed partial record TakeOverJournal(
+    string Project,
+    string Component,
+    string Engine,
+    TakeOverStage Stage,
+    IReadOnlyList<ProjectContainer> Containers
+)
 {
     /// <summary>The folder in which compose was started, or empty if unknown.</summary>
     [JsonIgnore]
@@ -21,16 +27,24 @@ internal sealed partial record TakeOverJournal(string Project, string Component,
     {
         try
         {
-            return JsonSerializer.Deserialize(File.ReadAllBytes(path), TakeOverJsonContext.Default.TakeOverJournal) ?? throw new JsonException("it is empty");
+            return JsonSerializer.Deserialize(File.ReadAllBytes(path), TakeOverJsonContext.Default.TakeOverJournal)
+                ?? throw new JsonException("it is empty");
         }
         catch (JsonException failure)
         {
-            throw new IOException($"{path} cannot be read: {failure.Message} Check with 'docker ps -a' whether the project named in it is running, start it if not, and delete the file.");
+            throw new IOException(
+                $"{path} cannot be read: {failure.Message} Check with 'docker ps -a' whether the project named in it is running, start it if not, and delete the file."
+            );
         }
     }
 
     /// <exception cref="IOException">A disk operation failed.</exception>
-    public void Write(string path) => DurableFile.Write(path, JsonSerializer.SerializeToUtf8Bytes(this, TakeOverJsonContext.Default.TakeOverJournal), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    public void Write(string path) =>
+        DurableFile.Write(
+            path,
+            JsonSerializer.SerializeToUtf8Bytes(this, TakeOverJsonContext.Default.TakeOverJournal),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
 
     [JsonSerializable(typeof(TakeOverJournal))]
     private sealed partial class TakeOverJsonContext : JsonSerializerContext;

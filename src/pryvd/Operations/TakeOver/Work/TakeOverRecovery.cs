@@ -36,14 +36,30 @@ internal sealed class TakeOverRecovery(AgentContext context)
                 return;
             }
 
-            context.Session.Context.Logger.LogWarning("A take-over of a compose project was interrupted and is now being completed or rolled back; the steps are in {Log}", _folder.Log);
-            var environment = new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["HOME"] = "/root", ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "" };
+            context.Session.Context.Logger.LogWarning(
+                "A take-over of a compose project was interrupted and is now being completed or rolled back; the steps are in {Log}",
+                _folder.Log
+            );
+            var environment = new Dictionary<string, string>
+            {
+                ["PATH"] = Rsync.SearchPath,
+                ["HOME"] = "/root",
+                ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "",
+            };
             string[] command = [.. GuardLauncher.OwnCommand, Verb, "--socket", context.Self.Socket];
-            _ = await new BoundedCommand(command, environment, "/") { Driver = context.Driver, Timeout = RecoveryTimeout }.RunAsync(cancel);
+            _ = await new BoundedCommand(command, environment, "/")
+            {
+                Driver = context.Driver,
+                Timeout = RecoveryTimeout,
+            }.RunAsync(cancel);
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException or Win32Exception)
+        catch (Exception failure)
+            when (failure is IOException or UnauthorizedAccessException or DriverException or Win32Exception)
         {
-            context.Session.Context.Logger.LogWarning("The interrupted take-over of a compose project will be retried: {Reason}", failure.Message);
+            context.Session.Context.Logger.LogWarning(
+                "The interrupted take-over of a compose project will be retried: {Reason}",
+                failure.Message
+            );
         }
     }
 }

@@ -42,13 +42,23 @@ internal sealed class RemovedUserCleanup(AgentContext context)
     private async Task<bool> CheckAllAsync(ClusterState state, CancellationToken cancel)
     {
         var isDone = true;
-        foreach (var assignment in state.Running.Assignments.On(context.Self.Node).Where(assignment => assignment.Spec.KeepsData && state.Running.IsServing(assignment)))
+        foreach (
+            var assignment in state
+                .Running.Assignments.On(context.Self.Node)
+                .Where(assignment => assignment.Spec.KeepsData && state.Running.IsServing(assignment))
+        )
         {
-            var error = IsPrimaryOrFollowsServingPrimary(state, assignment) ? await TryAsync(assignment, state.UserCounts.GetValueOrDefault(assignment.Instance.First), cancel) : null;
+            var error = IsPrimaryOrFollowsServingPrimary(state, assignment)
+                ? await TryAsync(assignment, state.UserCounts.GetValueOrDefault(assignment.Instance.First), cancel)
+                : null;
             isDone &= error is "";
             if (error is { Length: > 0 } && _lastErrors.GetValueOrDefault(assignment.Instance) != error)
             {
-                context.Session.Context.Logger.LogWarning("The data of {Instance} may still contain removed users: {Problem}", assignment.Instance, error);
+                context.Session.Context.Logger.LogWarning(
+                    "The data of {Instance} may still contain removed users: {Problem}",
+                    assignment.Instance,
+                    error
+                );
             }
 
             _lastErrors[assignment.Instance] = error ?? "";
@@ -58,15 +68,25 @@ internal sealed class RemovedUserCleanup(AgentContext context)
     }
 
     /// <summary>A follower has the same users as its primary, and a serving primary contains no removed users.</summary>
-    private static bool IsPrimaryOrFollowsServingPrimary(ClusterState state, Assignment assignment) => assignment.Role != InstanceRole.Follower
-        || (state.Running.Assignments.PrimaryOf(assignment.Instance) is { } primary && state.Nodes.Find(primary.Node) is { } node && RouteTable.IsServing(state, primary, node));
+    private static bool IsPrimaryOrFollowsServingPrimary(ClusterState state, Assignment assignment) =>
+        assignment.Role != InstanceRole.Follower
+        || (
+            state.Running.Assignments.PrimaryOf(assignment.Instance) is { } primary
+            && state.Nodes.Find(primary.Node) is { } node
+            && RouteTable.IsServing(state, primary, node)
+        );
 
     /// <returns>An error message, an empty string if everything is settled, or null while the work is in progress.</returns>
     private async Task<string?> TryAsync(Assignment assignment, long userCount, CancellationToken cancel)
     {
         try
         {
-            var result = await _removedUsers.ReconcileAsync(assignment, userCount != _userCounts.GetValueOrDefault(assignment.Instance), context.SuspendForRemovedUsers, cancel);
+            var result = await _removedUsers.ReconcileAsync(
+                assignment,
+                userCount != _userCounts.GetValueOrDefault(assignment.Instance),
+                context.SuspendForRemovedUsers,
+                cancel
+            );
             _userCounts[assignment.Instance] = userCount;
             return result;
         }

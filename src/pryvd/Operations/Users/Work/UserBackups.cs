@@ -30,11 +30,19 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
 
     private const int MaxOutputBytes = 64 << 10;
     private static readonly TimeSpan ResticTimeout = TimeSpan.FromDays(20);
-    private static readonly Dictionary<string, string> BaseEnvironment = new(StringComparer.Ordinal) { ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", ["HOME"] = "/root" };
+    private static readonly Dictionary<string, string> BaseEnvironment = new(StringComparer.Ordinal)
+    {
+        ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+        ["HOME"] = "/root",
+    };
 
     private readonly UserHooks _hooks = new(context);
 
-    public IEnumerable<WorkKind> Kinds => new[] { JobWork.UserSave, JobWork.UserFetch, JobWork.UserPut, JobWork.UserBack }.Select(action => new WorkKind(action, RunAsync));
+    public IEnumerable<WorkKind> Kinds =>
+        new[] { JobWork.UserSave, JobWork.UserFetch, JobWork.UserPut, JobWork.UserBack }.Select(action => new WorkKind(
+            action,
+            RunAsync
+        ));
 
     /// <returns>The result message for the job.</returns>
     private async Task<string> RunAsync(WorkRequest request, CancellationToken cancel)
@@ -49,7 +57,16 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
         var move = UserRestoreJob.Read(job) ?? throw new WorkException($"job {job.Id} is not a user restore");
         if (work.Action == JobWork.UserFetch)
         {
-            await ResticAsync(new BackupTaskSpec { Action = BackupTaskSpec.Fetch, Copy = UserRestoreJob.CopyOf(job), Target = FolderOf(job.Id, "fetched") }, "/", cancel);
+            await ResticAsync(
+                new BackupTaskSpec
+                {
+                    Action = BackupTaskSpec.Fetch,
+                    Copy = UserRestoreJob.CopyOf(job),
+                    Target = FolderOf(job.Id, "fetched"),
+                },
+                "/",
+                cancel
+            );
             if (!File.Exists(FetchedFile(job, move)))
             {
                 throw new WorkException($"it is not the data of {move.User}");
@@ -57,7 +74,9 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
 
             if (job.Kind != UserRestoreJob.Verification.Name && BelongsToEarlierUser(job, move))
             {
-                throw new WorkException($"it is the data of an earlier user who was also called {move.User}. To restore that user, first remove the current {move.User}");
+                throw new WorkException(
+                    $"it is the data of an earlier user who was also called {move.User}. To restore that user, first remove the current {move.User}"
+                );
             }
 
             return "";
@@ -72,7 +91,10 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
     {
         foreach (var folder in Directory.Exists(paths.UserBackups) ? Directory.GetDirectories(paths.UserBackups) : [])
         {
-            if (long.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var job) && CopyPolicy.IsJobOver(state, job))
+            if (
+                long.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var job)
+                && CopyPolicy.IsJobOver(state, job)
+            )
             {
                 CopyStore.Delete(folder);
             }
@@ -82,7 +104,9 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
     private async Task<string> SaveAsync(long job, string name, CancellationToken cancel)
     {
         var user = BackupJob.UserOf(name) is var (component, key) ? context.Session.Store.Users.Get(component, key) : null;
-        var (move, folder) = user is null ? throw new WorkException("the user no longer exists") : (new UserMove(user.Name, user.Instance, user.Instance, "", IsFinalPass: false), FolderOf(job, "saved"));
+        var (move, folder) = user is null
+            ? throw new WorkException("the user no longer exists")
+            : (new UserMove(user.Name, user.Instance, user.Instance, "", IsFinalPass: false), FolderOf(job, "saved"));
 
         // Remove leftovers of another user or an earlier attempt.
         CopyStore.Delete(folder);
@@ -96,7 +120,9 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
 
     private async Task<string> PutAsync(Job job, UserMove move, CancellationToken cancel)
     {
-        var summary = await FreezeAndExportAsync(job, move, cancel) ? await BackUpAsync(move, FolderOf(job.Id, "former"), cancel) : "";
+        var summary = await FreezeAndExportAsync(job, move, cancel)
+            ? await BackUpAsync(move, FolderOf(job.Id, "former"), cancel)
+            : "";
         await ImportAsync(move, FetchedFile(job, move), cancel);
         return summary.Length == 0 ? "" : $"; the previous data was backed up: {summary}";
     }
@@ -108,7 +134,11 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
     /// <returns>Whether the instance has data of the user. It may have none only if the user is unknown to the cluster.</returns>
     private async Task<bool> FreezeAndExportAsync(Job job, UserMove move, CancellationToken cancel)
     {
-        var (previous, noDataMarker, mayHaveNoData) = (PreviousFile(job, move), NoDataMarker(job), UserRestoreJob.MayHaveNoData(job));
+        var (previous, noDataMarker, mayHaveNoData) = (
+            PreviousFile(job, move),
+            NoDataMarker(job),
+            UserRestoreJob.MayHaveNoData(job)
+        );
         try
         {
             await _hooks.RunLockedAsync(move, move.To, HookNames.Freeze, cancel);
@@ -158,7 +188,11 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
         var partial = $"{path}.part";
         await using (var file = new FileStream(partial, FileMode.Create, FileAccess.Write))
         {
-            await new HookFilePipe(context.Driver, file).CaptureHookAsync(HookNames.Export, await _hooks.PrepareAsync(move, move.From, HookNames.Export, cancel), cancel);
+            await new HookFilePipe(context.Driver, file).CaptureHookAsync(
+                HookNames.Export,
+                await _hooks.PrepareAsync(move, move.From, HookNames.Export, cancel),
+                cancel
+            );
         }
 
         DurableFile.Flush(partial);
@@ -168,7 +202,11 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
     private async Task ImportAsync(UserMove move, string path, CancellationToken cancel)
     {
         await using var file = new FileStream(path, FileMode.Open, FileAccess.Read);
-        await new HookFilePipe(context.Driver, file).FeedHookAsync(HookNames.Import, await _hooks.PrepareAsync(move, move.To, HookNames.Import, cancel), cancel);
+        await new HookFilePipe(context.Driver, file).FeedHookAsync(
+            HookNames.Import,
+            await _hooks.PrepareAsync(move, move.To, HookNames.Import, cancel),
+            cancel
+        );
     }
 
     private bool BelongsToEarlierUser(Job job, UserMove move)
@@ -180,14 +218,23 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
         }
 
         var identityPath = $"{Path.GetDirectoryName(FetchedFile(job, move))}/{IdentityFile}";
-        return File.Exists(identityPath) ? File.ReadAllText(identityPath) != user.CreatedAt : users.RemovalsOf(component, key).Any(tombstone => string.CompareOrdinal(user.CreatedAt, tombstone.RemovedAt) > 0);
+        return File.Exists(identityPath)
+            ? File.ReadAllText(identityPath) != user.CreatedAt
+            : users.RemovalsOf(component, key).Any(tombstone => string.CompareOrdinal(user.CreatedAt, tombstone.RemovedAt) > 0);
     }
 
     private Task<string> BackUpAsync(UserMove move, string folder, CancellationToken cancel)
     {
-        if (context.Session.Store.Read().State.Cluster is { ClusterVersion: >= Commands.CommandVersions.Fourth } && context.Session.Store.Users.Get(move.From.Component, UserName.KeyOf(move.User)) is { } user)
+        if (
+            context.Session.Store.Read().State.Cluster is { ClusterVersion: >= Commands.CommandVersions.Fourth }
+            && context.Session.Store.Users.Get(move.From.Component, UserName.KeyOf(move.User)) is { } user
+        )
         {
-            DurableFile.Write($"{Path.GetDirectoryName(FileIn(folder, move))}/{IdentityFile}", System.Text.Encoding.UTF8.GetBytes(user.CreatedAt), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+            DurableFile.Write(
+                $"{Path.GetDirectoryName(FileIn(folder, move))}/{IdentityFile}",
+                System.Text.Encoding.UTF8.GetBytes(user.CreatedAt),
+                UnixFileMode.UserRead | UnixFileMode.UserWrite
+            );
         }
 
         var generation = context.Session.Store.Read().State.Running.Assignments.ServingOf(move.From)?.Generation ?? 0;
@@ -198,7 +245,16 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
     private async Task<string> ResticAsync(BackupTaskSpec backupRequest, string folder, CancellationToken cancel)
     {
         var (command, environment) = await backupRunner.BuildCommandAsync(backupRequest, cancel);
-        var process = new BoundedCommand(command, BaseEnvironment.Concat(environment).ToDictionary(StringComparer.Ordinal), folder) { Driver = context.Driver, Timeout = ResticTimeout, MaxOutput = MaxOutputBytes };
+        var process = new BoundedCommand(
+            command,
+            BaseEnvironment.Concat(environment).ToDictionary(StringComparer.Ordinal),
+            folder
+        )
+        {
+            Driver = context.Driver,
+            Timeout = ResticTimeout,
+            MaxOutput = MaxOutputBytes,
+        };
         var outcome = await process.RunAsync(cancel);
         var summary = outcome.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault() ?? "restic was killed";
         return outcome.ExitCode == 0 ? summary : throw new WorkException(summary);
@@ -211,7 +267,8 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
     /// <summary>A marker file that exists if the instance had no data of the user.</summary>
     private string NoDataMarker(Job job) => FolderOf(job.Id, "nothing");
 
-    private string FolderOf(long job, string what) => string.Create(CultureInfo.InvariantCulture, $"{context.Self.Paths.UserBackups}/{job}/{what}");
+    private string FolderOf(long job, string what) =>
+        string.Create(CultureInfo.InvariantCulture, $"{context.Self.Paths.UserBackups}/{job}/{what}");
 
     private static string FileIn(string folder, UserMove move) => $"{folder}/{SubjectOf(move)}/{DataFile}";
 

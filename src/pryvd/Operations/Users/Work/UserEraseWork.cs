@@ -23,7 +23,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     /// <summary>The whole of the latest answer, so that its further pages need no new work.</summary>
     private Answer? _latest;
 
-    public IEnumerable<WorkKind> Kinds => [backupRunner.KindOf(JobWork.UserForget, ForgetAsync), new(JobWork.UserRemains, CleanAsync)];
+    public IEnumerable<WorkKind> Kinds =>
+        [backupRunner.KindOf(JobWork.UserForget, ForgetAsync), new(JobWork.UserRemains, CleanAsync)];
 
     private ClusterState State => context.Session.Store.Read().State;
 
@@ -39,7 +40,9 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         var settings = BackupSettings.From(state.Vars);
 
         // An instance that does not run still has the user, and so will its next backups. They have no date.
-        var pending = InstancesOf(request).Where(instance => state.Running.Assignments.Find(instance) is not null && !IsServing(instance)).ToList();
+        var pending = InstancesOf(request)
+            .Where(instance => state.Running.Assignments.Find(instance) is not null && !IsServing(instance))
+            .ToList();
         var backupRequest = new BackupTaskSpec
         {
             Action = BackupTaskSpec.Forget,
@@ -48,7 +51,10 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
             Paths = [.. request.Work.Command.Split(' '), StoredBackup.ClusterSubject],
             Keep = settings.Keep,
             Schedule = settings.Schedule,
-            Subjects = BackupSubjects.Create(BackupJob.Scheduled(state).Except(pending), BackupJob.Unscheduled(state).Concat(pending)),
+            Subjects = BackupSubjects.Create(
+                BackupJob.Scheduled(state).Except(pending),
+                BackupJob.Unscheduled(state).Concat(pending)
+            ),
         };
         var answer = await backupRunner.RunAsync(request, _ => Task.FromResult<PreparedBackup>(new("/", backupRequest)), cancel);
         var lines = answer.Split(UserBackupEraser.Separator);
@@ -64,7 +70,15 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
             return page;
         }
 
-        foreach (var folder in Directory.Exists(context.Self.Paths.UserBackups) ? Directory.GetDirectories(context.Self.Paths.UserBackups).SelectMany(Directory.GetDirectories).Select(folder => $"{folder}/{UserEraseJob.SubjectOf(request.Job)}").Where(Directory.Exists) : [])
+        foreach (
+            var folder in Directory.Exists(context.Self.Paths.UserBackups)
+                ? Directory
+                    .GetDirectories(context.Self.Paths.UserBackups)
+                    .SelectMany(Directory.GetDirectories)
+                    .Select(folder => $"{folder}/{UserEraseJob.SubjectOf(request.Job)}")
+                    .Where(Directory.Exists)
+                : []
+        )
         {
             // Temporary files of a backup or restore. No such job is working on the user now.
             CopyStore.Delete(folder);
@@ -83,12 +97,14 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
 
         var nowMs = context.Session.Time.NowMs;
         var remaining = RemainingCopies.Find(CopyCatalog.Of(context.Session).Scan(), instances, renewed, State, nowMs);
-        return Remember(request,
-        [
-            .. renewed.Select(instance => $"{DeletedPrefix}the data in the standby of {instance} on {context.Self.Name}"),
-            .. remaining.Select(copy => RemainingCopies.Line(copy, context.Self.Paths.Homes, context.Self.Name, nowMs)),
-            .. DescribeLogs(request),
-        ]);
+        return Remember(
+            request,
+            [
+                .. renewed.Select(instance => $"{DeletedPrefix}the data in the standby of {instance} on {context.Self.Name}"),
+                .. remaining.Select(copy => RemainingCopies.Line(copy, context.Self.Paths.Homes, context.Self.Name, nowMs)),
+                .. DescribeLogs(request),
+            ]
+        );
     }
 
     /// <summary>A single user cannot be removed from log output, so logs are only listed.</summary>
@@ -103,8 +119,16 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
 
         if (Directory.Exists($"{context.Self.Paths.Data}/collected"))
         {
-            var endMs = context.Session.Time.NowMs + (long)TimeSpan.FromHours(SettingRule.LogsMaxAgeHours.Read(context.Session.Store.Read().State.Vars)).TotalMilliseconds;
-            yield return string.Create(CultureInfo.InvariantCulture, $"{endMs} the output of instances that {context.Self.Name} has collected, if it names the user");
+            var endMs =
+                context.Session.Time.NowMs
+                + (long)
+                    TimeSpan
+                        .FromHours(SettingRule.LogsMaxAgeHours.Read(context.Session.Store.Read().State.Vars))
+                        .TotalMilliseconds;
+            yield return string.Create(
+                CultureInfo.InvariantCulture,
+                $"{endMs} the output of instances that {context.Self.Name} has collected, if it names the user"
+            );
         }
     }
 
@@ -118,7 +142,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         }
 
         context.Standbys.RequestRounds(instance, rounds: 2);
-        for (var deadline = Deadline.In(StandbyTimeout); context.Standbys.IsRoundRequested(instance) && !deadline.IsExpired;)
+        for (var deadline = Deadline.In(StandbyTimeout); context.Standbys.IsRoundRequested(instance) && !deadline.IsExpired; )
         {
             await Task.Delay(PollInterval, cancel);
         }
@@ -129,18 +153,25 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     private bool IsServing(InstanceId instance)
     {
         var state = State;
-        return state.Running.Assignments.ServingOf(instance) is { } assignment && state.Nodes.Find(assignment.Node) is { } node
+        return state.Running.Assignments.ServingOf(instance) is { } assignment
+            && state.Nodes.Find(assignment.Node) is { } node
             && RouteTable.IsServing(state, assignment, node);
     }
 
     private static List<InstanceId> InstancesOf(WorkRequest request) =>
-    [
-        .. request.Work.Command.Split(' ')
-            .Select(name => InstanceId.TryParse(name, out var instance) ? instance : throw new WorkException($"{name} is not an instance")),
-    ];
+        [
+            .. request
+                .Work.Command.Split(' ')
+                .Select(name =>
+                    InstanceId.TryParse(name, out var instance) ? instance : throw new WorkException($"{name} is not an instance")
+                ),
+        ];
 
     private string? NextPage(WorkRequest request) =>
-        request.Job[ErasePages.Cursor] is { Length: > 0 } cursor && _latest is { } answer && answer.Job == request.Job.Id && answer.Action == request.Work.Action
+        request.Job[ErasePages.Cursor] is { Length: > 0 } cursor
+        && _latest is { } answer
+        && answer.Job == request.Job.Id
+        && answer.Action == request.Work.Action
             ? ErasePages.Write(answer.Lines, cursor)
             : null;
 

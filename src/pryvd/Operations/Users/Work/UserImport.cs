@@ -27,7 +27,11 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         var stdout = new MemoryStream();
         try
         {
-            var end = await new PipedProcess(command, context.Driver).RunAsync(FeedAsync, (output, stop) => CaptureAsync(output, stdout, stop), lifetime.Token);
+            var end = await new PipedProcess(command, context.Driver).RunAsync(
+                FeedAsync,
+                (output, stop) => CaptureAsync(output, stdout, stop),
+                lifetime.Token
+            );
             if (exportError is null && end.ExitCode != 0)
             {
                 throw new WorkException($"hook import exited with code {end.ExitCode}: {end.StderrTail}");
@@ -70,7 +74,9 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         await reading;
         if (TextOf(remoteOutput) is var remote && remote != local)
         {
-            throw new WorkException($"the data differs: verify says '{Clip.To(remote, MaxCursorLength)}' in {move.From} and '{Clip.To(local, MaxCursorLength)}' in {move.To}");
+            throw new WorkException(
+                $"the data differs: verify says '{Clip.To(remote, MaxCursorLength)}' in {move.From} and '{Clip.To(local, MaxCursorLength)}' in {move.To}"
+            );
         }
     }
 
@@ -78,7 +84,10 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
 
     private async Task ReadAsync(string hook, Stream into, CancellationToken cancel)
     {
-        var source = State.Running.Assignments.ServingOf(move.From) is { } assignment && State.Nodes.Find(assignment.Node) is { } found ? found : throw new WorkException($"{move.From} is no longer on any node");
+        var source =
+            State.Running.Assignments.ServingOf(move.From) is { } assignment && State.Nodes.Find(assignment.Node) is { } found
+                ? found
+                : throw new WorkException($"{move.From} is no longer on any node");
         using var call = context.Session.Channels.Streams(source.Id.Value, source.Address).Join(cancellationToken: cancel);
         await call.RequestStream.WriteAsync(new StreamPiece { Opening = createOpening(hook) }, cancel);
         await call.RequestStream.CompleteAsync();
@@ -93,15 +102,19 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
     private static async Task CaptureAsync(Stream output, MemoryStream into, CancellationToken cancel)
     {
         var buffer = new byte[4_096];
-        for (int read; (read = await output.ReadAsync(buffer, cancel)) > 0;)
+        for (int read; (read = await output.ReadAsync(buffer, cancel)) > 0; )
         {
             into.Write(buffer, 0, (int)Math.Min(read, (MaxCursorLength * 4) + 1 - into.Length));
         }
     }
 
-    private static string ParseCursor(MemoryStream stdout) => TextOf(stdout) is var cursor && UserMove.IsValidCursor(cursor)
-        ? cursor
-        : throw new WorkException($"hook import printed more than a mark: one line of at most {MaxCursorLength} characters, which the next export gets as PRYVD_SINCE");
+    private static string ParseCursor(MemoryStream stdout) =>
+        TextOf(stdout) is var cursor && UserMove.IsValidCursor(cursor)
+            ? cursor
+            : throw new WorkException(
+                $"hook import printed more than a mark: one line of at most {MaxCursorLength} characters, which the next export gets as PRYVD_SINCE"
+            );
 
-    private static string TextOf(MemoryStream stream) => Encoding.UTF8.GetString(stream.GetBuffer(), 0, (int)stream.Length).Trim();
+    private static string TextOf(MemoryStream stream) =>
+        Encoding.UTF8.GetString(stream.GetBuffer(), 0, (int)stream.Length).Trim();
 }

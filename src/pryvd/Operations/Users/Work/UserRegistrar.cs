@@ -41,14 +41,27 @@ internal sealed class UserRegistrar(AgentContext context)
 
     private async Task RunOnceAsync(CancellationToken cancel)
     {
-        foreach (var assignment in InstancesToList().Where(assignment => _due.GetValueOrDefault(assignment.Instance) <= Stopwatch.GetTimestamp()))
+        foreach (
+            var assignment in InstancesToList()
+                .Where(assignment => _due.GetValueOrDefault(assignment.Instance) <= Stopwatch.GetTimestamp())
+        )
         {
             await TryAsync(assignment, cancel);
         }
     }
 
-    private List<Assignment> InstancesToList() => State.Nodes.Find(context.Self.Node) is not { } self ? []
-        : [.. State.Running.Assignments.All.Where(assignment => assignment.Node == self.Id && assignment.Spec.Hooks.ContainsKey(HookNames.Users) && assignment.Role != InstanceRole.Follower && RouteTable.IsServing(State, assignment, self))];
+    private List<Assignment> InstancesToList() =>
+        State.Nodes.Find(context.Self.Node) is not { } self
+            ? []
+            :
+            [
+                .. State.Running.Assignments.All.Where(assignment =>
+                    assignment.Node == self.Id
+                    && assignment.Spec.Hooks.ContainsKey(HookNames.Users)
+                    && assignment.Role != InstanceRole.Follower
+                    && RouteTable.IsServing(State, assignment, self)
+                ),
+            ];
 
     /// <summary>A failure is retried at the next poll. Each distinct error is logged once.</summary>
     private async Task TryAsync(Assignment assignment, CancellationToken cancel)
@@ -69,7 +82,11 @@ internal sealed class UserRegistrar(AgentContext context)
 
         if (error is not null && _lastErrors.GetValueOrDefault(assignment.Instance) != error)
         {
-            context.Session.Context.Logger.LogWarning("Could not register the new users of {Instance} with the cluster: {Problem}", assignment.Instance, error);
+            context.Session.Context.Logger.LogWarning(
+                "Could not register the new users of {Instance} with the cluster: {Problem}",
+                assignment.Instance,
+                error
+            );
         }
 
         _lastErrors[assignment.Instance] = error ?? "";
@@ -83,7 +100,11 @@ internal sealed class UserRegistrar(AgentContext context)
             return RemovedUserCleaner.ManualDeletionMessage(assignment, tombstones);
         }
 
-        var (removedKeys, hasRemovedUsers, listed) = (tombstones.Select(user => user.Key).ToHashSet(StringComparer.Ordinal), false, 0L);
+        var (removedKeys, hasRemovedUsers, listed) = (
+            tombstones.Select(user => user.Key).ToHashSet(StringComparer.Ordinal),
+            false,
+            0L
+        );
         var error = await new UserLister(context.Hooks).ReadAsync(
             assignment,
             async names =>
@@ -91,14 +112,19 @@ internal sealed class UserRegistrar(AgentContext context)
                 hasRemovedUsers |= removedKeys.Count > 0 && names.Any(name => removedKeys.Contains(UserName.KeyOf(name)));
                 var added = names.Where(name => IsNew(assignment, name) && !removedKeys.Contains(UserName.KeyOf(name))).ToList();
                 var recentlyRemoved = added.Count > 0 ? RemovedSince(position, assignment.Instance.Component) : [];
-                foreach (var batch in added.Where(name => !recentlyRemoved.Contains(UserName.KeyOf(name))).Chunk(Commands.Limits.WritesInCommand))
+                foreach (
+                    var batch in added
+                        .Where(name => !recentlyRemoved.Contains(UserName.KeyOf(name)))
+                        .Chunk(Commands.Limits.WritesInCommand)
+                )
                 {
                     await AddAsync(assignment.Instance, batch, cancel);
                 }
 
                 listed += names.Count;
             },
-            cancel);
+            cancel
+        );
         if (removedKeys.Count > 0 && !hasRemovedUsers && error is null)
         {
             _removedUsers.MarkClean(assignment.Instance, position);
@@ -110,17 +136,33 @@ internal sealed class UserRegistrar(AgentContext context)
 
     /// <summary>Invalid user names are skipped.</summary>
     private bool IsNew(Assignment assignment, string name) =>
-        UserName.Parse(name, out _) is { } user && context.Session.Store.Users.Get(assignment.Instance.Component, user.Key) is null;
+        UserName.Parse(name, out _) is { } user
+        && context.Session.Store.Users.Get(assignment.Instance.Component, user.Key) is null;
 
     /// <summary>
     /// Returns the users that were removed after the listing started. The hook may have listed them before their removal.
     /// </summary>
     private HashSet<string> RemovedSince(string position, string component) =>
-        State.Running.Assignments.ForComponent(component).SelectMany(other => context.Session.Store.Users.Removed(other.Instance.First, position)).Select(user => user.Key).ToHashSet(StringComparer.Ordinal);
+        State
+            .Running.Assignments.ForComponent(component)
+            .SelectMany(other => context.Session.Store.Users.Removed(other.Instance.First, position))
+            .Select(user => user.Key)
+            .ToHashSet(StringComparer.Ordinal);
 
     private Task AddAsync(InstanceId instance, IEnumerable<string> names, CancellationToken cancel)
     {
-        var request = new AddUsersRequest { Component = instance.Component, SkipKnown = true, Users = { names.Select(name => new NewUser { Name = name, Instance = $"{instance}" }) } };
-        return context.Leader.CallAsync<WriteReply>(AddMethod, request, new Actor(context.Session.NodeName, -1, 0), DateTime.UtcNow + RequestTimeout, cancel);
+        var request = new AddUsersRequest
+        {
+            Component = instance.Component,
+            SkipKnown = true,
+            Users = { names.Select(name => new NewUser { Name = name, Instance = $"{instance}" }) },
+        };
+        return context.Leader.CallAsync<WriteReply>(
+            AddMethod,
+            request,
+            new Actor(context.Session.NodeName, -1, 0),
+            DateTime.UtcNow + RequestTimeout,
+            cancel
+        );
     }
 }

@@ -8,8 +8,8 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Users;
-using Pryvd.Store;
 using Pryvd.Rpc;
+using Pryvd.Store;
 
 namespace Pryvd.Operations.Work;
 
@@ -49,7 +49,9 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
         }
     }
 
-    private bool IsHere(UserReplica replica) => State.Running.Assignments.ServingOf(replica.Instance) is { Wanted: true } assignment && assignment.Node == context.Self.Node;
+    private bool IsHere(UserReplica replica) =>
+        State.Running.Assignments.ServingOf(replica.Instance) is { Wanted: true } assignment
+        && assignment.Node == context.Self.Node;
 
     private bool IsWanted(UserReplica replica) => State.UserReplicas.Find(replica.Component, replica.Key, replica.To) is not null;
 
@@ -63,7 +65,12 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
     private async Task SyncAsync(UserReplica replica, CancellationToken cancel)
     {
         using var userLock = await context.UserLocks.EnterAsync(replica.Instance, replica.Name, cancel);
-        if (!IsWanted(replica) || IsMoving(replica) || context.Session.Store.Users.Get(replica.Component, replica.Key) is not { } user || user.Home == replica.To)
+        if (
+            !IsWanted(replica)
+            || IsMoving(replica)
+            || context.Session.Store.Users.Get(replica.Component, replica.Key) is not { } user
+            || user.Home == replica.To
+        )
         {
             return;
         }
@@ -73,14 +80,30 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
             Write();
         }
 
-        var lastMoveJob = State.Jobs.Values.LastOrDefault(job => UserMoveJob.Read(job) is { } other && (other.To == replica.Instance || other.From == replica.Instance) && UserName.KeyOf(other.User) == replica.Key)?.Id ?? 0;
+        var lastMoveJob = State
+            .Jobs.Values.LastOrDefault(job =>
+                UserMoveJob.Read(job) is { } other
+                && (other.To == replica.Instance || other.From == replica.Instance)
+                && UserName.KeyOf(other.User) == replica.Key
+            )
+            ?.Id
+            ?? 0;
 
         // The name may belong to another user by now, and a restart of the instance or a job's deletion may have changed the
         // replica.
-        var origin = $"{user.CreatedAt} {user.Instance} {replica.Changed} {lastMoveJob} {State.Running.Assignments.ServingOf(replica.Instance)?.Generation}";
+        var origin =
+            $"{user.CreatedAt} {user.Instance} {replica.Changed} {lastMoveJob} {State.Running.Assignments.ServingOf(replica.Instance)?.Generation}";
         var cursor = _cursors.GetValueOrDefault(replica.Id) is { Mark: { } known } last && last.Origin == origin ? known : "";
-        var move = new UserMove(replica.Name, user.Instance, replica.Instance, cursor, IsFinalPass: false) { Part = replica.Part };
-        var opening = new StreamOpening { What = UserMove.ReplicaStream, Replica = replica.Id, Since = cursor };
+        var move = new UserMove(replica.Name, user.Instance, replica.Instance, cursor, IsFinalPass: false)
+        {
+            Part = replica.Part,
+        };
+        var opening = new StreamOpening
+        {
+            What = UserMove.ReplicaStream,
+            Replica = replica.Id,
+            Since = cursor,
+        };
         _cursors[replica.Id] = (origin, await new UserImport(context, _hooks, move, _ => opening).RunAsync(cancel));
     }
 
@@ -101,7 +124,12 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
 
         if (IsHere(replica) && context.Session.Store.Users.Get(replica.Component, replica.Key)?.Home != replica.To)
         {
-            await _hooks.RunLockedAsync(new UserMove(replica.Name, replica.Instance, replica.Instance, "", IsFinalPass: false), replica.Instance, HookNames.Delete, cancel);
+            await _hooks.RunLockedAsync(
+                new UserMove(replica.Name, replica.Instance, replica.Instance, "", IsFinalPass: false),
+                replica.Instance,
+                HookNames.Delete,
+                cancel
+            );
         }
 
         _started.Remove(replica.Id);
@@ -117,14 +145,28 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
         {
             await work();
         }
-        catch (Exception failure) when (failure is WorkException or IOException or UnauthorizedAccessException or DriverException or OperationCanceledException or RpcException && !cancel.IsCancellationRequested)
+        catch (Exception failure)
+            when (failure
+                    is WorkException
+                        or IOException
+                        or UnauthorizedAccessException
+                        or DriverException
+                        or OperationCanceledException
+                        or RpcException
+                && !cancel.IsCancellationRequested
+            )
         {
             error = failure is RpcException rpc ? ConnectionFailure.Reason(rpc) : failure.Message;
         }
 
         if (error.Length > 0 && _lastErrors.GetValueOrDefault(replica.Id) != error)
         {
-            context.Session.Context.Logger.LogWarning("The copy of {User} in {Instance} is not up to date: {Problem}", replica.Name, replica.Instance, error);
+            context.Session.Context.Logger.LogWarning(
+                "The copy of {User} in {Instance} is not up to date: {Problem}",
+                replica.Name,
+                replica.Instance,
+                error
+            );
         }
 
         if (error.Length > 0)
@@ -137,9 +179,29 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
         }
     }
 
-    private void Write() => local.Put(Key, Encoding.UTF8.GetBytes(string.Join('\n', _started.Values.Select(replica => $"{replica.Component} {replica.Key} {replica.Name} {replica.To}"))));
+    private void Write() =>
+        local.Put(
+            Key,
+            Encoding.UTF8.GetBytes(
+                string.Join(
+                    '\n',
+                    _started.Values.Select(replica => $"{replica.Component} {replica.Key} {replica.Name} {replica.To}")
+                )
+            )
+        );
 
-    private static Dictionary<string, UserReplica> Read(LocalStore local) => Encoding.UTF8.GetString(local.Get(Key) ?? []).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-        .Select(line => line.Split(' ')).Select(fields => new UserReplica(fields[0], fields[1], fields[2], int.Parse(fields[3], System.Globalization.CultureInfo.InvariantCulture), "", default))
-        .ToDictionary(replica => replica.Id, StringComparer.Ordinal);
+    private static Dictionary<string, UserReplica> Read(LocalStore local) =>
+        Encoding
+            .UTF8.GetString(local.Get(Key) ?? [])
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => line.Split(' '))
+            .Select(fields => new UserReplica(
+                fields[0],
+                fields[1],
+                fields[2],
+                int.Parse(fields[3], System.Globalization.CultureInfo.InvariantCulture),
+                "",
+                default
+            ))
+            .ToDictionary(replica => replica.Id, StringComparer.Ordinal);
 }

@@ -10,23 +10,46 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal static class UserStreams
 {
-    public static readonly StreamKind Export = new(HookNames.Export, (request, cancel) => PrepareAsync(request, ResolveMove(request), HookNames.Export, cancel));
+    public static readonly StreamKind Export = new(HookNames.Export, (request, cancel) =>
+        PrepareAsync(request, ResolveMove(request), HookNames.Export, cancel)
+    );
 
-    public static readonly StreamKind Verify = new(HookNames.Verify, (request, cancel) => PrepareAsync(request, ResolveMove(request) with { IsFinalPass = false }, HookNames.Verify, cancel));
+    public static readonly StreamKind Verify = new(HookNames.Verify, (request, cancel) =>
+        PrepareAsync(request, ResolveMove(request) with { IsFinalPass = false }, HookNames.Verify, cancel)
+    );
 
-    public static readonly StreamKind Replica = new(UserMove.ReplicaStream, (request, cancel) => PrepareAsync(request, ResolveReplica(request), HookNames.Export, cancel)) { IsForJobs = false };
+    public static readonly StreamKind Replica = new(UserMove.ReplicaStream, (request, cancel) =>
+        PrepareAsync(request, ResolveReplica(request), HookNames.Export, cancel)
+    )
+    {
+        IsForJobs = false,
+    };
 
     /// <summary>Exports the data for an operator, who hands it to the user.</summary>
-    public static readonly StreamKind OperatorExport = new(UserMove.ExportStream, (request, cancel) => PrepareAsync(request, ResolveExport(request), HookNames.Export, cancel)) { IsForJobs = false };
+    public static readonly StreamKind OperatorExport = new(UserMove.ExportStream, (request, cancel) =>
+        PrepareAsync(request, ResolveExport(request), HookNames.Export, cancel)
+    )
+    {
+        IsForJobs = false,
+    };
 
-    private static async Task<BoundedCommand> PrepareAsync(StreamRequest request, UserMove move, string hook, CancellationToken cancel)
+    private static async Task<BoundedCommand> PrepareAsync(
+        StreamRequest request,
+        UserMove move,
+        string hook,
+        CancellationToken cancel
+    )
     {
         var hooks = new UserHooks(request.Context);
         try
         {
             // The need to freeze is checked again under the user's lock, because a cancelled job has already thawed the user by
             // then.
-            await (move.IsFinalPass ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsFinalPass(request), cancel) : Task.CompletedTask);
+            await (
+                move.IsFinalPass
+                    ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsFinalPass(request), cancel)
+                    : Task.CompletedTask
+            );
             return await hooks.PrepareAsync(move, move.From, hook, cancel);
         }
         catch (Exception failure) when (failure is WorkException or IOException)
@@ -35,11 +58,14 @@ internal static class UserStreams
         }
     }
 
-    private static bool IsFinalPass(StreamRequest request) => request.Context.Session.Store.Read().State.Jobs.GetValueOrDefault(request.Job.Id) is { } job && UserMoveJob.Read(job) is { IsFinalPass: true };
+    private static bool IsFinalPass(StreamRequest request) =>
+        request.Context.Session.Store.Read().State.Jobs.GetValueOrDefault(request.Job.Id) is { } job
+        && UserMoveJob.Read(job) is { IsFinalPass: true };
 
-    private static UserMove ResolveMove(StreamRequest request) => UserMoveJob.Read(request.Job) is { } move && request.State.Running.Assignments.ServingOf(move.To)?.Node == request.Caller
-        ? move
-        : throw Errors.Conflict($"Job {request.Job.Id} does not move a user to node {request.Caller}.");
+    private static UserMove ResolveMove(StreamRequest request) =>
+        UserMoveJob.Read(request.Job) is { } move && request.State.Running.Assignments.ServingOf(move.To)?.Node == request.Caller
+            ? move
+            : throw Errors.Conflict($"Job {request.Job.Id} does not move a user to node {request.Caller}.");
 
     /// <summary>Read-only nodes do not get any user's data.</summary>
     private static UserMove ResolveExport(StreamRequest request)
@@ -59,9 +85,15 @@ internal static class UserStreams
     private static UserMove ResolveReplica(StreamRequest request)
     {
         var replica = request.State.UserReplicas.All.FirstOrDefault(replica => replica.Id == request.Opening.Replica);
-        return replica is not null && UserMove.IsValidCursor(request.Opening.Since) && request.State.Running.Assignments.ServingOf(replica.Instance)?.Node == request.Caller
+        return
+            replica is not null
+            && UserMove.IsValidCursor(request.Opening.Since)
+            && request.State.Running.Assignments.ServingOf(replica.Instance)?.Node == request.Caller
             && request.Context.Session.Store.Users.Get(replica.Component, replica.Key) is { } user
-            ? new UserMove(user.Name, user.Instance, replica.Instance, request.Opening.Since, IsFinalPass: false) { Part = replica.Part }
+            ? new UserMove(user.Name, user.Instance, replica.Instance, request.Opening.Since, IsFinalPass: false)
+            {
+                Part = replica.Part,
+            }
             : throw Errors.Conflict($"Node {request.Caller} is not assigned this copy.");
     }
 }

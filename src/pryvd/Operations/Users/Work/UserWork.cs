@@ -21,12 +21,19 @@ internal sealed class UserWork(AgentContext context)
     private async Task<string> RunHookAsync(WorkRequest request, CancellationToken cancel)
     {
         var arguments = request.Work.Command.Split(' ');
-        var side = InstanceId.TryParse(arguments[^1], out var instance) ? instance : throw new WorkException($"'{request.Work.Command}' names no instance");
+        var side = InstanceId.TryParse(arguments[^1], out var instance)
+            ? instance
+            : throw new WorkException($"'{request.Work.Command}' names no instance");
         await _hooks.RunAsync(MoveOf(request.Job), side, arguments[0], () => true, cancel);
         return "";
     }
 
-    private static UserMove MoveOf(Job job) => UserMoveJob.Read(job) ?? UserRestoreJob.Read(job) ?? UserEraseJob.Read(job) ?? FrozenUsers.Read(job) ?? throw new WorkException($"job {job.Id} is not a user job");
+    private static UserMove MoveOf(Job job) =>
+        UserMoveJob.Read(job)
+        ?? UserRestoreJob.Read(job)
+        ?? UserEraseJob.Read(job)
+        ?? FrozenUsers.Read(job)
+        ?? throw new WorkException($"job {job.Id} is not a user job");
 
     /// <returns>The cursor up to which this node has the data.</returns>
     private async Task<string> CopyAsync(WorkRequest request, CancellationToken cancel)
@@ -42,7 +49,9 @@ internal sealed class UserWork(AgentContext context)
                 await (move.IsFinalPass ? import.CompareAsync(cancel) : Task.CompletedTask);
                 return cursor;
             }
-            catch (RpcException unavailable) when (unavailable.StatusCode == StatusCode.Unavailable && attempt < MaxAttempts && !cancel.IsCancellationRequested)
+            catch (RpcException unavailable)
+                when (unavailable.StatusCode == StatusCode.Unavailable && attempt < MaxAttempts && !cancel.IsCancellationRequested
+                )
             {
                 // The other daemon may be restarting. The import hook accepts the same data again.
                 await Task.Delay(RetryDelay, cancel);

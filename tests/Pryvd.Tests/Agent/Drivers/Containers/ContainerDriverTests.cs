@@ -26,11 +26,20 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     {
         string[] arguments = ["$HOME", "${OUT}", "%n", "a b", "\"'\\", "ü\n;", ""];
         var request = Lab.Shell("");
-        await Lab.StartAsync(request with
-        {
-            Command = ["sh", "-c", "cd $OUT; printf '%s|' \"$@\" \"$OWN\" $FROM_IMAGE > words; echo >> words", "sh", .. arguments],
-            Environment = new Dictionary<string, string>(request.Environment) { ["OWN"] = "a b=c\nd" },
-        });
+        await Lab.StartAsync(
+            request with
+            {
+                Command =
+                [
+                    "sh",
+                    "-c",
+                    "cd $OUT; printf '%s|' \"$@\" \"$OWN\" $FROM_IMAGE > words; echo >> words",
+                    "sh",
+                    .. arguments,
+                ],
+                Environment = new Dictionary<string, string>(request.Environment) { ["OWN"] = "a b=c\nd" },
+            }
+        );
 
         Assert.Equal($"{string.Join('|', arguments)}|a b=c\nd|yes|", await Lab.Written("words"));
     }
@@ -48,7 +57,15 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     {
         var request = Lab.Shell("exec sleep 100") with { Limits = new ResourceLimits(1500, 64, 50) };
         await Lab.StartAsync(request);
-        Assert.Equal("67108864 1500000000 50", Engine.Run("inspect", "--format", "{{.HostConfig.Memory}} {{.HostConfig.NanoCpus}} {{.HostConfig.PidsLimit}}", Containers.NameOf(request)));
+        Assert.Equal(
+            "67108864 1500000000 50",
+            Engine.Run(
+                "inspect",
+                "--format",
+                "{{.HostConfig.Memory}} {{.HostConfig.NanoCpus}} {{.HostConfig.PidsLimit}}",
+                Containers.NameOf(request)
+            )
+        );
     }
 
     /// <summary>The volume must be removed because its mount options may contain passwords.</summary>
@@ -56,11 +73,24 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     public async Task Volumes_that_the_engine_mounts_are_removed_with_the_container()
     {
         var request = Lab.Shell("grep ' /films ' /proc/mounts > mounted; exec sleep 100");
-        request = request with { Container = request.Container! with { Settings = new Dictionary<string, IReadOnlyList<string>> { [ContainerSettings.Shares] = ["tmpfs /films tmpfs mode=0710"] } } };
+        request = request with
+        {
+            Container = request.Container! with
+            {
+                Settings = new Dictionary<string, IReadOnlyList<string>>
+                {
+                    [ContainerSettings.Shares] = ["tmpfs /films tmpfs mode=0710"],
+                },
+            },
+        };
         await Lab.StartAsync(request);
 
         Assert.Contains("/films tmpfs", await Lab.Written("mounted"), StringComparison.Ordinal);
-        Assert.Contains("mode=0710", Engine.Run("volume", "inspect", $"{Containers.NameOf(request)}-share-0"), StringComparison.Ordinal);
+        Assert.Contains(
+            "mode=0710",
+            Engine.Run("volume", "inspect", $"{Containers.NameOf(request)}-share-0"),
+            StringComparison.Ordinal
+        );
         await Lab.StopAsync(request, signal: "SIGKILL");
         await DriverLab.Until("no volume is left", () => Engine.Run("volume", "ls", "--quiet").Length == 0);
     }
@@ -162,7 +192,9 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     public async Task A_missing_engine_is_a_clear_error()
     {
         var request = Lab.Shell("exec sleep 100");
-        var error = await Assert.ThrowsAsync<DriverException>(() => Lab.StartAsync(request with { Container = request.Container! with { Engine = "/nowhere/engine" } }));
+        var error = await Assert.ThrowsAsync<DriverException>(() =>
+            Lab.StartAsync(request with { Container = request.Container! with { Engine = "/nowhere/engine" } })
+        );
         Assert.Contains("No container engine listens at /nowhere/engine", error.Message, StringComparison.Ordinal);
     }
 
@@ -177,7 +209,11 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
             var late = Lab.Shell("echo ran > ran; exec sleep 100", Other);
             Assert.True((await Lab.Driver.StartAsync(late, CancellationToken.None)).IsStarting);
             await Lab.StopAsync(late);
-            var other = Lab.Shell("exit 0", new InstanceId("machine", 0)) with { Driver = Driver.Process, Command = ["/bin/true"] };
+            var other = Lab.Shell("exit 0", new InstanceId("machine", 0)) with
+            {
+                Driver = Driver.Process,
+                Command = ["/bin/true"],
+            };
             await Lab.Driver.StartAsync(other, CancellationToken.None);
             await Lab.EndOf(other);
             File.WriteAllText(Path.Combine(Lab.Folder, "go"), "");
@@ -194,7 +230,9 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
 
         var end = await Lab.EndOf(running);
         Assert.Equal((RunEndCause.Exited, 3), (end.Cause, end.ExitCode));
-        await DriverLab.Until("the late one has ended", async () => (await Lab.Driver.ListAsync(CancellationToken.None)).Single(i => i.Instance == Other).End is not null);
+        await DriverLab.Until("the late one has ended", async () =>
+            (await Lab.Driver.ListAsync(CancellationToken.None)).Single(i => i.Instance == Other).End is not null
+        );
         Assert.False(File.Exists(Path.Combine(Lab.Folder, "ran")));
         Assert.Equal("", Engine.Run("ps", "--quiet"));
     }
@@ -256,11 +294,20 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
     {
         var request = Lab.Shell("exec sleep 100") with { User = "core" };
         await Lab.StartAsync(request);
-        Assert.Equal(0, await RunAsync(request, "[ $(id -u) = 1234 ] && [ ! -e /usr ] && [ \"$HOME\" = / ] && [ \"$FROM_IMAGE\" = yes ]"));
+        Assert.Equal(
+            0,
+            await RunAsync(request, "[ $(id -u) = 1234 ] && [ ! -e /usr ] && [ \"$HOME\" = / ] && [ \"$FROM_IMAGE\" = yes ]")
+        );
         Assert.Equal(7, await RunAsync(request, "exit 7"));
         foreach (var confined in (string[])["Seccomp:", "CapBnd:", "NoNewPrivs:"])
         {
-            Assert.Equal(0, await RunAsync(request, $"while read -r name value; do case $name in {confined}) own=$value; esac; done </proc/self/status; while read -r name value; do case $name in {confined}) [ \"$own\" = \"$value\" ] && exit 0; esac; done </proc/1/status; exit 1"));
+            Assert.Equal(
+                0,
+                await RunAsync(
+                    request,
+                    $"while read -r name value; do case $name in {confined}) own=$value; esac; done </proc/self/status; while read -r name value; do case $name in {confined}) [ \"$own\" = \"$value\" ] && exit 0; esac; done </proc/1/status; exit 1"
+                )
+            );
         }
 
         await Lab.StopAsync(request, signal: "SIGKILL");
@@ -274,7 +321,13 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         var request = Lab.Shell("exec sleep 100");
         var run = await Lab.StartAsync(request);
         Assert.Null(await RunAsync(request, "sleep 4711 & exec sleep 4711", 1_000));
-        Assert.Equal(0, await RunAsync(request, "for process in /proc/[0-9]*; do read -r line <$process/cmdline; case $line in *47[1]1*) exit 1; esac; done 2>/dev/null; exit 0"));
+        Assert.Equal(
+            0,
+            await RunAsync(
+                request,
+                "for process in /proc/[0-9]*; do read -r line <$process/cmdline; case $line in *47[1]1*) exit 1; esac; done 2>/dev/null; exit 0"
+            )
+        );
         Assert.True(DriverLab.IsAlive(run.Pid));
     }
 
@@ -287,7 +340,13 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         await File.WriteAllTextAsync(input, new string('x', 300_000) + "\nend\n");
         await File.WriteAllTextAsync(output, "");
         var end = await Lab.Driver.RunAsync(
-            new CommandRequest(["cat"], new Dictionary<string, string>(), "/", null, 20_000, output, NullDevice.Path) { Inside = (request.Instance, request.Run), Input = input }, CancellationToken.None);
+            new CommandRequest(["cat"], new Dictionary<string, string>(), "/", null, 20_000, output, NullDevice.Path)
+            {
+                Inside = (request.Instance, request.Run),
+                Input = input,
+            },
+            CancellationToken.None
+        );
 
         Assert.Equal(0, end!.ExitCode);
         Assert.Equal(await File.ReadAllTextAsync(input), await File.ReadAllTextAsync(output));
@@ -304,10 +363,21 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         var beside = new DirectContainerCommands();
         var run = new GuardRun { Container = Containers.NameOf(request), Engine = Engine.Socket };
 
-        Assert.Equal(0, (await beside.RunAsync(Command(request, "[ $(id -u) = 1234 ] && [ \"$HOME\" = / ]", 10_000), run, CancellationToken.None)).ExitCode);
+        Assert.Equal(
+            0,
+            (
+                await beside.RunAsync(
+                    Command(request, "[ $(id -u) = 1234 ] && [ \"$HOME\" = / ]", 10_000),
+                    run,
+                    CancellationToken.None
+                )
+            ).ExitCode
+        );
         Assert.Null((await beside.RunAsync(Command(request, "exec sleep 100", 1_000), run, CancellationToken.None)).ExitCode);
         using var cancel = new CancellationTokenSource(500);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => beside.RunAsync(Command(request, "exec sleep 100", 60_000), run, cancel.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            beside.RunAsync(Command(request, "exec sleep 100", 60_000), run, cancel.Token)
+        );
     }
 
     [Fact]
@@ -321,7 +391,11 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
             // Later commands no longer wait for the engine, and fail with the same error.
             for (var attempt = 0; attempt < 5; attempt++)
             {
-                Assert.True((await Assert.ThrowsAsync<DriverException>(() => RunAsync(request, "echo >> $OUT/late", 500))).IsEngineUnresponsive);
+                Assert.True(
+                    (
+                        await Assert.ThrowsAsync<DriverException>(() => RunAsync(request, "echo >> $OUT/late", 500))
+                    ).IsEngineUnresponsive
+                );
             }
         }
         finally
@@ -344,10 +418,19 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
 
     /// <summary>Returns the parent pid. For a container, that is the engine's monitor process.</summary>
     private static int Parent(int pid) =>
-        int.Parse(File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith("PPid:", StringComparison.Ordinal)).Split('\t')[1], System.Globalization.CultureInfo.InvariantCulture);
+        int.Parse(
+            File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith("PPid:", StringComparison.Ordinal)).Split('\t')[
+                1
+            ],
+            System.Globalization.CultureInfo.InvariantCulture
+        );
 
-    private async Task<int?> RunAsync(StartRequest request, string script, int timeoutMs = 10_000) => (await Lab.Driver.RunAsync(Command(request, script, timeoutMs), CancellationToken.None))!.ExitCode;
+    private async Task<int?> RunAsync(StartRequest request, string script, int timeoutMs = 10_000) =>
+        (await Lab.Driver.RunAsync(Command(request, script, timeoutMs), CancellationToken.None))!.ExitCode;
 
     private static CommandRequest Command(StartRequest request, string script, int timeoutMs) =>
-        new(["sh", "-c", script], new Dictionary<string, string>(), "/", null, timeoutMs, NullDevice.Path, NullDevice.Path) { Inside = (request.Instance, request.Run) };
+        new(["sh", "-c", script], new Dictionary<string, string>(), "/", null, timeoutMs, NullDevice.Path, NullDevice.Path)
+        {
+            Inside = (request.Instance, request.Run),
+        };
 }

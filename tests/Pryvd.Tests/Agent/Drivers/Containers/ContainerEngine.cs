@@ -54,7 +54,9 @@ public abstract class ContainerEngine : IDisposable
                 return "containers require root";
             }
 
-            return !Podman.IsInstalled || !File.Exists(TinyImage.Busybox) ? "podman, runc or a static busybox is missing: tests/install-clients.sh installs them" : null;
+            return !Podman.IsInstalled || !File.Exists(TinyImage.Busybox)
+                ? "podman, runc or a static busybox is missing: tests/install-clients.sh installs them"
+                : null;
         }
     }
 
@@ -76,7 +78,9 @@ public abstract class ContainerEngine : IDisposable
     /// <inheritdoc cref="ContainerEngine(int?, bool)"/>
     public static ContainerEngine New(int? disk = null, string? registry = null, bool isIsolated = false)
     {
-        ContainerEngine engine = Docker.BinFolder is null ? new Podman(disk, registry, isIsolated) : new Docker(disk, registry, isIsolated);
+        ContainerEngine engine = Docker.BinFolder is null
+            ? new Podman(disk, registry, isIsolated)
+            : new Docker(disk, registry, isIsolated);
         engine.Start();
         return engine;
     }
@@ -88,7 +92,10 @@ public abstract class ContainerEngine : IDisposable
         var started = Stopwatch.GetTimestamp();
         while (!IsAnswering())
         {
-            Assert.True(Stopwatch.GetElapsedTime(started) < StartTimeout && !_service.HasExited, "the container engine does not answer");
+            Assert.True(
+                Stopwatch.GetElapsedTime(started) < StartTimeout && !_service.HasExited,
+                "the container engine does not answer"
+            );
             Thread.Sleep(20);
         }
     }
@@ -109,7 +116,8 @@ public abstract class ContainerEngine : IDisposable
     public string RunInNamespace(params string[] command) => Output(InNamespace(new ProcessStartInfo(command[0], command[1..])));
 
     /// <summary>Starts a program in the engine's network namespace.</summary>
-    public Process StartInNamespace(params string[] command) => Process.Start(InNamespace(new ProcessStartInfo(command[0], command[1..])))!;
+    public Process StartInNamespace(params string[] command) =>
+        Process.Start(InNamespace(new ProcessStartInfo(command[0], command[1..])))!;
 
     /// <summary>Force-removes a container with the engine's CLI.</summary>
     public void Remove(string container) => Run([.. RemoveArguments, container]);
@@ -123,7 +131,12 @@ public abstract class ContainerEngine : IDisposable
 
         Stop();
         _service!.Dispose();
-        foreach (var mount in File.ReadLines("/proc/self/mounts").Select(line => line.Split(' ')[1]).Where(path => path.StartsWith(Folder, StringComparison.Ordinal)).Reverse())
+        foreach (
+            var mount in File.ReadLines("/proc/self/mounts")
+                .Select(line => line.Split(' ')[1])
+                .Where(path => path.StartsWith(Folder, StringComparison.Ordinal))
+                .Reverse()
+        )
         {
             Execute("umount", "--lazy", mount);
         }
@@ -141,14 +154,10 @@ public abstract class ContainerEngine : IDisposable
     protected abstract ProcessStartInfo Service();
 
     /// <summary>Deletes the runtime state that a reboot would clear. The engine must be stopped.</summary>
-    public virtual void ClearRuntimeState()
-    {
-    }
+    public virtual void ClearRuntimeState() { }
 
     /// <summary>Removes leftovers of a killed service that would prevent the next one from starting.</summary>
-    protected virtual void Clean()
-    {
-    }
+    protected virtual void Clean() { }
 
     protected abstract ProcessStartInfo Client(string[] arguments);
 

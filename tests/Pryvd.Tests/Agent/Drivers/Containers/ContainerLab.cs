@@ -17,11 +17,17 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
 
     public string NameOf(StartRequest request) => UnitNames.For(GuardFolder).Container(request.Instance);
 
-    public override StartRequest Shell(string script, InstanceId? instance = null, long? leaseEnd = null) => base.Shell($"cd {Folder} 2>/dev/null\n{script}", instance, leaseEnd) with
-    {
-        Environment = new Dictionary<string, string> { ["OUT"] = Folder },
-        Container = new ContainerRequest("", "", []) { Engine = engine.Socket, Image = image, Mounts = [new ContainerMount(Folder, Folder)] },
-    };
+    public override StartRequest Shell(string script, InstanceId? instance = null, long? leaseEnd = null) =>
+        base.Shell($"cd {Folder} 2>/dev/null\n{script}", instance, leaseEnd) with
+        {
+            Environment = new Dictionary<string, string> { ["OUT"] = Folder },
+            Container = new ContainerRequest("", "", [])
+            {
+                Engine = engine.Socket,
+                Image = image,
+                Mounts = [new ContainerMount(Folder, Folder)],
+            },
+        };
 
     /// <summary>Returns once the container is running or has already exited.</summary>
     public override async Task<DriverInstance> StartAsync(StartRequest request)
@@ -44,7 +50,13 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
 
         // Retry, because the environment of a process cannot be read during exec.
         await Until($"process {inside} of the container is found", () =>
-            (found = ProcessTable.WithVariable("OUT", new HashSet<string> { $"OUT={Folder}" }).Select(process => process.Pid).FirstOrDefault(pid => PidInContainer(pid) == inside)) != 0);
+            (
+                found = ProcessTable
+                    .WithVariable("OUT", new HashSet<string> { $"OUT={Folder}" })
+                    .Select(process => process.Pid)
+                    .FirstOrDefault(pid => PidInContainer(pid) == inside)
+            ) != 0
+        );
         return found;
     }
 
@@ -56,7 +68,11 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
 
     private static bool IsEmpty(Engine engine)
     {
-        var remaining = engine.Find("/containers/json?all=1")!.Value.EnumerateArray().Select(container => container.GetProperty("Id").GetString()).ToList();
+        var remaining = engine
+            .Find("/containers/json?all=1")!
+            .Value.EnumerateArray()
+            .Select(container => container.GetProperty("Id").GetString())
+            .ToList();
         foreach (var container in remaining)
         {
             try
@@ -72,5 +88,6 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
         return remaining.Count == 0;
     }
 
-    private static string PidInContainer(int pid) => File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith("NSpid:", StringComparison.Ordinal)).Split('\t')[^1];
+    private static string PidInContainer(int pid) =>
+        File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith("NSpid:", StringComparison.Ordinal)).Split('\t')[^1];
 }

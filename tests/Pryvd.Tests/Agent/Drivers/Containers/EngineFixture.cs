@@ -21,7 +21,11 @@ public sealed class EngineFixture : IDisposable
 
     public void Dispose()
     {
-        foreach (var engine in ((Lazy<(ContainerEngine Engine, string Image)>[])[_default, _isolated]).Where(lazy => lazy.IsValueCreated))
+        foreach (
+            var engine in ((Lazy<(ContainerEngine Engine, string Image)>[])[_default, _isolated]).Where(lazy =>
+                lazy.IsValueCreated
+            )
+        )
         {
             engine.Value.Engine.Dispose();
         }

@@ -111,7 +111,11 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
 
         Engine.Run("network", "rm", "shop_default");
         Engine.Run("network", "create", "--subnet", Range, "--label", "com.docker.compose.project=core", "core_default");
-        Assert.StartsWith(Address, await Output(await StartAsync("db", "exec sleep 100", isFixed: true), "hostname -i"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            Address,
+            await Output(await StartAsync("db", "exec sleep 100", isFixed: true), "hostname -i"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -135,29 +139,50 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
 
     private static string Server(string name) => $"echo {name} > /tmp/name; exec nc -ll -p 80 -e cat /tmp/name";
 
-    private int Networks() => Engine.Run("network", "ls", "--format", "{{.Name}}").Split('\n').Count(name => name.StartsWith("pryvd", StringComparison.Ordinal));
+    private int Networks() =>
+        Engine
+            .Run("network", "ls", "--format", "{{.Name}}")
+            .Split('\n')
+            .Count(name => name.StartsWith("pryvd", StringComparison.Ordinal));
 
-    private async Task<StartRequest> StartAsync(string part, string script, string network = "", InstanceId? instance = null, IReadOnlyList<PublishedPort>? ports = null, bool isFixed = false)
+    private async Task<StartRequest> StartAsync(
+        string part,
+        string script,
+        string network = "",
+        InstanceId? instance = null,
+        IReadOnlyList<PublishedPort>? ports = null,
+        bool isFixed = false
+    )
     {
         var id = (instance ?? new InstanceId("core", 0)) with { Part = part };
         var request = _lab.Shell(script, id);
         request = request with
         {
             LogFolder = $"{request.LogFolder}.{part}",
-            Container = request.Container! with { Network = new ContainerNetwork(network, ["web", "db"], ["worker"], ports ?? []) { Range = isFixed ? Range : "", Addresses = isFixed ? new Dictionary<string, string> { [part] = Address } : [] } },
+            Container = request.Container! with
+            {
+                Network = new ContainerNetwork(network, ["web", "db"], ["worker"], ports ?? [])
+                {
+                    Range = isFixed ? Range : "",
+                    Addresses = isFixed ? new Dictionary<string, string> { [part] = Address } : [],
+                },
+            },
         };
         await _lab.StartAsync(request);
         return request;
     }
 
     /// <summary>Connects to a server from the node and returns its response.</summary>
-    private string QueryFromNode(string host, int port) => Engine.RunInNamespace(Busybox, "timeout", "5", Busybox, "nc", host, $"{port}");
+    private string QueryFromNode(string host, int port) =>
+        Engine.RunInNamespace(Busybox, "timeout", "5", Busybox, "nc", host, $"{port}");
 
     /// <summary>Connects to a server from a container and returns its response.</summary>
     private async Task<string> QueryFromContainer(StartRequest request, string host, int port = 80)
     {
         var response = "";
-        await DriverLab.Until($"{host} answers {request.Instance}", async () => (response = await Output(request, $"nc -w 2 {host} {port}")).Length > 0);
+        await DriverLab.Until($"{host} answers {request.Instance}", async () =>
+            (response = await Output(request, $"nc -w 2 {host} {port}")).Length > 0
+        );
         return response;
     }
 
@@ -165,7 +190,13 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
     {
         var path = Path.Combine(_lab.Folder, "said");
         await File.WriteAllTextAsync(path, "");
-        _ = await _lab.Driver.RunAsync(new CommandRequest(["sh", "-c", script], new Dictionary<string, string>(), "/", null, 10_000, path, NullDevice.Path) { Inside = (request.Instance, request.Run) }, CancellationToken.None);
+        _ = await _lab.Driver.RunAsync(
+            new CommandRequest(["sh", "-c", script], new Dictionary<string, string>(), "/", null, 10_000, path, NullDevice.Path)
+            {
+                Inside = (request.Instance, request.Run),
+            },
+            CancellationToken.None
+        );
         return (await File.ReadAllTextAsync(path)).Trim();
     }
 }

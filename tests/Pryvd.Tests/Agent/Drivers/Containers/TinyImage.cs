@@ -25,12 +25,17 @@ public static class TinyImage
         var layer = Layer(ballast);
         var architecture = processor ?? (RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64");
         var configJson = Encoding.UTF8.GetBytes(
-            $$$"""{"architecture":"{{{architecture}}}","os":"linux","config":{"Env":["PATH=/bin","FROM_IMAGE=yes"],"Cmd":["sleep","1000"]{{{config}}}},"rootfs":{"type":"layers","diff_ids":["sha256:{{{Hash(layer)}}}"]},"history":[{"created_by":"test"}]}""");
+            $$$"""{"architecture":"{{{architecture}}}","os":"linux","config":{"Env":["PATH=/bin","FROM_IMAGE=yes"],"Cmd":["sleep","1000"]{{{config}}}},"rootfs":{"type":"layers","diff_ids":["sha256:{{{Hash(layer)}}}"]},"history":[{"created_by":"test"}]}"""
+        );
         using var file = File.Create(path);
         using var archive = new TarWriter(file, TarEntryFormat.Ustar);
         Add(archive, "layer.tar", layer);
         Add(archive, $"{Hash(configJson)}.json", configJson);
-        Add(archive, "manifest.json", Encoding.UTF8.GetBytes($$"""[{"Config":"{{Hash(configJson)}}.json","RepoTags":["{{tag}}"],"Layers":["layer.tar"]}]"""));
+        Add(
+            archive,
+            "manifest.json",
+            Encoding.UTF8.GetBytes($$"""[{"Config":"{{Hash(configJson)}}.json","RepoTags":["{{tag}}"],"Layers":["layer.tar"]}]""")
+        );
         return $"sha256:{Hash(configJson)}";
     }
 
@@ -41,26 +46,62 @@ public static class TinyImage
         {
             foreach (var folder in (string[])["bin", "etc", "tmp", "proc", "sys", "dev"])
             {
-                archive.WriteEntry(new UstarTarEntry(TarEntryType.Directory, folder + "/") { Mode = (UnixFileMode)0b111_101_101, ModificationTime = DateTimeOffset.UnixEpoch });
+                archive.WriteEntry(
+                    new UstarTarEntry(TarEntryType.Directory, folder + "/")
+                    {
+                        Mode = (UnixFileMode)0b111_101_101,
+                        ModificationTime = DateTimeOffset.UnixEpoch,
+                    }
+                );
             }
 
             Add(archive, "bin/busybox", File.ReadAllBytes(Busybox));
             Add(archive, "etc/passwd", Encoding.UTF8.GetBytes(Users), mode: 0b110_100_100);
             Add(archive, "ballast", new byte[ballast << 20]);
             Add(archive, "etc/group", Encoding.UTF8.GetBytes(Groups), mode: 0b110_100_100);
-            foreach (var name in (string[])["sh", "sleep", "cat", "id", "env", "sort", "test", "echo", "ls", "setsid", "touch", "printf", "nc", "httpd", "mkdir"])
+            foreach (
+                var name in (string[])
+                    [
+                        "sh",
+                        "sleep",
+                        "cat",
+                        "id",
+                        "env",
+                        "sort",
+                        "test",
+                        "echo",
+                        "ls",
+                        "setsid",
+                        "touch",
+                        "printf",
+                        "nc",
+                        "httpd",
+                        "mkdir",
+                    ]
+            )
             {
-                archive.WriteEntry(new UstarTarEntry(TarEntryType.SymbolicLink, $"bin/{name}") { LinkName = "busybox", ModificationTime = DateTimeOffset.UnixEpoch });
+                archive.WriteEntry(
+                    new UstarTarEntry(TarEntryType.SymbolicLink, $"bin/{name}")
+                    {
+                        LinkName = "busybox",
+                        ModificationTime = DateTimeOffset.UnixEpoch,
+                    }
+                );
             }
         }
 
         return content.ToArray();
     }
 
-    private static void Add(TarWriter archive, string name, byte[] content, int mode = 0b111_101_101) => archive.WriteEntry(new UstarTarEntry(TarEntryType.RegularFile, name)
-    {
-        DataStream = new MemoryStream(content), Mode = (UnixFileMode)mode, ModificationTime = DateTimeOffset.UnixEpoch,
-    });
+    private static void Add(TarWriter archive, string name, byte[] content, int mode = 0b111_101_101) =>
+        archive.WriteEntry(
+            new UstarTarEntry(TarEntryType.RegularFile, name)
+            {
+                DataStream = new MemoryStream(content),
+                Mode = (UnixFileMode)mode,
+                ModificationTime = DateTimeOffset.UnixEpoch,
+            }
+        );
 
     private static string Hash(byte[] content) => Convert.ToHexStringLower(SHA256.HashData(content));
 }

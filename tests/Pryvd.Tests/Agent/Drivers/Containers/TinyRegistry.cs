@@ -23,7 +23,8 @@ public sealed class TinyRegistry : IDisposable
         _login = $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}";
         var files = Files(archive);
         _manifest = Encoding.UTF8.GetBytes(
-            $$"""{"schemaVersion":2,"mediaType":"{{ManifestType}}","config":{{Blob(files.Single(file => file.Name is not ("manifest.json" or "layer.tar")).Content, "config.v1+json")}},"layers":[{{Blob(files.Single(file => file.Name == "layer.tar").Content, "layer.v1.tar")}}]}""");
+            $$"""{"schemaVersion":2,"mediaType":"{{ManifestType}}","config":{{Blob(files.Single(file => file.Name is not ("manifest.json" or "layer.tar")).Content, "config.v1+json")}},"layers":[{{Blob(files.Single(file => file.Name == "layer.tar").Content, "layer.v1.tar")}}]}"""
+        );
         Address = $"127.0.0.1:{FreePort()}";
         _listener.Prefixes.Add($"http://{Address}/");
         _listener.Start();
