@@ -9,7 +9,18 @@ MACHINES = out/machines
 NUMBERS ?= $(abspath $(MACHINES))/numbers
 RUNTIME ?= $(if $(filter Darwin,$(shell uname -s)),osx,linux)-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
 
-.PHONY: build dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks reproducible test test-rest sim sim-long e2e e2e-net e2e-update e2e-https e2e-many e2e-upgrade e2e-users e2e-trees e2e-standby e2e-messages e2e-backups e2e-databases e2e-docker e2e-parts e2e-places e2e-pryv observers chaos fuzz bench clean needs
+.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks reproducible test test-rest sim sim-long e2e e2e-net e2e-update e2e-https e2e-many e2e-upgrade e2e-users e2e-trees e2e-standby e2e-messages e2e-backups e2e-databases e2e-docker e2e-parts e2e-places e2e-pryv observers chaos fuzz bench clean needs
+
+.DEFAULT_GOAL := build
+
+# Formats all C# files. CI runs 'make lint', which fails on a file that is not formatted.
+format:
+	dotnet tool restore >/dev/null
+	dotnet csharpier format .
+
+lint:
+	dotnet tool restore >/dev/null
+	dotnet csharpier check .
 
 build:
 	dotnet build Pryvd.sln --nologo -v quiet -c $(CONFIGURATION)

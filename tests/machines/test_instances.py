@@ -36,7 +36,7 @@ class GoingDown(OnMachines):
         self.assertLess(took, 10, "failover must not wait for the dead timeout")
         lost.wait_off()
         self.assertEqual([True, True], [lost.has(d.saved) for d in databases], "each instance gets its stop signal and grace period")
-        self.assertIn("its machine goes down", asked.pryvd("event", "list").stdout)
+        self.assertIn("its machine is shutting down", asked.pryvd("event", "list").stdout)
 
         lost.boot()
         site.settled()
@@ -71,7 +71,7 @@ class GoingDown(OnMachines):
         engine.allow(machine)
         lab.until("it runs again", lambda: database.is_routed(machine), patience=60)
         self.assertEqual(1, len(machine.run("podman", "ps", "--all", "--quiet").stdout.split()), "the container of the previous run is removed")
-        self.assertIn("its machine goes down", machine.pryvd("event", "list").stdout)
+        self.assertIn("its machine is shutting down", machine.pryvd("event", "list").stdout)
 
 
 class Moving(OnMachines):

@@ -104,7 +104,7 @@ public static class FailureDetector
         node.State != NodeState.Dead && view.Find(node.Id) is { MachineEnds: true };
 
     private static StateVerdict ShutdownVerdict(Node node) =>
-        new(node, node.State == NodeState.Unreachable ? NodeState.Dead : NodeState.Unreachable, "its machine goes down");
+        new(node, node.State == NodeState.Unreachable ? NodeState.Dead : NodeState.Unreachable, "its machine is shutting down");
 
     /// <summary>A recovered node returns to its previous state, such as draining.</summary>
     private static StateVerdict RecoveredVerdict(Node node) => new(node, node.StateOnReturn, "it reports again");

@@ -184,7 +184,7 @@ public sealed class FailureDetectorTests
 
         StateVerdict? VerdictFor(ClusterView observed) =>
             FailureDetector.Evaluate(world.State, observed, Self, Timing, 100, world.Now).Verdicts.SingleOrDefault();
-        Assert.Equal((NodeState.Unreachable, "its machine goes down"), (VerdictFor(view)!.To, VerdictFor(view)!.Cause));
+        Assert.Equal((NodeState.Unreachable, "its machine is shutting down"), (VerdictFor(view)!.To, VerdictFor(view)!.Cause));
         world.SetState("n1", NodeState.Unreachable);
         Assert.Equal(NodeState.Dead, VerdictFor(view)!.To);
         world.SetState("n1", NodeState.Dead);

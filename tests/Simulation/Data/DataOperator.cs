@@ -39,7 +39,9 @@ internal sealed class DataOperator(DataRun run)
             request.KeepMs = 0;
         }
 
-        StartJob($"move {instance} to {to}{(keepsSource ? "" : " --keep 0s")}", () => MoveRequest.Start.JobOf(State, request));
+        StartJob($"move {instance} to {to}{(keepsSource ? "" : " --keep 0s")}", () =>
+            MoveRequest.Start.CreateJob(State, request)
+        );
     }
 
     public void Failover(InstanceId instance)
@@ -63,7 +65,7 @@ internal sealed class DataOperator(DataRun run)
             FromStandby = true,
             MachineOff = isOff,
         };
-        StartJob($"failover {instance}", () => MoveRequest.Start.JobOf(State, request));
+        StartJob($"failover {instance}", () => MoveRequest.Start.CreateJob(State, request));
     }
 
     public void Update(bool fails)
@@ -286,7 +288,7 @@ internal sealed class DataOperator(DataRun run)
             {
                 then();
             }
-            else if (StartJob($"rehome {instance}", () => MoveRequest.Start.JobOf(State, request)))
+            else if (StartJob($"rehome {instance}", () => MoveRequest.Start.CreateJob(State, request)))
             {
                 var job = State.Jobs.Keys.Last();
                 run.When(() => State.Jobs[job].State == JobState.Done, then);

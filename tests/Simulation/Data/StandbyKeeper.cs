@@ -36,7 +36,7 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
     {
         var folder = FolderOf(instance);
         var isFresh =
-            Book.Find(instance) is { } copy && run.Cluster.NowMs - copy.MomentMs < TimeSpan.FromHours(1).TotalMilliseconds;
+            Book.Find(instance) is { } copy && run.Cluster.NowMs - copy.SnapshotTimeMs < TimeSpan.FromHours(1).TotalMilliseconds;
         return isFresh && folder.Complete is { } whole ? DataFile.Read(folder.TreeOf(whole.Tree)).Write : null;
     }
 
@@ -170,9 +170,9 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
             Book.CompleteRound(instance);
         }
 
-        if (StandbySchedule.VersionToKeep(round.State, round.Assignment, Book.Find(instance)?.Kept) is { } version)
+        if (StandbySchedule.VersionToKeep(round.State, round.Assignment, Book.Find(instance)?.PreUpdate) is { } version)
         {
-            folder.SetExpiry(version, StandbySchedule.ReplacesKeptCopy(round.State, round.Assignment));
+            folder.KeepPreUpdateCopy(version, StandbySchedule.ReplacesKeptCopy(round.State, round.Assignment));
             Book.RequestRounds(instance, rounds: 1);
         }
 

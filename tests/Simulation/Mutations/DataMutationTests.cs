@@ -19,7 +19,7 @@ public sealed class DataMutationTests(ITestOutputHelper output)
         var missed = new List<string>();
         foreach (var mutant in MutationFactAttribute.Selected(DataMutants.All))
         {
-            var rule = DataMutants.All.ToList().IndexOf(mutant) + 1;
+            var rule = DataMutants.Rules[DataMutants.All.ToList().IndexOf(mutant)];
             var test = rule <= LastRuleOfFaults ? nameof(MixedOperationTests) : nameof(OperationPairTests);
             var finding = copy.Run(mutant, test, Seeds)
                 .Split('\n')

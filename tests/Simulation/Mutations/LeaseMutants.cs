@@ -50,8 +50,8 @@ public static class LeaseMutants
         new(
             "the guard is not told when the lease ends",
             "pryvd/Agent/Core/AgentCore.Roles.cs",
-            "order.IsLeased ? facts.Lease!.EndBootMs : order.Spec.IsLeased ? _nowMs + EndlessMs : null",
-            "null"
+            "return runtime.Lease!.EndBootMs;",
+            "return null;"
         ),
         new(
             "a node is called dead when it is suspect",

@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace Simulation.Mutations;
 
 /// <summary>A planted bug: a piece of code in a file below src, and its replacement.</summary>
@@ -90,6 +92,10 @@ public sealed record Mutant(string Name, string File, string Original, string Pl
             "_toInstall is { } snapshot"
         ),
     ];
+
+    /// <summary>Matches <see cref="Original"/> with any white space between its tokens, so that the formatter may break its lines.</summary>
+    public Regex Pattern =>
+        new(string.Join(@"\s*", Regex.Matches(Original, @"\w+|\S").Select(token => Regex.Escape(token.Value))));
 
     public override string ToString() => Name;
 }

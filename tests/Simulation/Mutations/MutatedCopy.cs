@@ -43,8 +43,8 @@ public sealed class MutatedCopy : IDisposable
     {
         var path = Path.Combine(_root, "src", mutant.File);
         var original = File.ReadAllText(path);
-        Assert.Equal(2, original.Split(mutant.Original).Length);
-        File.WriteAllText(path, original.Replace(mutant.Original, mutant.Planted, StringComparison.Ordinal));
+        Assert.Equal(1, mutant.Pattern.Count(original));
+        File.WriteAllText(path, mutant.Pattern.Replace(original, _ => mutant.Planted));
 
         // Only the mutated library is rebuilt. The existing simulator binary loads it.
         var project = mutant.File.Split('/')[0];

@@ -20,7 +20,7 @@ public sealed partial class MutationTests(ITestOutputHelper output)
     [Fact]
     public void Each_bug_can_be_planted() =>
         Assert.All([.. Mutant.All, .. LeaseMutants.All, .. MoveMutants.All, .. ReplicaMutants.All, .. DataMutants.All], mutant =>
-            Assert.Equal(2, MutatedCopy.Source(mutant).Split(mutant.Original).Length)
+            Assert.Equal(1, mutant.Pattern.Count(MutatedCopy.Source(mutant)))
         );
 
     /// <summary>

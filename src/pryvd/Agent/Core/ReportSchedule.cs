@@ -92,7 +92,6 @@ public sealed record ReportSchedule(
         };
 
     /// <summary>Builds the report from the current state.</summary>
-    /// <param name="applied">Log index of the accepted assignments.</param>
     /// <param name="isListed">Whether the runs have been listed, so that lease expiries can be reported.</param>
     public AgentReport Message(
         AgentSelf self,
