@@ -27,10 +27,15 @@ var app = builder.Build();
 
 app.MapGet("/health", () => users.IsWhole() ? Results.Text("healthy\n") : Results.StatusCode(503));
 app.MapGet("/users", () => users.Names());
-app.MapPut("/users/{user}", (string user) => !UserStore.IsName(user)
-        ? Bad("a user's name has 1 to 254 characters, and no blank or slash\n")
-    : users.Create(user) ? Results.Created($"/users/{user}", null)
-    : Results.Ok());
+app.MapPut("/users/{user}", (string user) =>
+{
+    if (!UserStore.IsName(user))
+    {
+        return Bad("a user's name has 1 to 254 characters, and no blank or slash\n");
+    }
+
+    return users.Create(user) ? Results.Created($"/users/{user}", null) : Results.Ok();
+});
 app.MapGet("/users/{user}/events", (string user) => users.Has(user) ? Results.Json(users.Events(user)) : Results.NotFound());
 app.MapPost("/users/{user}/events", async (string user, HttpRequest request) =>
 {

@@ -65,9 +65,15 @@ public sealed partial class RaftCore
 
     private void ConfirmReads()
     {
-        var confirmed = _reads.Confirm(Configuration.Quorum, id => id == Self ? long.MaxValue
-            : _progress.TryGetValue(id, out var p) ? p.Round
-            : 0);
+        var confirmed = _reads.Confirm(Configuration.Quorum, id =>
+        {
+            if (id == Self)
+            {
+                return long.MaxValue;
+            }
+
+            return _progress.TryGetValue(id, out var p) ? p.Round : 0;
+        });
         foreach (var (from, id, index) in confirmed)
         {
             if (from == Self)

@@ -143,12 +143,20 @@ public sealed partial class RaftCore
     public int ElectionTicks => _options.ElectionTicks;
 
     /// <summary>How many ticks may pass before the clock alone makes this member campaign or send something; at least 1.</summary>
-    public int TicksUntilDue =>
-        Role == RaftRole.Leader
-            ? _progress.Any(p => p.Key != Self && LacksCommit(p.Value))
+    public int TicksUntilDue
+    {
+        get
+        {
+            if (Role != RaftRole.Leader)
+            {
+                return Math.Max(1, _electionTimeout - _electionElapsed);
+            }
+
+            return _progress.Any(p => p.Key != Self && LacksCommit(p.Value))
                 ? 1
-                : Math.Max(1, _options.HeartbeatTicks - _heartbeatElapsed)
-            : Math.Max(1, _electionTimeout - _electionElapsed);
+                : Math.Max(1, _options.HeartbeatTicks - _heartbeatElapsed);
+        }
+    }
 
     /// <summary>
     /// How many missed ticks may follow each other after a pause of the process. They are too few to start an election by themselves,

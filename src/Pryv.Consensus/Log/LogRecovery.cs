@@ -104,17 +104,32 @@ internal sealed class LogRecovery(SegmentFolder folder)
         var before = contents.Active.Header;
         var header = segment.Header;
         var position = header.Base.Position;
-        var what =
-            header.Sequence != before.Sequence + 1 ? $"segment {before.Sequence + 1} before it is missing"
-            : !IdentityContinues(before.Identity, header)
-                ? $"it belongs to {header.Identity}, the one before it to {before.Identity}"
-            : header.FirstGroup != group
-                ? $"it begins with group {header.FirstGroup}, the one before it ends before group {group}"
-            : position.Index > contents.Last
-                ? $"it begins after entry {position.Index}, the one before it ends at {contents.Last}"
-            : contents.TermAt(position.Index) != position.Term ? $"the entry before it is not of term {position.Term}"
-            : !HardStateContinues(contents.HardState, header) ? "its hard state is not the one that was in force"
-            : null;
+        string? what = null;
+        if (header.Sequence != before.Sequence + 1)
+        {
+            what = $"segment {before.Sequence + 1} before it is missing";
+        }
+        else if (!IdentityContinues(before.Identity, header))
+        {
+            what = $"it belongs to {header.Identity}, the one before it to {before.Identity}";
+        }
+        else if (header.FirstGroup != group)
+        {
+            what = $"it begins with group {header.FirstGroup}, the one before it ends before group {group}";
+        }
+        else if (position.Index > contents.Last)
+        {
+            what = $"it begins after entry {position.Index}, the one before it ends at {contents.Last}";
+        }
+        else if (contents.TermAt(position.Index) != position.Term)
+        {
+            what = $"the entry before it is not of term {position.Term}";
+        }
+        else if (!HardStateContinues(contents.HardState, header))
+        {
+            what = "its hard state is not the one that was in force";
+        }
+
         if (what is not null)
         {
             throw new LogDamageException(segment.File.Name, 0, what);

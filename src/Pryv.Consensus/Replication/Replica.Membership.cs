@@ -52,12 +52,11 @@ public sealed partial class Replica
     private void OnTransferAsked(ReplicaEvent.TransferAsked asked)
     {
         var begun = Core.Transfer(asked.Target);
+        var failure = Core.Role == RaftRole.Leader ? ProposalStatus.Invalid : ProposalStatus.NotLeader;
         _effects.Add(
             new ReplicaEffect.ProposalDone(
                 asked.Token,
-                begun ? ProposalStatus.Applied
-                    : Core.Role == RaftRole.Leader ? ProposalStatus.Invalid
-                    : ProposalStatus.NotLeader,
+                begun ? ProposalStatus.Applied : failure,
                 Core.Commit,
                 null,
                 begun ? null : "there is no other voter that could lead, or this node does not lead"

@@ -142,13 +142,16 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     public static async Task<FindPlaceReply> FindHereAsync(NodeHost host, FindPlaceRequest request, CancellationToken cancel)
     {
         var self = host.RequireSession().NodeName;
-        return BackupLocations.NodeOf(request.Folder) is null
-            ? SharedFolder.FingerprintOf(request.Folder) == request.Mark
+        if (BackupLocations.NodeOf(request.Folder) is null)
+        {
+            return SharedFolder.FingerprintOf(request.Folder) == request.Mark
                 ? new FindPlaceReply()
-                : new FindPlaceReply { Missing = { self } }
-            : await host.Workloads.CheckBackupRepositoryAsync(cancel) is { Length: > 0 } error
-                ? new FindPlaceReply { Problems = { [self] = error } }
-                : new FindPlaceReply();
+                : new FindPlaceReply { Missing = { self } };
+        }
+
+        return await host.Workloads.CheckBackupRepositoryAsync(cancel) is { Length: > 0 } error
+            ? new FindPlaceReply { Problems = { [self] = error } }
+            : new FindPlaceReply();
     }
 
     private async Task<FindPlaceReply> FindOnAsync(

@@ -24,34 +24,60 @@ internal static class InstanceDrift
 
         if (component.Stopped)
         {
-            // While its order still says that it runs, its node may be starting it.
-            return shown.State == ComponentMessages.Unknown || shown.State == InstanceState.DataLost.Word() ? ""
-                : shown.State != InstanceState.Stopped.Word() ? $"is to stop, and is {shown.State} on {shown.Node}"
-                : assignment.Wanted ? $"is to stop, and may be starting on {shown.Node}"
-                : "";
+            if (shown.State == ComponentMessages.Unknown || shown.State == InstanceState.DataLost.Word())
+            {
+                return "";
+            }
+
+            if (shown.State != InstanceState.Stopped.Word())
+            {
+                return $"is to stop, and is {shown.State} on {shown.Node}";
+            }
+
+            // While the assignment still says that the instance should run, its node may be starting it.
+            return assignment.Wanted ? $"is to stop, and may be starting on {shown.Node}" : "";
         }
 
         var isScheduled = shown.State == ComponentMessages.Scheduled;
-        return !component.Spec.Has(assignment.Instance) ? "is to be removed"
-            // It has the new version from its next run on.
-            : shown.NextRunMs > 0 && !isScheduled ? ""
-            : !assignment.Wanted && !isScheduled ? "is stopped"
-            : assignment.SpecVersion < component.Version ? $"still has version {assignment.SpecVersion}"
-            : isScheduled ? ""
-            : DescribeRun(shown);
+        if (!component.Spec.Has(assignment.Instance))
+        {
+            return "is to be removed";
+        }
+
+        // The instance uses the new version from its next run on.
+        if (shown.NextRunMs > 0 && !isScheduled)
+        {
+            return "";
+        }
+
+        if (!assignment.Wanted && !isScheduled)
+        {
+            return "is stopped";
+        }
+
+        if (assignment.SpecVersion < component.Version)
+        {
+            return $"still has version {assignment.SpecVersion}";
+        }
+
+        return isScheduled ? "" : DescribeRun(shown);
     }
 
     private static string DescribeRun(Pryv.V1.Instance shown)
     {
         var isHealthy = !shown.Outdated && (shown.State == ComponentMessages.Done || shown.State == InstanceState.Healthy.Word());
-        return !isHealthy ? $"is {shown.State} on {shown.Node}{(shown.Detail.Length > 0 ? $" ({shown.Detail})" : "")}"
-            : ComponentEnumNames.TryParse<StatusReason>(shown.Note, out var note)
-            && note
+        if (!isHealthy)
+        {
+            return $"is {shown.State} on {shown.Node}{(shown.Detail.Length > 0 ? $" ({shown.Detail})" : "")}";
+        }
+
+        var isBehind =
+            ComponentEnumNames.TryParse<StatusReason>(shown.Note, out var reason)
+            && reason
                 is StatusReason.ChecksAwaited
                     or StatusReason.FilesAwaited
                     or StatusReason.FormerFile
-                    or StatusReason.TemplateRefused
-                ? $"runs on {shown.Node}, but {shown.Detail}"
-            : "";
+                    or StatusReason.TemplateRefused;
+        return isBehind ? $"runs on {shown.Node}, but {shown.Detail}" : "";
     }
 }

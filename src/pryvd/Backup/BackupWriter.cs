@@ -121,14 +121,20 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     /// <summary>
     /// Returns restic's options for the parent backup. If the parent has been deleted, all files are read again.
     /// </summary>
-    private async Task<string[]> ParentOptionsAsync(string? parentId, CancellationToken cancel) =>
-        parentId is null ? []
-        : ResticOutput.CanIgnoreChanges(await new Restic(repository).QueryAsync(["version"], cancel))
-        && (await new BackupCatalog(repository).ListAsync(cancel)).Any(copy =>
-            copy.Id.StartsWith(parentId, StringComparison.Ordinal)
-        )
-            ? ["--parent", parentId, "--ignore-ctime"]
-        : ["--force"];
+    private async Task<string[]> ParentOptionsAsync(string? parentId, CancellationToken cancel)
+    {
+        if (parentId is null)
+        {
+            return [];
+        }
+
+        var canUseParent =
+            ResticOutput.CanIgnoreChanges(await new Restic(repository).QueryAsync(["version"], cancel))
+            && (await new BackupCatalog(repository).ListAsync(cancel)).Any(copy =>
+                copy.Id.StartsWith(parentId, StringComparison.Ordinal)
+            );
+        return canUseParent ? ["--parent", parentId, "--ignore-ctime"] : ["--force"];
+    }
 
     private void OnOutput(string line)
     {

@@ -301,24 +301,29 @@ internal static partial class DecideCommand
             return $"{old.Instance} must get its data from before the update first";
         }
 
+        var unchanged = old.Unchanged;
+        var release = old.Release;
+        if (component.RunVersion != old.RunVersion)
+        {
+            unchanged =
+                transaction.State.Cluster!.ClusterVersion < CommandVersions.Fourth
+                    ? Assignment.NoParts
+                    : RuntimeSpec.UnchangedParts(old, component.Spec, component.RunVersion, withFiles: true);
+            release = old.Wanted ? Release(transaction, component, old.Instance) : 0;
+        }
+
         var next = old with
         {
             Rollback = DataRollbacks.AfterUpdate(transaction.State, component, old),
             SpecVersion = component.Version,
             RunVersion = component.RunVersion,
-            Unchanged =
-                component.RunVersion == old.RunVersion ? old.Unchanged
-                : transaction.State.Cluster!.ClusterVersion < CommandVersions.Fourth ? Assignment.NoParts
-                : RuntimeSpec.UnchangedParts(old, component.Spec, component.RunVersion, withFiles: true),
+            Unchanged = unchanged,
             Spec = component.Spec,
             Role = Roles.For(transaction.State.Running, component.Spec, old.Instance, old.Node, old),
             VersionAssignedMs =
                 component.RunVersion == old.RunVersion ? old.VersionAssignedMs : AssignedAtMs(transaction, component),
             Verify = component.RunVersion == old.RunVersion ? old.Verify : 0,
-            Release =
-                component.RunVersion == old.RunVersion ? old.Release
-                : old.Wanted ? Release(transaction, component, old.Instance)
-                : 0,
+            Release = release,
             // A new run version also satisfies a pending restart.
             Restart = component.RunVersion == old.RunVersion ? old.Restart : Math.Max(old.Restart, component.RestartFrom),
             RestartsChanged =

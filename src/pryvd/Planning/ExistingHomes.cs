@@ -105,10 +105,22 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         return new Placement(null, waits, NeedsOperator: !pool.All.Any(other => other.IsInTransition));
     }
 
-    private static string DescribeAlternative(Node node, InstanceId instance, bool hasStandby) =>
-        !node.MayBeAbandoned ? $". {node.Condition!.Text}"
-        : node.IsUnresponsive && DiskCopies.Advice(node) is { } advice ? $". {advice}"
-        : $". To {(hasStandby ? "go on with its standby" : "begin without it")}, {(node.IsUnresponsive ? $"run 'pryvd node decommission {node.Name}'" : $"move homes/{instance} away there")}";
+    private static string DescribeAlternative(Node node, InstanceId instance, bool hasStandby)
+    {
+        if (!node.MayBeAbandoned)
+        {
+            return $". {node.Condition!.Text}";
+        }
+
+        if (node.IsUnresponsive && DiskCopies.Advice(node) is { } advice)
+        {
+            return $". {advice}";
+        }
+
+        var goal = hasStandby ? "go on with its standby" : "begin without it";
+        var action = node.IsUnresponsive ? $"run 'pryvd node decommission {node.Name}'" : $"move homes/{instance} away there";
+        return $". To {goal}, {action}";
+    }
 
     private IEnumerable<NodeSlot> Remembered(InstanceId instance) =>
         input.Running.OrphanedHomes.TryGetValue(instance, out var orphaned)

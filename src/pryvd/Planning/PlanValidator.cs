@@ -195,15 +195,33 @@ public static class PlanValidator
     /// Checks S8 and invariant 11: a standby is not a home, is never on the home's node, and is not dropped while it may be the
     /// last copy.
     /// </summary>
-    private static string? ValidateStandby(PlanInput input, Decision decision, Assignment assignment) =>
-        decision.Node == assignment.Node ? "its home is there"
-        : decision.Node == assignment.Standby ? "it is there already"
-        : assignment.Standby is not null && CopyPolicy.IsHomeUnavailable(input.State, assignment)
-            ? "its home is away, and the standby may be all that is left"
-        : decision.Node.Value.Length > 0
-        && input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false }
-            ? "its node is not ready"
-        : null;
+    private static string? ValidateStandby(PlanInput input, Decision decision, Assignment assignment)
+    {
+        if (decision.Node == assignment.Node)
+        {
+            return "its home is there";
+        }
+
+        if (decision.Node == assignment.Standby)
+        {
+            return "it is there already";
+        }
+
+        if (assignment.Standby is not null && CopyPolicy.IsHomeUnavailable(input.State, assignment))
+        {
+            return "its home is away, and the standby may be all that is left";
+        }
+
+        if (
+            decision.Node.Value.Length > 0
+            && input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false }
+        )
+        {
+            return "its node is not ready";
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Checks H3 and H4: no replica takes over from a primary that may still run, or while another replica is or may be further

@@ -171,10 +171,12 @@ public sealed class AutopilotTests
 
     private static (Member Member, MemberView View) Parse(int number, string kind)
     {
-        var role =
-            kind is "v" or "dead" or "relieved" or "votesAsked" ? MemberRole.Voter
-            : kind is "w" ? MemberRole.Witness
-            : MemberRole.Learner;
+        var role = kind switch
+        {
+            "v" or "dead" or "relieved" or "votesAsked" => MemberRole.Voter,
+            "w" => MemberRole.Witness,
+            _ => MemberRole.Learner,
+        };
         var wanted = kind switch
         {
             "asked" or "asked-lag" or "votesAsked" => WantedRole.Voter,
@@ -182,10 +184,12 @@ public sealed class AutopilotTests
             "observer" or "relieved" => WantedRole.Observer,
             _ => WantedRole.Auto,
         };
-        var view =
-            kind.EndsWith("lag", StringComparison.Ordinal) ? new MemberView(0, 0)
-            : kind is "dead" ? new MemberView(0, 51)
-            : new MemberView(10, 0);
+        var view = kind switch
+        {
+            "dead" => new MemberView(0, 51),
+            _ when kind.EndsWith("lag", StringComparison.Ordinal) => new MemberView(0, 0),
+            _ => new MemberView(10, 0),
+        };
         return (Member(number, role, wanted), view);
     }
 }

@@ -49,12 +49,12 @@ public sealed class QuorumPropertyTests
                     );
                 var won = Agrees(c.Incoming, v => c.Votes[v] == 1) && Agrees(c.Outgoing, v => c.Votes[v] == 1);
                 var open = Agrees(c.Incoming, v => c.Votes[v] != 0) && Agrees(c.Outgoing, v => c.Votes[v] != 0);
-                return result
-                    == (
-                        won ? VoteResult.Won
-                        : open ? VoteResult.Pending
-                        : VoteResult.Lost
-                    );
+                if (won)
+                {
+                    return result == VoteResult.Won;
+                }
+
+                return result == (open ? VoteResult.Pending : VoteResult.Lost);
             })
             .Check(Thorough);
 

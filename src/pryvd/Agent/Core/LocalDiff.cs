@@ -239,21 +239,30 @@ public static class LocalDiff
     }
 
     /// <summary>A healthy run does not serve until the data of removed users is deleted.</summary>
-    private static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs) =>
-        RunStatus(runtime, run, nowMs) is var step && (step.State != InstanceState.Healthy || !runtime.HasRemovedUsers)
-            ? AfterThaw(runtime, run, step, nowMs)
-        : runtime.DeleteFailure is { } failure && nowMs < failure.RetryAtMs
-            ? LocalStep.Status(
+    private static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs)
+    {
+        var step = RunStatus(runtime, run, nowMs);
+        if (step.State != InstanceState.Healthy || !runtime.HasRemovedUsers)
+        {
+            return AfterThaw(runtime, run, step, nowMs);
+        }
+
+        if (runtime.DeleteFailure is { } failure && nowMs < failure.RetryAtMs)
+        {
+            return LocalStep.Status(
                 InstanceState.Unhealthy,
                 $"{StatusReasons.HasRemovedUsers}{failure.Reason}",
                 failure.RetryAtMs
             ) with
             {
                 Note = StatusReason.RemovedUsersRemain,
-            }
-        : LocalStep
+            };
+        }
+
+        return LocalStep
             .Status(InstanceState.Starting, StatusReason.DeletingRemovedUsers)
             .With(runtime.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteRemovedUsers);
+    }
 
     /// <summary>A run whose checks pass is not reported as healthy while its data may be frozen.</summary>
     private static LocalStep AfterThaw(InstanceRuntime runtime, DriverInstance run, LocalStep step, long nowMs)

@@ -319,13 +319,34 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         _opening.Dispose();
     }
 
-    /// <summary>Until 0.6: what a guard of 0.3 does not do of an order, in words for people; null for nothing. It would take the output of a terminal for something else, and run out of memory.</summary>
-    private static string? FindUnsupportedFeature(StartRequest request) =>
-        request.Unit.Count > 0 ? "gives units no settings of their own"
-        : request.Container is { Network.Range.Length: > 0 } ? "gives containers no fixed addresses"
-        : request.Container?.Settings.ContainsKey(ContainerSettings.Terminal) == true ? "gives containers no terminal"
-        : request.Container?.Settings.ContainsKey(ContainerSettings.Shares) == true ? "gives containers nothing of file servers"
-        : null;
+    /// <summary>
+    /// Until 0.6: describes a feature of the request that a 0.3 guard does not support, or returns null. Such a guard would
+    /// misread the output of a terminal and run out of memory.
+    /// </summary>
+    private static string? FindUnsupportedFeature(StartRequest request)
+    {
+        if (request.Unit.Count > 0)
+        {
+            return "gives units no settings of their own";
+        }
+
+        if (request.Container is { Network.Range.Length: > 0 })
+        {
+            return "gives containers no fixed addresses";
+        }
+
+        if (request.Container?.Settings.ContainsKey(ContainerSettings.Terminal) == true)
+        {
+            return "gives containers no terminal";
+        }
+
+        if (request.Container?.Settings.ContainsKey(ContainerSettings.Shares) == true)
+        {
+            return "gives containers nothing of file servers";
+        }
+
+        return null;
+    }
 
     private async Task<GuardRun> ContainerOfAsync((InstanceId Instance, long Run) inside, CancellationToken ct) =>
         (await CallAsync(() => new GuardRequest { List = new GuardList() }, ct)).Runs.Runs.FirstOrDefault(run =>

@@ -103,11 +103,12 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
                         errorCode = StatusReason.TemplateRefused;
                     }
 
-                    error =
-                        error.Length > 0 ? error
-                        : isSlow
+                    if (error.Length == 0)
+                    {
+                        error = isSlow
                             ? $"file {file.Path} is not made yet: {failure.Message}, and is tried again every {SlowRetryInterval.TotalSeconds} s"
-                        : $"file {file.Path} could not be made: {failure.Message}";
+                            : $"file {file.Path} could not be made: {failure.Message}";
+                    }
                 }
             }
         }

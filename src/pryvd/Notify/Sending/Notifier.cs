@@ -250,24 +250,31 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             // apply to it: it has its own, and would treat omitted alerts as resolved.
             var alerts = _alerts.Firing.Where(wants).ToList();
             var ages = alerts.ToDictionary(alert => alert.Key, alert => _alerts.AgeOf(alert.Key), StringComparer.Ordinal);
-            receiver.Sending =
-                setting.Type == ReceiverType.Alertmanager
-                    ? alerts.Count == 0 && receiver.Scheduler.Current.Error.Length == 0
-                        ? null
-                        : SendAsync(() =>
-                            sender.AlertAsync(
-                                setting,
-                                cluster,
-                                alerts,
-                                alert => ages[alert.Key],
-                                session.Time.Now,
-                                SendTimeout,
-                                CancellationToken.None
-                            )
-                        )
-                    : hasOutage
-                        ? null
-                        : SendAsync(() => sender.PingAsync(setting, SendTimeout, CancellationToken.None));
+            if (setting.Type != ReceiverType.Alertmanager)
+            {
+                receiver.Sending = hasOutage
+                    ? null
+                    : SendAsync(() => sender.PingAsync(setting, SendTimeout, CancellationToken.None));
+            }
+            else if (alerts.Count == 0 && receiver.Scheduler.Current.Error.Length == 0)
+            {
+                receiver.Sending = null;
+            }
+            else
+            {
+                receiver.Sending = SendAsync(() =>
+                    sender.AlertAsync(
+                        setting,
+                        cluster,
+                        alerts,
+                        alert => ages[alert.Key],
+                        session.Time.Now,
+                        SendTimeout,
+                        CancellationToken.None
+                    )
+                );
+            }
+
             receiver.RepeatedAt = receiver.Sending is null ? receiver.RepeatedAt : now;
         }
     }

@@ -24,7 +24,7 @@ public static class JobPreemption
         return isPendingFailover ? null : job;
     }
 
-    /// <summary>The job after it has given up the instance.</summary>
+    /// <summary>The job after it has released the instance.</summary>
     public static Job Preempt(ClusterState state, Job job, Assignment assignment)
     {
         if (job.Kind == BackupJob.Kind.Name)

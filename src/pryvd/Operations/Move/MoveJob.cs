@@ -277,10 +277,15 @@ public static class MoveJob
             );
         }
 
-        var oldDataText =
-            !assignment.Spec.KeepsData ? ""
-            : job[Keep] == "0" && assignment.Wanted ? $"; what {job[From]} had is deleted there"
-            : $"; what {job[From]} had is kept there for a while, in homes/{instance}.moved-{job.Id}";
+        var oldDataText = "";
+        if (assignment.Spec.KeepsData)
+        {
+            oldDataText =
+                job[Keep] == "0" && assignment.Wanted
+                    ? $"; what {job[From]} had is deleted there"
+                    : $"; what {job[From]} had is kept there for a while, in homes/{instance}.moved-{job.Id}";
+        }
+
         var status = input.State.Running.StatusOf(assignment);
         if (!assignment.Wanted)
         {

@@ -302,15 +302,22 @@ public static class RestoreJob
                 assignment.Wanted
                 && input.HasReported(assignment)
                 && status?.State is InstanceState.CrashLoop or InstanceState.DataLost;
-            return input.HasReported(assignment)
-                && (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
-                    ? Check(job, input, assignment, $"{assignment.Instance} runs with the data of {NameOf(job)}; {oldDataText}")
-                : hasFailed || (input.Waited > StartTimeout && status?.Reason != StatusReason.DeletingRemovedUsers)
-                    ? StartRollback(
-                        job,
-                        $"it did not run well with the data of {NameOf(job)} ({status?.Detail ?? "its node says nothing"})"
-                    )
-                : StepResult.Wait($"waits until {assignment.Instance} is healthy with it");
+            if (
+                input.HasReported(assignment) && (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
+            )
+            {
+                return Check(job, input, assignment, $"{assignment.Instance} runs with the data of {NameOf(job)}; {oldDataText}");
+            }
+
+            if (hasFailed || (input.Waited > StartTimeout && status?.Reason != StatusReason.DeletingRemovedUsers))
+            {
+                return StartRollback(
+                    job,
+                    $"it did not run well with the data of {NameOf(job)} ({status?.Detail ?? "its node says nothing"})"
+                );
+            }
+
+            return StepResult.Wait($"waits until {assignment.Instance} is healthy with it");
         });
 
     /// <summary>

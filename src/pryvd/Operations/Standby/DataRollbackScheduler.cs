@@ -19,11 +19,11 @@ public static class DataRollbackScheduler
     /// <summary>Delay after a job that could not restore the data, for example because a disk was full.</summary>
     private const long RetryMs = 600_000;
 
-    /// <summary>Until 0.6: whether data is still to come back after a rollback that was decided while a node had 0.4.</summary>
-    /// <param name="state">Of the cluster.</param>
-    /// <param name="component">To whose former version it goes back.</param>
+    /// <summary>Until 0.6: whether data must still be restored after a rollback that was decided while a node ran 0.4.</summary>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="component">The component that is rolled back to its previous version.</param>
     /// <param name="assignment">The instance.</param>
-    /// <param name="copy">What its standby is like.</param>
+    /// <param name="copy">The state of the instance's standby.</param>
     public static bool IsDue(ClusterState state, Component component, Assignment assignment, StandbyCopy? copy) =>
         assignment.Rollback == RollbackData.None
         && component.Update.Failed is > 0 and var failed

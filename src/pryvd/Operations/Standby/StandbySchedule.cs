@@ -81,7 +81,7 @@ public static class StandbySchedule
         || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion)
             is not { Fate: not VersionOutcome.Ran };
 
-    /// <summary>How long the last pass of a round may take. Holding an instance that is not running delays nobody.</summary>
+    /// <summary>Time limit for a round's last pass. Pausing an instance that is not running delays no requests.</summary>
     public static TimeSpan MaxHold(ClusterState state, bool isRunning) =>
         isRunning ? TimeSpan.FromMilliseconds(state.Settings.PauseLimitMs) : MaxHoldOfStopped;
 

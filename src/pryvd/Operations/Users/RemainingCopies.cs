@@ -10,7 +10,7 @@ public static class RemainingCopies
 {
     /// <param name="copies">The node's catalogue.</param>
     /// <param name="instances">The instances that have or had the user.</param>
-    /// <param name="renewed">The instances whose standby on this node was copied anew after the deletion.</param>
+    /// <param name="renewed">The instances whose standby on this node was copied again after the deletion.</param>
     public static IEnumerable<DataCopy> Find(
         IEnumerable<DataCopy> copies,
         IReadOnlyCollection<InstanceId> instances,

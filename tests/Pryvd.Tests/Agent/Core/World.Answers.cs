@@ -127,10 +127,20 @@ internal sealed partial class World
         }
     }
 
-    private AgentEvent FolderAnswer(Assignment assignment) =>
-        DataLost ? new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, "the marker is missing", true)
-        : FolderFault is { } fault ? new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, fault, false)
-        : new AgentEvent.FolderCreated(assignment.Instance, assignment.Generation, HasRemovedUsers) { NeedsThaw = IsFrozen };
+    private AgentEvent FolderAnswer(Assignment assignment)
+    {
+        if (DataLost)
+        {
+            return new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, "the marker is missing", true);
+        }
+
+        if (FolderFault is { } fault)
+        {
+            return new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, fault, false);
+        }
+
+        return new AgentEvent.FolderCreated(assignment.Instance, assignment.Generation, HasRemovedUsers) { NeedsThaw = IsFrozen };
+    }
 
     private DriverInstance? Find(InstanceId instance, long run) => _runs.Find(r => r.Instance == instance && r.Run == run);
 

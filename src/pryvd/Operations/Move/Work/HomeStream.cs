@@ -62,13 +62,22 @@ internal static class HomeStream
                 $"Job {request.Job.Id} does not move an instance from node {self.Name} to node {request.Caller}."
             );
         var home = self.Paths.Home(instance);
-        return MountedHome.SourceProblem(home) is { } mounted
-                ? throw Errors.Conflict($"{instance} stays on node {self.Name}: {mounted}.")
-            : request.State.Running.Assignments.Find(instance) is not { } assignment
-                ? throw Errors.Conflict($"{instance} is not there any more.")
-            : HomeFolders.FindDataError(assignment, home) is { } lost
-                ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
-            : new HomeSourceCommands(home, $"{self.Paths.Data}/rsync-home.conf");
+        if (MountedHome.SourceProblem(home) is { } mounted)
+        {
+            throw Errors.Conflict($"{instance} stays on node {self.Name}: {mounted}.");
+        }
+
+        if (request.State.Running.Assignments.Find(instance) is not { } assignment)
+        {
+            throw Errors.Conflict($"{instance} is not there any more.");
+        }
+
+        if (HomeFolders.FindDataError(assignment, home) is { } lost)
+        {
+            throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}");
+        }
+
+        return new HomeSourceCommands(home, $"{self.Paths.Data}/rsync-home.conf");
     }
 
     private static async Task UntilStoppedAsync(StreamRequest request, CancellationToken cancel)

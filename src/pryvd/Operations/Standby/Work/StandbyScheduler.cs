@@ -167,7 +167,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         }
     }
 
-    /// <summary>What fails is tried again with the next round. Each problem is logged once.</summary>
+    /// <summary>Failures are retried in the next round. Each error is logged once.</summary>
     /// <param name="isLast">The home is shutting down, so it counts as dead, and no job will continue there.</param>
     /// <returns>The error; empty if there was none.</returns>
     private async Task<string> TryRoundAsync(InstanceId instance, bool isLast, CancellationToken cancel)

@@ -61,7 +61,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         return $"{lines[0]}\n{Remember(request, lines[1..])}";
     }
 
-    /// <summary>Cleans this node's other copies of the instances' homes, and its files of the user alone.</summary>
+    /// <summary>Cleans this node's other copies of the instances' homes, and deletes files that belong only to the user.</summary>
     /// <returns>One item per line: deleted items after a plus sign, and remaining items after their expiry time.</returns>
     private async Task<string> CleanAsync(WorkRequest request, CancellationToken cancel)
     {
