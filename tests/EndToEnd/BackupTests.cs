@@ -338,7 +338,7 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
     }
 
     [GeneratedRegex(
-        @"^## A whole installation.*?(^```bash n1\n(?<block>.*?)^```.*?)+(?=^## |\z)",
+        @"^## Restore a whole installation.*?(^```bash n1\n(?<block>.*?)^```.*?)+(?=^## |\z)",
         RegexOptions.Multiline | RegexOptions.Singleline
     )]
     private static partial Regex Chapter();

@@ -234,7 +234,7 @@ internal static class ComponentMessages
         var reported = (status?.State ?? InstanceState.Pending).Word();
         return node switch
         {
-            null or { IsRemoved: true } => (Unknown, $"its node was taken out of the cluster; it last reported {reported}"),
+            null or { IsRemoved: true } => (Unknown, $"its node was removed from the cluster; it last reported {reported}"),
             { IsUnresponsive: true } => (Unknown, $"node {node.Name} is {node.State.Word()}; it last reported {reported}"),
             _ => (reported, status?.Detail ?? ""),
         };

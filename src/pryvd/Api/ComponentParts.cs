@@ -71,7 +71,7 @@ internal sealed class ComponentParts(NodeHost host)
         return InstanceNode.ForwardAsync(
             host,
             part.Parent,
-            "it alone can restart a part of it",
+            "only that node can restart its parts",
             () => host.Workloads.RestartPartAsync(request, context.CancellationToken),
             node => node.RestartPartAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)
         );

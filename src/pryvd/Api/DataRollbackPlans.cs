@@ -9,7 +9,7 @@ using FormerVersion = Pryv.V1.FormerVersion;
 
 namespace Pryvd.Api;
 
-/// <summary>What a plan says in advance about the data of components with <c>rollback: data</c>.</summary>
+/// <summary>Describes in a plan what will happen to the data of components with <c>rollback: data</c>.</summary>
 internal static class DataRollbackPlans
 {
     private const int MaxNamedInstances = 20;

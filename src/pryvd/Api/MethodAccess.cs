@@ -4,8 +4,8 @@ using Google.Protobuf.Reflection;
 namespace Pryvd.Api;
 
 /// <summary>
-/// What a call does, which decides who may make it: the table in docs/access.md has the rules. The verb that a method's name begins with tells, so a
-/// new method needs nothing here as long as it uses one of these.
+/// Classifies API methods for access control; see the table in docs/access.md. The class is derived from the verb at the start of
+/// the method's name, so a new method that uses a known verb needs no change here.
 /// </summary>
 internal static class MethodAccess
 {

@@ -127,7 +127,7 @@ internal static class RunningNotices
 
         if (shutDown[false].Any())
         {
-            yield return $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will go on elsewhere with a standby, once it has been silent for long enough. 'pryvd component failover INSTANCE' does it now."
+            yield return $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will fail over to a standby once the node has been unresponsive for long enough. 'pryvd component failover INSTANCE' does it now."
                 + WithoutStandby(state, node, isAutomatic[true]);
         }
 

@@ -8,12 +8,12 @@ internal sealed class BackupPruner(Repository repository)
     /// <summary>The instances that the cluster has.</summary>
     public BackupSubjects Subjects { get; init; } = BackupSubjects.Unknown;
 
-    /// <param name="cluster">Whose backups they are.</param>
-    /// <param name="keep">The policy.</param>
+    /// <param name="cluster">The cluster that owns the backups.</param>
+    /// <param name="keep">The retention policy.</param>
     /// <param name="now">The cluster's time.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <returns>What was done, for people.</returns>
-    /// <exception cref="ResticException">They are still there.</exception>
+    /// <param name="cancel">Cancels the pruning.</param>
+    /// <returns>A summary for the operator.</returns>
+    /// <exception cref="ResticException">The backups could not be deleted.</exception>
     public async Task<string> RunAsync(string cluster, string keep, DateTimeOffset now, CancellationToken cancel)
     {
         var copies = new BackupCatalog(repository);

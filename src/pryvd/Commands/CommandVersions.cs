@@ -103,7 +103,9 @@ public static class CommandVersions
             );
     }
 
-    /// <summary>What people call the version that a node runs. Until 0.6: both releases before 0.3 say that they are 0.1.0.</summary>
+    /// <summary>
+    /// Returns the release that a node runs, for display. Until 0.6: both releases before 0.3 report themselves as 0.1.0.
+    /// </summary>
     public static string ReleaseOf(Node node) => node.CommandVersion < Third ? ReleaseOf(node.CommandVersion) : node.Version;
 
     /// <summary>Returns the first release that supports a command set version.</summary>

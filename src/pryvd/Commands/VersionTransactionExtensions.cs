@@ -113,7 +113,10 @@ internal static class VersionTransactionExtensions
             );
     }
 
-    /// <summary>Nothing of it was still being tried out: where its checks alone have changed, what runs was healthy by those before. Until 0.6: nodes of 0.2 do not ask this.</summary>
+    /// <summary>
+    /// Whether the component's current version is fully rolled out. If only its checks changed, the instances were healthy under
+    /// the previous checks and must also pass the new ones. Until 0.6: nodes of 0.2 do not check this.
+    /// </summary>
     private static bool IsSettled(ComponentTables running, Component item) =>
         item.Update.Stage == UpdateStage.None
         && running

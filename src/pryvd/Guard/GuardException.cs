@@ -3,5 +3,5 @@ namespace Pryvd.Guard;
 /// <summary>The guard cannot carry out a request. The message says what failed, why, and what to do.</summary>
 internal class GuardException(string message, Exception? inner = null) : Exception(message, inner);
 
-/// <summary>The instance cannot be held at this moment. The caller may retry.</summary>
+/// <summary>The instance cannot be paused right now. The caller may retry.</summary>
 internal sealed class GuardBusyException(string message) : GuardException(message);

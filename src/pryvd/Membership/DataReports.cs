@@ -11,7 +11,7 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Membership;
 
-/// <summary>What a node tells the leader about its own data: that its disk is an older image, or that a home is replaced.</summary>
+/// <summary>Reports to the leader that this node's disk is an older image, or that a home is replaced.</summary>
 internal static class DataReports
 {
     private const string OldDiskMethod = "/pryv.internal.v1.Peer/RecordOldDisk";

@@ -38,7 +38,7 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<string, MachineSource> Sources { get; init; } =
         ImmutableSortedDictionary.Create<string, MachineSource>(StringComparer.Ordinal);
 
-    /// <summary>What each notification receiver has been sent, by receiver name.</summary>
+    /// <summary>The notifications sent so far, by receiver name.</summary>
     public ImmutableSortedDictionary<string, NotificationState> Notifications { get; init; } =
         ImmutableSortedDictionary.Create<string, NotificationState>(StringComparer.Ordinal);
 

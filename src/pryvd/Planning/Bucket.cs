@@ -1,6 +1,6 @@
 namespace Pryvd.Planning;
 
-/// <summary>What a plan does with an instance. Each instance is in exactly one bucket.</summary>
+/// <summary>The action that a plan takes for an instance. Each instance is in exactly one bucket.</summary>
 public enum Bucket
 {
     /// <summary>The instance is in its desired state.</summary>

@@ -170,7 +170,9 @@ internal static class RollingUpdate
         return updated.Count;
     }
 
-    /// <summary>It was stopped for its update, and is about to run again, or its data is about to come back.</summary>
+    /// <summary>
+    /// Whether the instance was stopped for its update, and is about to start again or to have its data restored.
+    /// </summary>
     private static bool IsStoppedForUpdate(ClassifiedInstance item) =>
         item
             is { Bucket: Bucket.Update or Bucket.Start, Assignment.Wanted: false }

@@ -100,7 +100,7 @@ public sealed class FaultTracker(ILogger logger, TimeProvider clock)
     private bool IsActive(long at) => clock.GetElapsedTime(at) < ExpiresAfter;
 }
 
-/// <summary>What happens when a background task throws.</summary>
+/// <summary>The reaction to an exception in a background task.</summary>
 public enum FailurePolicy
 {
     /// <summary>Raises an alert and retries. A failure of the store or the log, or a broken invariant, stops the daemon instead.</summary>

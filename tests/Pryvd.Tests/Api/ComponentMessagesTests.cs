@@ -13,7 +13,7 @@ public sealed class ComponentMessagesTests
     [InlineData(NodeState.Ready, "healthy", "")]
     [InlineData(NodeState.Maintenance, "healthy", "")]
     [InlineData(NodeState.Dead, "unknown", "node n1 is dead; it last reported healthy")]
-    [InlineData(NodeState.Decommissioned, "unknown", "its node was taken out of the cluster; it last reported healthy")]
+    [InlineData(NodeState.Decommissioned, "unknown", "its node was removed from the cluster; it last reported healthy")]
     public void The_last_report_of_a_dead_or_removed_node_is_not_shown_as_the_state(NodeState node, string state, string detail)
     {
         var world = new PlanWorld();

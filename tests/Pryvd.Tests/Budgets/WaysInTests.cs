@@ -70,7 +70,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
     public async Task Every_input_rejects_ten_times_its_limit_quickly_and_with_little_memory()
     {
         var isWritten = Environment.GetEnvironmentVariable("PRYVD_WRITE_WAYS") == "1";
-        var rows = new StringBuilder("| what comes in | at most | time | memory |\n|---|---|---|---|\n");
+        var rows = new StringBuilder("| input | limit | time | memory |\n|---|---|---|---|\n");
         foreach (var input in Inputs())
         {
             // Warm up, because the first call includes JIT compilation.
@@ -95,30 +95,30 @@ public sealed partial class WaysInTests : IAsyncLifetime
 
     private IEnumerable<Input> Inputs() =>
         [
-            new("settings of a node", $"{Number(ConfigFile.MaxLength)} characters", () =>
+            new("node settings", $"{Number(ConfigFile.MaxLength)} characters", () =>
                 RunSync(() => Assert.NotEmpty(DaemonConfiguration.Check(Text("settings", ConfigFile.MaxLength)).Errors))
             ),
             new("component files, compose files, units, crontabs and templates", Size(ComposeFolder.MaxBytes), () =>
                 CommandAsync("component", "plan", Text("component", ComposeFolder.MaxBytes))
             ),
-            new("a file of variables", Size(VarFile.MaxBytes), () =>
+            new("variable file", Size(VarFile.MaxBytes), () =>
                 CommandAsync("var", "import", SparseFile("variables", VarFile.MaxBytes))
             ),
-            new("the value of a variable", Size(VarText.MaxValueBytes), () =>
+            new("variable value", Size(VarText.MaxValueBytes), () =>
                 CommandAsync("var", "set", $"a=@{Text("value", VarText.MaxValueBytes)}")
             ),
-            new("a line in a list of users", $"{Number(UserImport.MaxLine)} characters", () =>
+            new("line in a user list", $"{Number(UserImport.MaxLine)} characters", () =>
                 CommandAsync("user", "add", "--file", Text("users", UserImport.MaxLine))
             ),
-            new("tokens and keys in files", Size(BoundedText.MaxSecret), () =>
+            new("token and key files", Size(BoundedText.MaxSecret), () =>
                 Assert.ThrowsAsync<CliException>(() =>
                     BoundedText.FromFile(Text("token", BoundedText.MaxSecret), BoundedText.MaxSecret, CancellationToken.None)
                 )
             ),
-            new("certificates and tokens for HTTP", Size(HttpToken.MaxFileBytes), () =>
+            new("HTTP certificate and token files", Size(HttpToken.MaxFileBytes), () =>
                 RunSync(() => Assert.Throws<StartupException>(() => HttpToken.ReadAll(Text("tokens", HttpToken.MaxFileBytes))))
             ),
-            new("a snapshot", "what its first page says", () =>
+            new("snapshot file", "the size declared in its header", () =>
                 Assert.ThrowsAsync<OfflineSnapshotException>(async () =>
                     await new OfflineSnapshots(TimeProvider.System).Restore(
                         new RestoreRequest(SparseFile("snapshot", 512 << 20), _folder.In("restored"), null, "", null, null),
@@ -126,7 +126,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
                     )
                 )
             ),
-            new("a list of machines", Size(MachineList.MaxBytes), () =>
+            new("machine list", Size(MachineList.MaxBytes), () =>
                 RunSync(() =>
                     Assert.Contains(
                         "too long",
@@ -135,18 +135,18 @@ public sealed partial class WaysInTests : IAsyncLifetime
                     )
                 )
             ),
-            new("a request on the local socket", Size(LocalListener.MaxMessageBytes), SocketAsync),
-            new("a request over HTTP", Size(WebServer.MaxBodyBytes), HttpAsync),
-            new("the names in a request over HTTP", "32 KiB", HeadersAsync),
-            new("a request of a stranger on the peer port", Size(PeerProtocol.MaxMessageBytes), UnauthenticatedPeerAsync),
-            new("a message on the guard's socket", Size(GuardFrames.MaxMessageBytes), () =>
+            new("request on the local socket", Size(LocalListener.MaxMessageBytes), SocketAsync),
+            new("HTTP request body", Size(WebServer.MaxBodyBytes), HttpAsync),
+            new("HTTP request headers", "32 KiB", HeadersAsync),
+            new("unauthenticated request on the peer port", Size(PeerProtocol.MaxMessageBytes), UnauthenticatedPeerAsync),
+            new("message on the guard's socket", Size(GuardFrames.MaxMessageBytes), () =>
                 RunSync(() =>
                     Assert.Throws<GuardException>(() =>
                         GuardFrames.LengthAt(BitConverter.GetBytes(Times * GuardFrames.MaxMessageBytes))
                     )
                 )
             ),
-            new("an answer of a container engine", Size(EngineResponse.MaxJsonBytes), () =>
+            new("container engine response", Size(EngineResponse.MaxJsonBytes), () =>
                 RunSync(() =>
                     Assert.Throws<EngineException>(() =>
                         EngineResponse
@@ -155,20 +155,20 @@ public sealed partial class WaysInTests : IAsyncLifetime
                     )
                 )
             ),
-            new("a question over DNS", Size(DnsServer.MaxQueryBytes), () =>
+            new("DNS query", Size(DnsServer.MaxQueryBytes), () =>
                 RunSync(() =>
                     Assert.True(DnsQuery.Parse(new byte[Times * DnsServer.MaxQueryBytes]) is not { Error: DnsResult.Ok })
                 )
             ),
             new(
-                "an archive, unpacked",
-                $"{UnpackLimits.Default.Ratio} times its size, {Size(UnpackLimits.Default.FreeBytes)} in any case",
+                "unpacked archive",
+                $"{UnpackLimits.Default.Ratio} times its packed size, but at least {Size(UnpackLimits.Default.FreeBytes)}",
                 () => RunSync(Unpack)
             ),
-            new("what an image says of itself", Size(ImageArchive.MaxManifestBytes), () =>
+            new("image manifest", Size(ImageArchive.MaxManifestBytes), () =>
                 RunSync(() => Assert.Throws<InvalidDataException>(() => ImageArchive.IdOf(Image())))
             ),
-            new("the name of a variable", $"{Names.MaxKey} characters", () =>
+            new("variable name", $"{Names.MaxKey} characters", () =>
                 TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
                     await _node.Vars.SetVarsAsync(
                         TestCalls.Set("", new string('a', Times * Names.MaxKey), "1"),
@@ -176,10 +176,10 @@ public sealed partial class WaysInTests : IAsyncLifetime
                     )
                 )
             ),
-            new("the name of a component", $"{SpecLimits.NameCharacters} characters", () =>
+            new("component name", $"{SpecLimits.NameCharacters} characters", () =>
                 RunSync(() => Assert.False(SpecRules.IsComponentName(new string('a', Times * SpecLimits.NameCharacters))))
             ),
-            new("the name of a user", $"{UserName.MaxBytes} bytes", () =>
+            new("user name", $"{UserName.MaxBytes} bytes", () =>
                 RunSync(() => Assert.Null(UserName.Parse(new string('a', Times * UserName.MaxBytes), out _)))
             ),
         ];
@@ -347,7 +347,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
 
     private static string WithoutMeasurements(string table) => Measurements().Replace(table, "|");
 
-    [GeneratedRegex(@"(?<=<!-- ways in -->\n).*?(?=<!-- end -->)", RegexOptions.Singleline)]
+    [GeneratedRegex(@"(?<=<!-- input limits -->\n).*?(?=<!-- end -->)", RegexOptions.Singleline)]
     private static partial Regex Table();
 
     [GeneratedRegex(@"\| [\d,]+ ms \| [\d,.]+ MiB \|$", RegexOptions.Multiline)]

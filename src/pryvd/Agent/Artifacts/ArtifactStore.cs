@@ -150,7 +150,7 @@ public sealed class ArtifactStore(
     /// <exception cref="ArtifactException">The write failed, and nothing more can be deleted.</exception>
     public async Task WithSpaceAsync(Func<Task> write)
     {
-        // The second retry also gives up the artifacts of former versions.
+        // The second retry also deletes the artifacts of previous versions.
         foreach (var includeFormer in new[] { false, true })
         {
             try
@@ -224,7 +224,7 @@ public sealed class ArtifactStore(
         }
     }
 
-    /// <summary>In the order in which they are deleted.</summary>
+    /// <summary>Returns the files that may be deleted, in deletion order.</summary>
     private List<FileInfo> Deletable() =>
         !Directory.Exists(folder)
             ? []

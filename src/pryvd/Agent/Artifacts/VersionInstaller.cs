@@ -26,7 +26,10 @@ internal sealed class VersionInstaller(
 
     public VersionFolders Folders { get; } = new(self.Paths);
 
-    /// <summary>As for <see cref="Prune"/>. With it, a disk that is getting full is tidied before another version is fetched.</summary>
+    /// <summary>
+    /// The retention rule, as for <see cref="Prune"/>. If it is set, a nearly full disk is pruned before another version is
+    /// fetched.
+    /// </summary>
     public Func<string, string, VersionRetention>? StayOf { get; init; }
 
     /// <summary>Installs the version unless it is already installed.</summary>

@@ -227,7 +227,7 @@ public static class LocalDiff
         var note = hasFailedForGood && installing.Note == StatusReason.None ? StatusReason.GivenUp : installing.Note;
         var detail =
             installing.State == InstanceState.Failed
-                ? $"version {target} {(hasFailedForGood ? StatusReasons.GivenUp : "cannot be made ready")}, version {run.SpecVersion} goes on: {installing.Detail}"
+                ? $"version {target} {(hasFailedForGood ? StatusReasons.GivenUp : "cannot be prepared")}, version {run.SpecVersion} keeps running: {installing.Detail}"
                 : $"version {target} is being installed{(installing.Detail.Length > 0 ? $": {installing.Detail}" : "")}";
         return running with
         {

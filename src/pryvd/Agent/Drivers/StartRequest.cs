@@ -204,6 +204,6 @@ public sealed class DriverException(string message, Exception? inner = null) : E
     /// <summary>Whether the container engine did not respond, which says nothing about the instance's health.</summary>
     public bool IsEngineUnresponsive { get; init; }
 
-    /// <summary>Whether the request may succeed a moment later, for example when another hold has ended.</summary>
+    /// <summary>Whether a retry may succeed soon, for example after another pause has ended.</summary>
     public bool IsBusy { get; init; }
 }

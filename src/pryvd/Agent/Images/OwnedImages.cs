@@ -12,7 +12,7 @@ namespace Pryvd.Agent.Images;
 
 /// <summary>
 /// Records the images that pryvd itself pulled into this node's container engine, and removes them when no component needs them.
-/// Images that the engine had before, and images that somebody has tagged since, are never removed.
+/// Images that the engine had before, and images that a user has tagged since, are never removed.
 /// </summary>
 /// <remarks>
 /// Each image has a file named after its id. It lists the image's tags, and <see cref="Used"/> once a component ran it.

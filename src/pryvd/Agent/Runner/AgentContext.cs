@@ -64,7 +64,10 @@ internal sealed record AgentContext
     /// <summary>Receives the compose projects that are running on this node again although pryvd took them over.</summary>
     public required Action<IReadOnlyList<ReturnedProject>> ReportReturnedProjects { get; init; }
 
-    /// <summary>Data of instances that went on elsewhere without it, as <see cref="NodeWarningKind.DataLeftBehind"/> names it.</summary>
+    /// <summary>
+    /// Describes the data of instances that continued on another node without it, for
+    /// <see cref="NodeWarningKind.DataLeftBehind"/>.
+    /// </summary>
     public OrphanedDataList OrphanedData { get; } = new();
 
     public RecentCrashes Crashes { get; } = new();

@@ -138,7 +138,8 @@ internal sealed record BoundedCommand(
     }
 
     /// <summary>
-    /// As a child of this daemon, joined to streams that are closed as the program's own are. Until 0.6: the guards of release 0.1, which outlive an upgrade, run no commands.
+    /// Runs the command as a child of this daemon. Each stream is closed when the corresponding stream of the process closes.
+    /// Until 0.6: guards of release 0.1, which outlive an upgrade, cannot run commands.
     /// </summary>
     /// <returns>The exit code; null when it was killed at its timeout.</returns>
     public async Task<int?> RunAsChildAsync(Stream input, Stream output, Stream errors, CancellationToken cancel)

@@ -7,8 +7,10 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Data on a machine that was taken out of the cluster, of instances that live elsewhere by now. It is named in the status of the machine, and deleted when the machine has run for long enough.
-/// What lives nowhere else stays. No clock decides it: the hours are counted in a file while the daemon runs, and anew when one more instance lives elsewhere, or does so again: it may have lost its data there.
+/// Cleans up a machine that was removed from the cluster. Data of instances that now run elsewhere is listed in the machine's
+/// status, and deleted after the daemon has run for long enough. Data that exists nowhere else is retained. The wall clock is not
+/// used: the daemon counts its hours of uptime in a file. The count restarts whenever an instance appears elsewhere, even for a
+/// second time, because the instance may have lost its data there.
 /// </summary>
 /// <param name="catalog">The copies on this machine.</param>
 /// <param name="countFile">Has the hours, and the instances for which they count.</param>

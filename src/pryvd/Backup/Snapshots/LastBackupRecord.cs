@@ -5,8 +5,10 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Backup.Snapshots;
 
-/// <summary>What this node knows of the last backup of an instance: its id, and since when a change of a file is a later one.</summary>
-/// <param name="Ended">After all that the backup itself did to files.</param>
+/// <summary>
+/// This node's record of an instance's last backup: its id, and the time after which a file change is newer than the backup.
+/// </summary>
+/// <param name="Ended">A time after the backup's own last change to any file.</param>
 /// <param name="Files">The <see cref="TreeCopy.Identities"/> of that backup.</param>
 internal sealed record LastBackupRecord(string Copy, DateTimeOffset Ended, IReadOnlySet<ulong> Files)
 {

@@ -16,7 +16,7 @@ internal static class ComponentRestart
         var target = ComponentArguments.Target();
         var atOnce = new Option<bool>("--all-at-once")
         {
-            Description = "Restart all instances at the same time; nothing serves meanwhile",
+            Description = "Restart all instances at the same time; this causes downtime",
         };
         var detach = new Option<bool>("--detach")
         {

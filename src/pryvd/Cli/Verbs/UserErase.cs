@@ -79,7 +79,7 @@ internal static class UserErase
             call.Terminal.Out.WriteLine();
             call.Output.Print(new JsonObject(), remainsTable, "");
             call.Terminal.Out.WriteLine(
-                $"\nIf one of these copies comes back before that, the data of {Visible.Sanitize(user)} is deleted from it before the instance serves. 'pryvd backup forget' deletes backups earlier. A folder with former data may have what its instance has lost; if it has all, 'pryvd data delete' removes it."
+                $"\nIf one of these copies is restored before that, the data of {Visible.Sanitize(user)} is deleted from it before the instance serves. 'pryvd backup forget' deletes backups earlier. A folder with old data may contain data that its instance has lost; if nothing is missing, 'pryvd data delete' removes it."
             );
         }
     }

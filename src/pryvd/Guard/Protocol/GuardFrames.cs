@@ -14,7 +14,10 @@ internal static class GuardFrames
     /// <summary>Version of this program's protocol; each version adds fields to the one before.</summary>
     public const int Version = 7;
 
-    /// <summary>Since this version a guard runs commands and knows how to stop each run. Until 0.6: that of 0.1 has version 1, that of 0.2 version 4.</summary>
+    /// <summary>
+    /// The first protocol version in which a guard runs commands and knows how to stop each run. Until 0.6: the guard of release
+    /// 0.1 has version 1, and the guard of 0.2 has version 4.
+    /// </summary>
     public const int WithCommands = 2;
 
     /// <summary>Since this version a guard starts containers and runs commands in them.</summary>

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Alerts;
 
-/// <summary>Something that people should know now, as status says it. Messages, figures and the dashboard have the same list.</summary>
+/// <summary>An alert as shown by the status command. Notifications, metrics and the dashboard use the same list.</summary>
 /// <param name="Subject">Type and name of the thing itself, such as <c>node/n1</c> or <c>instance/web/0</c>.</param>
 /// <param name="Text">A whole sentence or more.</param>
 public sealed record Notice(AlertCode Code, string Subject, string Text)

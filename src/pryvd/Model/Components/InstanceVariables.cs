@@ -24,8 +24,8 @@ public static class InstanceVariables
     public const string Address = Prefix + "ADDRESS";
 
     /// <summary>
-    /// IP address of the node to listen on. It stands in the environment alone: whether a component file may name a variable is decided by every node when the
-    /// file is applied, and until 0.6: nodes of 0.1 do not know this one.
+    /// IP address of the node to listen on. It is available only in the environment, not in component files. Every node validates
+    /// the variables of a file when it is applied, and until 0.6: nodes of 0.1 do not know this variable.
     /// </summary>
     public const string Bind = Prefix + "BIND";
 

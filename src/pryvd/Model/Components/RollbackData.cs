@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>What the cluster records about the data of an instance for <c>update: { rollback: data }</c>.</summary>
+/// <summary>The replicated record of an instance's data for <c>update: { rollback: data }</c>.</summary>
 /// <param name="DataVersion">
 /// The run version that last had the data, while the assigned version may not start on it yet; otherwise 0.
 /// </param>

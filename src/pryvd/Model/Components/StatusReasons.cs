@@ -1,6 +1,9 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>The phrases that accompany a <see cref="StatusReason"/> in the detail of a status. They are for users; code decides on the note.</summary>
+/// <summary>
+/// The phrases that accompany a <see cref="StatusReason"/> in the detail of a status. They are for users; code decides on the
+/// reason.
+/// </summary>
 public static class StatusReasons
 {
     /// <summary>Follows the file name and precedes the reason.</summary>
@@ -22,7 +25,7 @@ public static class StatusReasons
     /// <summary>Follows the port number and precedes the name of the other process.</summary>
     public const string PortTaken = "was assigned by the cluster, but is in use by";
 
-    /// <summary>Returns the detail for a note that has no further information.</summary>
+    /// <summary>Returns the detail for a reason that has no further information.</summary>
     public static string Sentence(this StatusReason reason) =>
         reason switch
         {

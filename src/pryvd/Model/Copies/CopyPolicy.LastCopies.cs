@@ -77,8 +77,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Whether removing the node needs an explicit flag. A silent node cannot hand its data over, and a deleted component was
-    /// given up by a person, so these only cause a warning.
+    /// Whether removing the node needs an explicit flag. An unresponsive node cannot hand its data over, and a deleted component
+    /// was abandoned by an operator, so these cases only cause a warning.
     /// </summary>
     public static bool Refuses(ClusterState state, NodeId node, LastCopy copy) =>
         IsAnswering(state, node) && copy.Kind != LastCopyKind.Deleted;

@@ -115,7 +115,9 @@ public static partial class CopyPolicy
         return isStandbyNewer || hasArrivedLater || hasReplica || IsOutdated(state, held.Instance, held.History, disk);
     }
 
-    /// <summary>The same for the home of a removed instance. Its other copies can be as new as the removal.</summary>
+    /// <summary>
+    /// Whether an old disk image has an outdated home of a removed instance. Its other copies can be as new as the removal.
+    /// </summary>
     public static bool IsOutdated(ClusterState state, OrphanedHome left, OldDisk disk)
     {
         var hasOtherCopy = IsMember(state, left.Standby) || (left.WasPrimary && HasLeftReplica(state, left));

@@ -13,7 +13,7 @@ public static partial class CopyPolicy
     /// <summary>Stands between the instance and the job in the name of a retired home.</summary>
     public const string RetiredSuffix = ".moved-";
 
-    /// <summary>A copy that was needed a moment ago stays for at least this long.</summary>
+    /// <summary>Minimum time for which a copy is retained after it was last needed.</summary>
     private const long MinRemainingMs = DefaultRetentionMs / 2;
 
     private const long MsPerHour = 3_600_000;

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Copies;
 
-/// <summary>What the cluster remembers about an instance's data. It outlives a delete or a scale-down.</summary>
+/// <summary>The replicated history of an instance's data. It outlives a delete or a scale-down.</summary>
 public sealed record DataHistory
 {
     public static readonly DataHistory None = new();

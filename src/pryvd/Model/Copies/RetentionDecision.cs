@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Copies;
 
-/// <summary>What a node must do with one of its copies.</summary>
+/// <summary>The action that a node must take for one of its copies.</summary>
 /// <param name="Next">The record after <see cref="RetentionAction.Retire"/> or <see cref="RetentionAction.Update"/>.</param>
 public sealed record RetentionDecision(DataCopy Copy, RetentionAction Action, DataCopy Next);
 

@@ -4,7 +4,7 @@ using Pryvd.Model.Alerts;
 namespace Pryvd.Model.Receivers;
 
 /// <summary>
-/// What a receiver has been notified of, so that the next leader can continue from there. It is recorded after each message. It
+/// The notifications sent to a receiver, so that the next leader can continue from there. It is recorded after each message. It
 /// is also recorded while a message is delayed, if an alert might resolve before it is sent.
 /// </summary>
 /// <param name="Receiver">Name of the receiver.</param>

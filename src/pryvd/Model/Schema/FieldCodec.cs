@@ -63,7 +63,9 @@ internal sealed class ScalarCodec<T>(
         Known?.RequiredVersion(stored.GetString() ?? "", newest) ?? 1;
 }
 
-/// <summary>Words by the release since which nodes know them. What is not named here needs the newest.</summary>
+/// <summary>
+/// Allowed values, grouped by the release that introduced them. A value that is not listed needs the newest release.
+/// </summary>
 /// <param name="first">Since 0.1.</param>
 /// <param name="second">Since 0.2.</param>
 /// <param name="third">Since 0.3.</param>

@@ -431,7 +431,7 @@ internal static class SpecFields
                 Codecs.Text("a file name, such as access.json"),
                 s => s.Traffic,
                 (s, traffic) => s with { Traffic = traffic },
-                "of a proxy: the file in its data folder with a JSON line for each request, for [`pryvd traffic`](https.md#traffic-of-proxies)",
+                "for a proxy: the access log in its data folder, with one JSON line per request, for [`pryvd traffic`](https.md#traffic-of-proxies)",
                 since: 2,
                 isHotReloadable: true,
                 scope: KeyScope.Component
@@ -597,7 +597,7 @@ internal static class SpecFields
                 Codecs.Text("datacenter, group or the key of a tag"),
                 s => s.StaysIn,
                 (s, key) => s with { StaysIn = key },
-                "the boundary that an instance and its data never leave: `datacenter`, `group` or the key of a tag, [see data.md](data.md#data-that-stays-in-its-place)",
+                "the boundary that an instance and its data never leave: `datacenter`, `group` or the key of a tag, [see data.md](data.md#data-residency)",
                 "it may go to any node",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
