@@ -31,11 +31,11 @@ internal static class InstanceDrift
 
             if (shown.State != InstanceState.Stopped.Word())
             {
-                return $"is to stop, and is {shown.State} on {shown.Node}";
+                return $"should stop, but is {shown.State} on {shown.Node}";
             }
 
             // While the assignment still says that the instance should run, its node may be starting it.
-            return assignment.Wanted ? $"is to stop, and may be starting on {shown.Node}" : "";
+            return assignment.Wanted ? $"should stop, but may be starting on {shown.Node}" : "";
         }
 
         var isScheduled = shown.State == ComponentMessages.Scheduled;

@@ -33,7 +33,11 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
             )
         );
 
-        var listed = await Components.ListComponentsAsync(new ListComponentsRequest { PageSize = 1 }, TestCalls.WithDeadline);
+        // The other tests of this class share the node and add components of their own.
+        var listed = await Components.ListComponentsAsync(
+            new ListComponentsRequest { PageSize = 1, PageToken = "ap" },
+            TestCalls.WithDeadline
+        );
         Assert.Equal(("api", "api"), (Assert.Single(listed.Components).Name, listed.NextPageToken));
         listed = await Components.ListComponentsAsync(
             new ListComponentsRequest { PageSize = 1_000, PageToken = "api" },

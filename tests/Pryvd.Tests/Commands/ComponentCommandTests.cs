@@ -72,11 +72,11 @@ public sealed class ComponentCommandTests
         Assert.Equal(2u, CommandVersions.RequiredBy(filed));
         Assert.Contains("not in canonical form", _records.Apply(filed).Message, StringComparison.Ordinal);
 
-        // The wording must be that of version 0.1, because nodes of that version write it into their rows.
+        // In version 1, the cluster's variables are not among the known names.
         var rejection = _records.Apply(put);
         Assert.Equal("invalid", rejection.Code);
         Assert.EndsWith(
-            "PRYVD_EPOCH, PRYVD_SOCKET. For the text itself write $${...}",
+            "PRYVD_EPOCH, PRYVD_SOCKET. For the literal text write $${...}",
             rejection.Message,
             StringComparison.Ordinal
         );

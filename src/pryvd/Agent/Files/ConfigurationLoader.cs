@@ -106,8 +106,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
                     if (error.Length == 0)
                     {
                         error = isSlow
-                            ? $"file {file.Path} is not made yet: {failure.Message}, and is tried again every {SlowRetryInterval.TotalSeconds} s"
-                            : $"file {file.Path} could not be made: {failure.Message}";
+                            ? $"file {file.Path} is not rendered yet: {failure.Message}; retrying every {SlowRetryInterval.TotalSeconds} s"
+                            : $"file {file.Path} could not be rendered: {failure.Message}";
                     }
                 }
             }

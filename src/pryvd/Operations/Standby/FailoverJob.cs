@@ -244,7 +244,7 @@ public static class FailoverJob
                 input.Decide(
                     assignment,
                     JobDecision.Move,
-                    $"went on with its standby by job {job.Id}, {DescribeData(next)}. {LostWrites(next)}"
+                    $"failed over to its standby by job {job.Id}, {DescribeData(next)}. {LostWrites(next)}"
                 ) with
                 {
                     Node = standbyNode.Id,

@@ -121,7 +121,7 @@ public static class UserEraseJob
                 Job = AddRemaining(
                     job.With(IndexKey, nextIndex),
                     0,
-                    $"the data in {assignment.Instance}, which does not run; it deletes that at its next start, before it serves, and until then new copies of the instance have it too"
+                    $"the data in {assignment.Instance}, which is not running; it deletes that at its next start, before it serves, and until then new copies of the instance have it too"
                 ),
                 Users = removal,
             };

@@ -96,7 +96,7 @@ public sealed class WorkRunnerTests : IAsyncLifetime
     {
         var work = Command("", "1-9") with { Action = JobWork.Reboot };
         CreateRunner(_lab.Driver).Reconcile([(3, work)], _daemon.Token);
-        Assert.Contains("no service of systemd", await WaitForResult(work, WorkState.Failed), StringComparison.Ordinal);
+        Assert.Contains("not a systemd service", await WaitForResult(work, WorkState.Failed), StringComparison.Ordinal);
 
         var started = work with { Id = "1-10" };
         _memory.Put(new WorkJournal.StartedWork(started.Id, "first", WorkState.Running, ""));

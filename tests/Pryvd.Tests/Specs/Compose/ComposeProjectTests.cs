@@ -461,7 +461,7 @@ public sealed class ComposeProjectTests
 
         Assert.Equal(taken.Yaml, applied.Yaml);
         Assert.Contains(
-            "has its own ./conf by now",
+            "already has its own copy of ./conf",
             Assert.Single(applied.Notes, note => note.Key == "volumes").Advice,
             StringComparison.Ordinal
         );
