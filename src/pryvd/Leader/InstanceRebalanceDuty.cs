@@ -49,7 +49,8 @@ internal sealed class InstanceRebalanceDuty(MemberSession session, Func<PlanInpu
         )
         {
             var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), PressureTracker.Cause + due.Reason);
-            envelope.PutJob = JobRecords.ToProto(new JobChange(MoveJob.Create(due.Instance, due.To!.Name), []));
+            var job = PressureTracker.MarkRebalancing(MoveJob.Create(due.Instance, due.To!.Name));
+            envelope.PutJob = JobRecords.ToProto(new JobChange(job, []));
             await LeaderCalls.ProposeAsync(session, envelope);
             session.Context.Logger.LogInformation("{Instance} moves to {To}: {Reason}", due.Instance, due.To.Name, due.Reason);
         }

@@ -11,12 +11,17 @@ namespace Pryvd.Leader;
 /// <param name="minDuration">How long a node must be short of resources, so that a brief peak moves nothing.</param>
 internal sealed class PressureTracker(TimeSpan minDuration)
 {
-    /// <summary>Prefix of the cause of every rebalancing job.</summary>
+    /// <summary>Prefix of the cause of every rebalancing job. A leader of 0.4 recognizes these jobs by it.</summary>
     public const string Cause = "relief: ";
 
     private const long HourMs = 3_600_000;
 
+    private static readonly JobField<bool> Rebalancing = JobField.Flag("rebalancing");
+
     private readonly Dictionary<NodeId, long> _since = [];
+
+    /// <summary>Marks a job as a rebalancing move, so that it counts towards the limits.</summary>
+    public static Job MarkRebalancing(Job job) => job.With(Rebalancing, true);
 
     /// <summary>Records which nodes are under pressure.</summary>
     /// <param name="overloaded">All nodes that are currently short of resources.</param>
@@ -46,6 +51,7 @@ internal sealed class PressureTracker(TimeSpan minDuration)
     public static int CountMovesInLastHour(ClusterState state, string kind) =>
         Moves(state).Count(job => job.Kind == kind && state.PastMs(job.StartedMs) > state.TimeMs - HourMs);
 
+    /// <summary>Jobs that 0.4 started have no flag, only the prefix.</summary>
     private static IEnumerable<Job> Moves(ClusterState state) =>
-        state.Jobs.Values.Where(job => job.Cause.StartsWith(Cause, StringComparison.Ordinal));
+        state.Jobs.Values.Where(job => job.Get(Rebalancing) || job.Cause.StartsWith(Cause, StringComparison.Ordinal));
 }

@@ -44,9 +44,8 @@ internal sealed class UserRebalancer(MemberSession session, Func<Func<NodeId, in
         )
         {
             var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), PressureTracker.Cause + due.Reason);
-            envelope.PutJob = JobRecords.ToProto(
-                new JobChange(UserMoveJob.Create(user, due.To!.Value, Retention, FreezeLimit), [])
-            );
+            var job = PressureTracker.MarkRebalancing(UserMoveJob.Create(user, due.To!.Value, Retention, FreezeLimit));
+            envelope.PutJob = JobRecords.ToProto(new JobChange(job, []));
             await LeaderCalls.ProposeAsync(session, envelope);
             session.Context.Logger.LogInformation(
                 "User {User} moves from {From} to {To}: {Reason}",

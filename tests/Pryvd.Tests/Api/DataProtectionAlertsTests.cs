@@ -34,9 +34,9 @@ public sealed class DataProtectionAlertsTests
             Step = "start",
             State = JobState.Done,
         }
-            .With("moment_ms", snapshotMs)
-            .With("shutdown_ms", shutdownMs)
-            .With("instance", snapshotMs.Length > 0 ? "core/0" : "");
+            .With(JobField.Text("moment_ms"), snapshotMs)
+            .With(JobField.Text("shutdown_ms"), shutdownMs)
+            .With(JobField.Text("instance"), snapshotMs.Length > 0 ? "core/0" : "");
         var state = world.State with { Jobs = world.State.Jobs.Add(job.Id, job) };
 
         var codes = DataProtectionAlerts.From(state, hoursLater * HourMs).Select(alert => alert.Code);

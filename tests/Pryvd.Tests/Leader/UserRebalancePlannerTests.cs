@@ -114,7 +114,8 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
             ("move", "relief: node n2 is short of resources: its score is 10 of 100; node n3 has 80"),
             (job.Kind, job.Cause)
         );
-        Assert.Equal((new InstanceId("core", 0), "n3"), (MoveJob.InstanceOf(job), job["to"]));
+        Assert.Equal((new InstanceId("core", 0), "n3"), (MoveJob.InstanceOf(job), job.Values["to"]));
+        Assert.Equal("yes", job.Values["rebalancing"]);
 
         await _node.Vars.SetVarsAsync(TestCalls.Set("cluster", "pryvd.instances.moves_per_hour", "100"), TestCalls.WithDeadline);
 

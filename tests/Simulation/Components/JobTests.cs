@@ -102,13 +102,13 @@ public sealed class JobTests
         foreach (var run in Runs())
         {
             Start(run, Roll());
-            Until(run, job => job.Step == step && (step == "next" || job["node"].Length > 0));
+            Until(run, job => job.Step == step && (step == "next" || job.Values.ContainsKey("node")));
             var killed = run.Leader!;
             killed.KillDaemon();
             run.Scheduler.After(DowntimeMs, killed.Start);
             Until(run, job => !job.IsOpen);
             Assert.Equal((JobState.Done, "updated n"), (Newest(run).State, Newest(run).Message[..9]));
-            Assert.Equal(["n1", "n2", "n3", "n4", "n5"], Newest(run)["updated"].Split(' ').Order());
+            Assert.Equal(["n1", "n2", "n3", "n4", "n5"], Newest(run).Values["updated"].Split(' ').Order());
             Assert.Equal(5, run.LogLines.Count(line => line.Contains("begins to reboot", StringComparison.Ordinal)));
             Assert.Equal(5, run.LogLines.Count(line => line.Contains("begins to run", StringComparison.Ordinal)));
             RequireAllHealthy(run);
@@ -122,7 +122,7 @@ public sealed class JobTests
         foreach (var run in Runs())
         {
             Start(run, Roll());
-            Until(run, job => job.Step == step && (step == "next" || job["node"].Length > 0));
+            Until(run, job => job.Step == step && (step == "next" || job.Values.ContainsKey("node")));
             Put(run, new JobChange(JobRules.Cancel(Newest(run), stopNow: false)!, []));
             Until(run, job => !job.IsOpen);
             Assert.Equal(JobState.Cancelled, Newest(run).State);

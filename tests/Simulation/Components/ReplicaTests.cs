@@ -167,7 +167,9 @@ public sealed class ReplicaTests(ITestOutputHelper output)
                 )
             );
             Until(run, job => job.Step == step || !job.IsOpen);
-            var successor = Newest(run)["heir"] is { Length: > 0 } chosen ? chosen : copies[^1].Instance.ToString();
+            var successor = Newest(run).Values.GetValueOrDefault("heir", "") is { Length: > 0 } chosen
+                ? chosen
+                : copies[^1].Instance.ToString();
             LosePower(
                 run,
                 who switch
@@ -183,7 +185,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
             Assert.True(
                 who != "nobody"
                     || run.State.Newest.Running.Assignments.PrimaryOf(primary.Instance)!.Instance.ToString()
-                        == Newest(run)["heir"],
+                        == Newest(run).Values.GetValueOrDefault("heir", ""),
                 $"{Newest(run)}"
             );
         }

@@ -46,7 +46,7 @@ internal static class UserErase
 
     private static void Print(Call call, string user, Job job)
     {
-        var (deleted, remains) = (Read(job, UserEraseJob.Deleted), Read(job, UserEraseJob.Remains));
+        var (deleted, remains) = (Read(job, UserEraseJob.Deleted.Key), Read(job, UserEraseJob.Remains.Key));
         if (call.Output.IsJson)
         {
             call.Output.Print(

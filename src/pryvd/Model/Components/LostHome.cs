@@ -1,4 +1,3 @@
-using System.Globalization;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Components;
@@ -66,10 +65,9 @@ public static class LostHome
     /// </summary>
     public static string PreviousCopyAdvice(ClusterState state, Assignment assignment) =>
         state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job
-        && state.Nodes.FindActive(job[Job.From]) is { } node
+        && state.Nodes.FindActive(job.Get(Job.From)) is { } node
         && (
-            state.TimeMs - state.PastMs(job.ChangedMs)
-                < (long.TryParse(job[Job.Keep], CultureInfo.InvariantCulture, out var keepMs) ? keepMs : DefaultRetentionMs)
+            state.TimeMs - state.PastMs(job.ChangedMs) < (job.Get(Job.Keep) ?? DefaultRetentionMs)
             || IsStillRetained(state, assignment, job, node)
         )
             ? $"Node {node.Name} {PreviousCopyPhrase}: 'pryvd component adopt {assignment.Instance} --from {node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "

@@ -269,8 +269,7 @@ public static partial class CopyPolicy
         };
         if (MoveThatCopied(state, home, job) is { } move)
         {
-            var keep = state.Jobs.GetValueOrDefault(job)?[Job.Keep];
-            var keepMs = long.TryParse(keep, CultureInfo.InvariantCulture, out var asked) ? asked : DefaultRetentionMs;
+            var keepMs = state.Jobs.GetValueOrDefault(job)?.Get(Job.Keep) ?? DefaultRetentionMs;
             retired = retired with
             {
                 Reason = CopyReason.Moved,
@@ -410,7 +409,9 @@ public static partial class CopyPolicy
     /// <summary>The move that took this home's data to another node. Null if the instance continued without the data.</summary>
     private static Job? MoveThatCopied(ClusterState state, DataCopy home, long lastJob) =>
         JobsOn(state, home.Instance!.Value)
-            .Where(job => job.Kind == MoveKind && job.Id > home.HomeJob && state.Nodes.FindActive(job[Job.From])?.Id == home.Node)
+            .Where(job =>
+                job.Kind == MoveKind && job.Id > home.HomeJob && state.Nodes.FindActive(job.Get(Job.From))?.Id == home.Node
+            )
             .Where(job => job.Id == lastJob || job.State == JobState.Done)
             .FirstOrDefault(job => !WasRehomedAfter(state, home.Instance.Value, job.Id));
 

@@ -9,13 +9,11 @@ public sealed record Job
 {
     public const int MaxMessage = 500;
 
-    /// <summary>Key of the value that names the node from which a job moves an instance.</summary>
-    public const string From = "from";
+    /// <summary>The node from which a job moves an instance.</summary>
+    public static readonly JobField<string> From = JobField.Text("from");
 
-    /// <summary>
-    /// Key of the value that says for how many milliseconds the source node keeps its copy. The default is one day.
-    /// </summary>
-    public const string Keep = "keep_ms";
+    /// <summary>For how many milliseconds the source node keeps its copy. The default is one day.</summary>
+    public static readonly JobField<long?> Keep = JobField.OptionalInteger("keep_ms");
 
     /// <summary>0 until the job has been started.</summary>
     public long Id { get; init; }
@@ -52,15 +50,14 @@ public sealed record Job
 
     public bool IsOpen => State is JobState.Running or JobState.Waiting or JobState.Halted or JobState.Cancelling;
 
-    /// <summary>Returns a value, or an empty string if it is not set.</summary>
-    public string this[string name] => Values.GetValueOrDefault(name, "");
+    public T Get<T>(JobField<T> field) => field.Parse(Values.GetValueOrDefault(field.Key, ""));
 
-    /// <summary>Sets a value. An empty string removes it.</summary>
-    public Job With(string name, string value) =>
-        this with
-        {
-            Values = value.Length == 0 ? Values.Remove(name) : Values.SetItem(name, value),
-        };
+    /// <summary>Sets a field, or removes it if the field stores the value as absent.</summary>
+    public Job With<T>(JobField<T> field, T value)
+    {
+        var text = field.Format(value);
+        return this with { Values = text.Length == 0 ? Values.Remove(field.Key) : Values.SetItem(field.Key, text) };
+    }
 }
 
 /// <summary>A job's record after a step, and the node changes that are applied together with it.</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -19,14 +18,14 @@ public static class BackupJob
 
     private const string Name = "backup";
 
-    /// <summary>Key of the space-separated subject names. Those before index <see cref="DoneCountKey"/> are done.</summary>
-    private const string NamesKey = "what";
-    private const string DoneCountKey = "at";
-    private const string FailedKey = "failed";
-    private const string InconsistentKey = "torn";
+    /// <summary>The subject names. Those before index <see cref="DoneCount"/> are done.</summary>
+    private static readonly JobField<IReadOnlyList<string>> SubjectNames = JobField.List("what");
+    private static readonly JobField<long> DoneCount = JobField.Integer("at");
+    private static readonly JobField<string> Failures = JobField.Text("failed");
+    private static readonly JobField<string> Inconsistent = JobField.Text("torn");
 
-    /// <summary>One character for each name that is done. Unlike the reasons in <see cref="FailedKey"/> and <see cref="InconsistentKey"/>, it is never cut.</summary>
-    private const string Results = "results";
+    /// <summary>One character for each name that is done. Unlike the reasons in <see cref="Failures"/> and <see cref="Inconsistent"/>, it is never cut.</summary>
+    private static readonly JobField<string> Results = JobField.Text("results");
     private const char SavedResult = 's';
     private const char TornResult = 't';
     private const char FailedResult = 'f';
@@ -59,7 +58,7 @@ public static class BackupJob
             Subjects = [SubjectOf(ordered[0])],
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
-        }.With(NamesKey, string.Join(' ', ordered));
+        }.With(SubjectNames, ordered);
     }
 
     /// <summary>
@@ -120,9 +119,9 @@ public static class BackupJob
 
     private static StepResult Save(Job job, StepInput input)
     {
-        var names = job[NamesKey].Split(' ');
-        var at = DoneCount(job);
-        if (at >= names.Length)
+        var names = job.Get(SubjectNames);
+        var at = DoneCountOf(job);
+        if (at >= names.Count)
         {
             return StepResult.Done();
         }
@@ -130,7 +129,7 @@ public static class BackupJob
         return job.Work is { } work ? CheckProgress(job, input, at, names[at], work) : StartNext(job, input, at, names);
     }
 
-    private static StepResult StartNext(Job job, StepInput input, int at, string[] names)
+    private static StepResult StartNext(Job job, StepInput input, int at, IReadOnlyList<string> names)
     {
         if (names.Skip(at).FirstOrDefault(item => JobOn(input.State, item, job.Id) is null) is not { } name)
         {
@@ -143,7 +142,7 @@ public static class BackupJob
         var reordered =
             name == names[at]
                 ? job
-                : job.With(NamesKey, string.Join(' ', [.. names.Take(at), name, .. names.Skip(at).Where(item => item != name)]));
+                : job.With(SubjectNames, [.. names.Take(at), name, .. names.Skip(at).Where(item => item != name)]);
         if (NodeOf(input, name) is not { } node || IsDeadOrRemoved(input, node))
         {
             return Skip(reordered, at, name, "it is not on any running node");
@@ -274,14 +273,14 @@ public static class BackupJob
 
     private static StepResult End(Job job, string more)
     {
-        var (names, failures) = (job[NamesKey].Split(' '), Lines(job, FailedKey));
-        more = $"{string.Concat(Lines(job, InconsistentKey).Select(line => $"; {line}"))}{more}";
+        var (names, failures) = (job.Get(SubjectNames), Lines(job, Failures));
+        more = $"{string.Concat(Lines(job, Inconsistent).Select(line => $"; {line}"))}{more}";
         var failed = ResultsOf(job).Count(result => result == FailedResult);
         return failed == 0
             ? new StepResult(StepOutcome.End, $"saved {JobMessages.Names([.. names.Select(DisplayName)])}{more}")
             : new StepResult(
                 StepOutcome.Fail,
-                $"saved {names.Length - failed} of {names.Length}; not saved: {string.Join("; ", failures)}{more}"
+                $"saved {names.Count - failed} of {names.Count}; not saved: {string.Join("; ", failures)}{more}"
             );
     }
 
@@ -327,8 +326,11 @@ public static class BackupJob
     private static Job RecordInconsistency(Job job, string name, string detail) =>
         detail.IndexOf(BackupSettings.Torn, StringComparison.Ordinal) is >= 0 and var at
             ? job.With(
-                InconsistentKey,
-                Clip.To($"{job[InconsistentKey]}\n{name} is {detail[at..].ReplaceLineEndings(" ")}".Trim('\n'), MaxFailuresLength)
+                Inconsistent,
+                Clip.To(
+                    $"{job.Get(Inconsistent)}\n{name} is {detail[at..].ReplaceLineEndings(" ")}".Trim('\n'),
+                    MaxFailuresLength
+                )
             )
             : job;
 
@@ -337,15 +339,14 @@ public static class BackupJob
     /// <summary>A leader before 0.5 records only reasons, so the results of its steps are derived from those.</summary>
     private static string ResultsOf(Job job)
     {
-        var recorded = job[Results];
-        if (recorded.Length >= DoneCount(job))
+        var recorded = job.Get(Results);
+        if (recorded.Length >= DoneCountOf(job))
         {
             return recorded;
         }
 
-        var derived = job[NamesKey]
-            .Split(' ')
-            .Take(DoneCount(job))
+        var derived = job.Get(SubjectNames)
+            .Take(DoneCountOf(job))
             .Skip(recorded.Length)
             .Select(name =>
                 name switch
@@ -358,20 +359,20 @@ public static class BackupJob
         return recorded + string.Concat(derived);
     }
 
-    private static IEnumerable<(string Name, char Result)> Finished(Job job) => job[NamesKey].Split(' ').Zip(ResultsOf(job));
+    private static IEnumerable<(string Name, char Result)> Finished(Job job) => job.Get(SubjectNames).Zip(ResultsOf(job));
 
     private static string? FailureOf(Job job, string name) =>
         Array
-            .Find(Lines(job, FailedKey), line => line.StartsWith($"{DisplayName(name)}: ", StringComparison.Ordinal))
+            .Find(Lines(job, Failures), line => line.StartsWith($"{DisplayName(name)}: ", StringComparison.Ordinal))
             ?[(DisplayName(name).Length + 2)..];
 
     private static string? TornLineOf(Job job, string name) =>
-        Array.Find(Lines(job, InconsistentKey), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
+        Array.Find(Lines(job, Inconsistent), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
 
-    private static string[] Lines(Job job, string key) => job[key].Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private static string[] Lines(Job job, JobField<string> field) =>
+        job.Get(field).Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    private static int DoneCount(Job job) =>
-        int.TryParse(job[DoneCountKey], NumberStyles.None, CultureInfo.InvariantCulture, out var done) ? done : 0;
+    private static int DoneCountOf(Job job) => (int)job.Get(DoneCount);
 
     public static string DisplayName(string name) => name == Cluster ? "the cluster's state" : UserOf(name)?.Key ?? name;
 
@@ -384,9 +385,7 @@ public static class BackupJob
     private static StepResult Next(Job job, int at, char result, string message) =>
         StepResult.Wait(message) with
         {
-            Job = (job with { Work = null, Subjects = [] })
-                .With(Results, ResultsOf(job) + result)
-                .With(DoneCountKey, (at + 1).ToString(CultureInfo.InvariantCulture)),
+            Job = (job with { Work = null, Subjects = [] }).With(Results, ResultsOf(job) + result).With(DoneCount, at + 1),
         };
 
     private static StepResult Skip(Job job, int at, string name, string reason)
@@ -395,7 +394,7 @@ public static class BackupJob
         var next = Next(job, at, FailedResult, $"not saved: {failure}");
         return next with
         {
-            Job = next.Job!.With(FailedKey, Clip.To($"{job[FailedKey]}\n{failure}".Trim('\n'), MaxFailuresLength)),
+            Job = next.Job!.With(Failures, Clip.To($"{job.Get(Failures)}\n{failure}".Trim('\n'), MaxFailuresLength)),
         };
     }
 

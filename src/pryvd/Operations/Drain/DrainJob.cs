@@ -13,9 +13,9 @@ namespace Pryvd.Operations;
 public static class DrainJob
 {
     private const string Name = "drain";
-    private const string Node = "node";
-    private const string Before = "before";
-    private const string AcceptsLoss = "accept_loss";
+    private static readonly JobField<string> Node = JobField.Text("node");
+    private static readonly JobField<string> Before = JobField.Text("before");
+    private static readonly JobField<bool> AcceptsLoss = JobField.Flag("accept_loss");
 
     public static readonly JobKind Kind = new(Name, [new("drain", Drain, Restore), new("leave", Leave)]);
 
@@ -24,9 +24,11 @@ public static class DrainJob
         {
             Kind = Name,
             Subjects = [$"node/{node.Name}"],
-            Values = ImmutableSortedDictionary<string, string>.Empty.Add(Node, node.Name),
+            Values = ImmutableSortedDictionary<string, string>.Empty,
             Step = Kind.Steps[0].Name,
-        }.With(AcceptsLoss, acceptsLoss ? "yes" : "");
+        }
+            .With(Node, node.Name)
+            .With(AcceptsLoss, acceptsLoss);
 
     /// <summary>
     /// Returns the instances on the node that can run elsewhere, and the primaries that a replica can take over from.
@@ -60,7 +62,7 @@ public static class DrainJob
     }
 
     private static StepResult Drain(Job job, StepInput input) =>
-        input.State.Nodes.FindActive(job[Node]) is { } node
+        input.State.Nodes.FindActive(job.Get(Node)) is { } node
             ? StepResult.Done() with
             {
                 Job = job.With(Before, PreviousNodeState.Capture(node)),
@@ -70,13 +72,13 @@ public static class DrainJob
 
     private static StepResult Leave(Job job, StepInput input)
     {
-        if (input.State.Nodes.FindActive(job[Node]) is not { } node)
+        if (input.State.Nodes.FindActive(job.Get(Node)) is not { } node)
         {
             return NodeRemoved(job);
         }
 
         var leaving = InstancesToMove(input.State, node);
-        if (leaving.Count == 0 && job[AcceptsLoss].Length == 0 && AwaitedStandby(input, node) is { } assignment)
+        if (leaving.Count == 0 && !job.Get(AcceptsLoss) && AwaitedStandby(input, node) is { } assignment)
         {
             return PreviousNodeState.Desired(node) == NodeState.Draining
                 ? StepResult.Wait(WaitForStandby(job, input, assignment))
@@ -122,7 +124,7 @@ public static class DrainJob
     {
         if (CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
-            return $"{job[Node]} has the newest copy of {assignment.Instance}, whose home is unavailable; "
+            return $"{job.Get(Node)} has the newest copy of {assignment.Instance}, whose home is unavailable; "
                 + $"waits until the home is back or 'pryvd component failover {assignment.Instance}' has run";
         }
 
@@ -131,12 +133,13 @@ public static class DrainJob
     }
 
     private static StepResult Restore(Job job, StepInput input) =>
-        input.State.Nodes.FindActive(job[Node]) is { } node && PreviousNodeState.Desired(node) == NodeState.Draining
+        input.State.Nodes.FindActive(job.Get(Node)) is { } node && PreviousNodeState.Desired(node) == NodeState.Draining
             ? StepResult.Done($"{node.Name} is back in its previous state") with
             {
-                Nodes = PreviousNodeState.Restore(node, job[Before]),
+                Nodes = PreviousNodeState.Restore(node, job.Get(Before)),
             }
             : StepResult.Done("nothing to roll back");
 
-    private static StepResult NodeRemoved(Job job) => new(StepOutcome.Fail, $"node {job[Node]} no longer belongs to the cluster");
+    private static StepResult NodeRemoved(Job job) =>
+        new(StepOutcome.Fail, $"node {job.Get(Node)} no longer belongs to the cluster");
 }

@@ -11,7 +11,7 @@ namespace Pryvd.Operations;
 public static class DrainMoves
 {
     private const int MaxConcurrentMoves = 2;
-    private const string AutomaticKey = "by_itself";
+    private static readonly JobField<bool> Automatic = JobField.Flag("by_itself");
 
     /// <summary>Delay after a move that failed or was cancelled.</summary>
     private const long RetryDelayMs = 60_000;
@@ -42,14 +42,14 @@ public static class DrainMoves
     }
 
     /// <summary>Creates the move job that the leader starts automatically.</summary>
-    public static Job CreateJob(Assignment assignment) => MoveJob.Create(assignment.Instance, to: null, (AutomaticKey, "yes"));
+    public static Job CreateJob(Assignment assignment) => MoveJob.Create(assignment.Instance, to: null).With(Automatic, true);
 
     /// <summary>
     /// The retry delay applies only after automatic moves. An earlier move that an operator requested is unrelated to this drain.
     /// </summary>
     private static bool IsRetryDue(ClusterState state, Job? last, long timeMs) =>
         last is null or { State: JobState.Done }
-        || (!last.IsOpen && (last[AutomaticKey].Length == 0 || timeMs - state.PastMs(last.ChangedMs) >= RetryDelayMs));
+        || (!last.IsOpen && (!last.Get(Automatic) || timeMs - state.PastMs(last.ChangedMs) >= RetryDelayMs));
 
     /// <summary>Returns the latest move job of the instance, which may still be running.</summary>
     private static Job? FindLastMove(ClusterState state, Assignment assignment)

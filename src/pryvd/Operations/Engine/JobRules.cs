@@ -9,11 +9,11 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class JobRules
 {
-    /// <summary>Job value that is set when an operator approves. The step that asked for approval removes it.</summary>
-    public const string Approved = "approved";
+    /// <summary>Set when an operator approves. The step that asked for approval removes it.</summary>
+    public static readonly JobField<bool> Approved = JobField.Flag("approved");
 
-    /// <summary>Job value that is set when an operator resumes a halted job, so that the failed work is retried.</summary>
-    public const string Retry = "again";
+    /// <summary>Set when an operator resumes a halted job, so that the failed work is retried.</summary>
+    public static readonly JobField<bool> Retry = JobField.Flag("again");
 
     public static readonly IReadOnlyList<JobKind> Kinds =
     [
@@ -32,8 +32,8 @@ public static class JobRules
         UserRestoreJob.Verification,
     ];
 
-    /// <summary>Job value that holds the error while a job rolls back after a failed step.</summary>
-    private const string Failure = "failure";
+    /// <summary>The error while a job rolls back after a failed step.</summary>
+    private static readonly JobField<string> Failure = JobField.Text("failure");
 
     private const string InstanceSubject = "instance/";
 
@@ -85,7 +85,7 @@ public static class JobRules
 
     /// <summary>Resumes a job that is waiting for an operator. Failed work is retried.</summary>
     public static Job Approve(Job job) =>
-        job.With(job.State == JobState.Halted ? Retry : Approved, "yes") with
+        job.With(job.State == JobState.Halted ? Retry : Approved, true) with
         {
             State = JobState.Running,
             Message = "",
@@ -159,7 +159,7 @@ public static class JobRules
         return result.Outcome switch
         {
             StepOutcome.Done when NextStepName(kind, stepIndex, result) is { } step => StartNextStep(
-                next.With(Retry, "") with
+                next.With(Retry, false) with
                 {
                     Step = step,
                     Message = result.Message,
@@ -212,11 +212,11 @@ public static class JobRules
 
         if (stepIndex > 0)
         {
-            return Change(next with { Step = kind.Steps[stepIndex - 1].Name, Message = job[Failure] }, result);
+            return Change(next with { Step = kind.Steps[stepIndex - 1].Name, Message = job.Get(Failure) }, result);
         }
 
-        return job[Failure].Length > 0
-            ? Change(next.With(Failure, "") with { State = JobState.Failed, Message = job[Failure], Work = null }, result)
+        return job.Get(Failure).Length > 0
+            ? Change(next.With(Failure, "") with { State = JobState.Failed, Message = job.Get(Failure), Work = null }, result)
             : Change(next with { State = JobState.Cancelled, Message = result.Message, Work = null }, result);
     }
 

@@ -28,9 +28,9 @@ internal static class WorkStep
             return StepResult.Done() with { Job = job with { Work = null } };
         }
 
-        if (job[JobRules.Retry].Length > 0)
+        if (job.Get(JobRules.Retry))
         {
-            return waiting with { Job = (job with { Work = hasFailed ? null : work }).With(JobRules.Retry, "") };
+            return waiting with { Job = (job with { Work = hasFailed ? null : work }).With(JobRules.Retry, false) };
         }
 
         if (hasFailed)

@@ -9,7 +9,7 @@ namespace Pryvd.Operations;
 /// </summary>
 internal static class FreezeSteps
 {
-    private const string FrozenKey = "frozen";
+    private static readonly JobField<bool> Frozen = JobField.Flag("frozen");
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Does nothing if the instance is not running, because nothing writes then.</summary>
@@ -24,16 +24,16 @@ internal static class FreezeSteps
             return StepResult.Done();
         }
 
-        var result = RunHook(job.With(FrozenKey, "yes"), input, assignment.Node, HookNames.Freeze);
+        var result = RunHook(job.With(Frozen, true), input, assignment.Node, HookNames.Freeze);
         return result.Outcome == StepOutcome.Halt ? StepResult.RollBack(result.Message) : result;
     }
 
     /// <summary>Thaws the instance on its current node, as soon as it runs there.</summary>
     public static StepResult Thaw(Job job, StepInput input)
     {
-        var done = StepResult.Done(job.Message) with { Job = job.With(FrozenKey, "") with { Work = null } };
+        var done = StepResult.Done(job.Message) with { Job = job.With(Frozen, false) with { Work = null } };
         if (
-            job[FrozenKey].Length == 0
+            !job.Get(Frozen)
             || FindAssignment(job, input) is not { } assignment
             || !assignment.Spec.Hooks.ContainsKey(HookNames.Thaw)
         )

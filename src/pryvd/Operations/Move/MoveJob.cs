@@ -15,22 +15,21 @@ public static class MoveJob
     /// <summary>Command of the work that makes the final copy after the instance has stopped.</summary>
     public const string FinalPass = "last";
 
-    /// <summary>Job value: the bandwidth limit in bytes per second, or absent for no limit.</summary>
-    public const string Limit = "limit";
+    /// <summary>The bandwidth limit in bytes per second, or absent for no limit.</summary>
+    public static readonly JobField<long?> Limit = JobField.OptionalInteger("limit");
 
     /// <inheritdoc cref="Job.Keep"/>
-    public const string Keep = Job.Keep;
+    public static readonly JobField<long?> Keep = Job.Keep;
 
-    /// <summary>Job value: compare all data on both nodes once more before the instance stops.</summary>
-    public const string Verify = "verify";
+    /// <summary>Compare all data on both nodes once more before the instance stops.</summary>
+    public static readonly JobField<bool> Verify = JobField.Flag("verify");
 
-    /// <summary>Job value: the instance may move outside the area that its component restricts it to.</summary>
-    public const string MayLeave = "may_leave";
+    /// <summary>The instance may move outside the area that its component restricts it to.</summary>
+    public static readonly JobField<bool> MayLeave = JobField.Flag("may_leave");
 
     private const string Name = "move";
-    private const string From = Job.From;
-    private const string To = "to";
-    private const string Yes = "yes";
+    private static readonly JobField<string> From = Job.From;
+    private static readonly JobField<string> To = JobField.Text("to");
 
     /// <summary>An unresponsive node may be restarting. The copy resumes if it is back within this time.</summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromMinutes(30);
@@ -54,43 +53,34 @@ public static class MoveJob
     );
 
     /// <param name="to">Name of the target node, or null for the best one.</param>
-    /// <param name="values">The requested options, keyed by the constants of this class.</param>
-    public static Job Create(InstanceId instance, string? to, params ReadOnlySpan<(string Name, string Value)> values)
-    {
-        var job = new Job
+    public static Job Create(InstanceId instance, string? to) =>
+        new Job
         {
             Kind = Name,
             Subjects = [JobRules.SubjectOf(instance)],
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
         }.With(To, to ?? "");
-        foreach (var (name, value) in values)
-        {
-            job = job.With(name, value);
-        }
-
-        return job;
-    }
 
     /// <summary>Whether the job is at the final copy, for which the source waits until the instance has stopped.</summary>
     public static bool IsFinalPass(Job job) => job is { Step: "switch", State: JobState.Running };
 
     /// <summary>Returns the instance that the job moves between the two nodes, or null if it is not such a move.</summary>
     public static InstanceId? MovedInstance(ClusterState state, Job job, NodeId from, NodeId to) =>
-        job.Kind == Name && state.Nodes.FindActive(job[From])?.Id == from && state.Nodes.FindActive(job[To])?.Id == to
+        job.Kind == Name && state.Nodes.FindActive(job.Get(From))?.Id == from && state.Nodes.FindActive(job.Get(To))?.Id == to
             ? InstanceOf(job)
             : null;
 
     public static InstanceId InstanceOf(Job job) => JobRules.InstanceOf(job.Subjects[0])!.Value;
 
     /// <summary>Returns the node that the job copies from, or null if that node has left the cluster.</summary>
-    public static Node? SourceOf(ClusterState state, Job job) => state.Nodes.FindActive(job[From]);
+    public static Node? SourceOf(ClusterState state, Job job) => state.Nodes.FindActive(job.Get(From));
 
     /// <summary>
     /// Returns the assignment to find a destination for, without its location constraint if the job lifts that.
     /// </summary>
     public static Assignment ForPlacement(Job job, Assignment assignment) =>
-        job[MayLeave].Length == 0 ? assignment : assignment with { Spec = assignment.Spec with { StaysIn = "" } };
+        job.Get(MayLeave) ? assignment with { Spec = assignment.Spec with { StaysIn = "" } } : assignment;
 
     private static StepResult Check(Job job, StepInput input)
     {
@@ -102,7 +92,7 @@ public static class MoveJob
 
         var (from, requested) = (
             input.State.Nodes.Find(assignment.Node),
-            job[To].Length == 0 ? null : input.State.Nodes.FindActive(job[To])
+            job.Get(To).Length == 0 ? null : input.State.Nodes.FindActive(job.Get(To))
         );
         string? error = null;
         if (LostHome.IsHomeNodeRemoved(input.State, assignment))
@@ -125,9 +115,9 @@ public static class MoveJob
         {
             error = "its scheduled run is in progress; it can move when the run has finished";
         }
-        else if (requested is null && job[To].Length > 0)
+        else if (requested is null && job.Get(To).Length > 0)
         {
-            error = $"there is no node {job[To]}";
+            error = $"there is no node {job.Get(To)}";
         }
         else if (requested?.Id == assignment.Node)
         {
@@ -165,7 +155,7 @@ public static class MoveJob
                 StepOutcome.Wait
                     when input.Waited > UnresponsiveTimeout
                         && !(input.IsResponsive(target.Id) && input.IsResponsive(assignment.Node)) => StepResult.RollBack(
-                    $"one of the nodes {job[From]} and {job[To]} has not answered for {UnresponsiveTimeout.TotalMinutes:0} minutes"
+                    $"one of the nodes {job.Get(From)} and {job.Get(To)} has not answered for {UnresponsiveTimeout.TotalMinutes:0} minutes"
                 ),
                 _ => result,
             };
@@ -226,7 +216,7 @@ public static class MoveJob
         });
 
     private static StepResult RollBackUnresponsive(Job job) =>
-        StepResult.RollBack($"one of the nodes {job[From]} and {job[To]} does not answer");
+        StepResult.RollBack($"one of the nodes {job.Get(From)} and {job.Get(To)} does not answer");
 
     private static JobDecision Stop(Job job, StepInput input, Assignment assignment, Node target) =>
         input.Decide(assignment, JobDecision.Stop, $"job {job.Id} moves it to node {target.Name}");
@@ -263,17 +253,17 @@ public static class MoveJob
             || (
                 assignment.Spec.KeepsData
                     ? assignment.HomeJob != job.Id
-                    : input.State.Nodes.Find(assignment.Node)?.Name != job[To]
+                    : input.State.Nodes.Find(assignment.Node)?.Name != job.Get(To)
             )
         )
         {
-            return new StepResult(StepOutcome.End, $"{instance} was moved to {job[To]}, but has been changed since");
+            return new StepResult(StepOutcome.End, $"{instance} was moved to {job.Get(To)}, but has been changed since");
         }
 
         if (input.IsRemoved(assignment.Node))
         {
             return Fail(
-                $"{instance} had just been moved to {job[To]}, which was removed from the cluster. {LostHome.PreviousCopyAdvice(input.State, assignment)}".TrimEnd()
+                $"{instance} had just been moved to {job.Get(To)}, which was removed from the cluster. {LostHome.PreviousCopyAdvice(input.State, assignment)}".TrimEnd()
             );
         }
 
@@ -281,25 +271,25 @@ public static class MoveJob
         if (assignment.Spec.KeepsData)
         {
             oldDataText =
-                job[Keep] == "0" && assignment.Wanted
-                    ? $"; what {job[From]} had is deleted there"
-                    : $"; what {job[From]} had is kept there for a while, in homes/{instance}.moved-{job.Id}";
+                job.Get(Keep) == 0 && assignment.Wanted
+                    ? $"; what {job.Get(From)} had is deleted there"
+                    : $"; what {job.Get(From)} had is kept there for a while, in homes/{instance}.moved-{job.Id}";
         }
 
         var status = input.State.Running.StatusOf(assignment);
         if (!assignment.Wanted)
         {
-            return StepResult.Done($"{instance} is on {job[To]} and is stopped, as it was before{oldDataText}");
+            return StepResult.Done($"{instance} is on {job.Get(To)} and is stopped, as it was before{oldDataText}");
         }
 
         if (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
         {
-            return StepResult.Done($"{instance} runs on {job[To]}{oldDataText}");
+            return StepResult.Done($"{instance} runs on {job.Get(To)}{oldDataText}");
         }
 
         return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
             ? Fail(
-                $"{instance} is on {job[To]}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. 'pryvd component move {instance} --to {job[From]}' moves it back"
+                $"{instance} is on {job.Get(To)}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. 'pryvd component move {instance} --to {job.Get(From)}' moves it back"
             )
             : StepResult.Wait(job.Message);
     }
@@ -319,12 +309,12 @@ public static class MoveJob
 
         if (SourceOf(input.State, job)?.Id != assignment.Node)
         {
-            return StepResult.RollBack($"{assignment.Instance} is no longer on {job[From]}");
+            return StepResult.RollBack($"{assignment.Instance} is no longer on {job.Get(From)}");
         }
 
-        return input.State.Nodes.FindActive(job[To]) is { } target
+        return input.State.Nodes.FindActive(job.Get(To)) is { } target
             ? step(assignment, target)
-            : StepResult.RollBack($"node {job[To]} no longer belongs to the cluster");
+            : StepResult.RollBack($"node {job.Get(To)} no longer belongs to the cluster");
     }
 
     private static StepResult Fail(string message) => new(StepOutcome.Fail, message);

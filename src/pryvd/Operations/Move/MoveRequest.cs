@@ -1,4 +1,3 @@
-using System.Globalization;
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -58,7 +57,7 @@ internal static class MoveRequest
         }
 
         return request.WithoutData
-            ? RehomeJob.Create(instance, to?.Name).With(MoveJob.MayLeave, request.MayLeave ? "yes" : "")
+            ? RehomeJob.Create(instance, to?.Name).With(MoveJob.MayLeave, request.MayLeave)
             : CreateJob(state, assignment, to, request);
     }
 
@@ -71,18 +70,14 @@ internal static class MoveRequest
             assignment.Role == InstanceRole.Primary ? AutomaticSwitchovers.OtherReplicas(state, assignment).ToList() : [];
         return others.Exists(copy => state.Running.Assignments.Find(copy)!.Node == to?.Id)
             ? SwitchoverJob.Create(assignment.Instance, others, to!.Name)
-            : MoveJob.Create(
-                assignment.Instance,
-                to?.Name,
-                (MoveJob.Limit, FormatLimit(request.Limit)),
-                (MoveJob.Keep, request.HasKeepMs ? request.KeepMs.ToString(CultureInfo.InvariantCulture) : ""),
-                (MoveJob.Verify, request.Verify ? "yes" : ""),
-                (MoveJob.MayLeave, request.MayLeave ? "yes" : "")
-            ) with
+            : MoveJob
+                .Create(assignment.Instance, to?.Name)
+                .With(MoveJob.Limit, request.Limit == 0 ? null : request.Limit)
+                .With(MoveJob.Keep, request.HasKeepMs ? request.KeepMs : null)
+                .With(MoveJob.Verify, request.Verify)
+                .With(MoveJob.MayLeave, request.MayLeave) with
             {
                 Subjects = [.. others.Prepend(assignment.Instance).Select(JobRules.SubjectOf)],
             };
     }
-
-    private static string FormatLimit(long number) => number == 0 ? "" : number.ToString(CultureInfo.InvariantCulture);
 }

@@ -12,7 +12,7 @@ namespace Pryvd.Operations;
 public static class RehomeJob
 {
     private const string Name = "rehome";
-    private const string To = "to";
+    private static readonly JobField<string> To = JobField.Text("to");
 
     public static readonly JobKind Kind = new(Name, [new("home", Reassign, LocksSubjects: true)]);
 
@@ -50,10 +50,10 @@ public static class RehomeJob
             return Fail($"{instance} has its data on {input.State.Nodes.Find(assignment.Node)?.Name}, and stays there");
         }
 
-        var requested = job[To].Length == 0 ? null : input.State.Nodes.FindActive(job[To]);
+        var requested = job.Get(To).Length == 0 ? null : input.State.Nodes.FindActive(job.Get(To));
         var destination =
-            job[To].Length > 0 && requested is null
-                ? Destination.None($"there is no node {job[To]}")
+            job.Get(To).Length > 0 && requested is null
+                ? Destination.None($"there is no node {job.Get(To)}")
                 : input.DestinationOf(MoveJob.ForPlacement(job, assignment), requested?.Id);
         if (destination.Node is not { } to)
         {

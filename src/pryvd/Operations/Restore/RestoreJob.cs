@@ -25,22 +25,22 @@ public static class RestoreJob
 
     private const string Restored = "restored";
     private const string Name = "restore";
-    private const string Copy = "copy";
-    private const string FailureKey = "why";
-    private const string Result = "result";
-    private const string Emptied = "emptied";
+    private static readonly JobField<string> Copy = JobField.Text("copy");
+    private static readonly JobField<string> Failure = JobField.Text("why");
+    private static readonly JobField<string> Result = JobField.Text("result");
+    private static readonly JobField<long?> Emptied = JobField.OptionalInteger("emptied");
 
-    /// <summary>Job value: a notice for the operator about the restored data.</summary>
-    private const string Notice = "notice";
+    /// <summary>A notice for the operator about the restored data.</summary>
+    private static readonly JobField<string> Notice = JobField.Text("notice");
 
-    /// <summary>Job value: the hooks that have already run on the restored data.</summary>
-    private const string HooksRunKey = "ran";
+    /// <summary>The hooks that have already run on the restored data.</summary>
+    private static readonly JobField<IReadOnlyList<string>> HooksRun = JobField.List("ran");
 
     /// <summary>The time of the pre-update copy, in cluster time.</summary>
-    private const string CopyMs = "copy_ms";
+    private static readonly JobField<long?> CopyMs = JobField.OptionalInteger("copy_ms");
 
     /// <summary>Set when the job has replaced the data for a rollback. The newer data is not put back after that.</summary>
-    private const string RolledBack = "rolled_back";
+    private static readonly JobField<bool> RolledBack = JobField.Flag("rolled_back");
 
     private const long MsPerHour = 3_600_000;
 
@@ -104,7 +104,7 @@ public static class RestoreJob
             : 0;
 
     /// <summary>The copy from the catalogue that a job restores. Null for all other jobs.</summary>
-    public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job[Copy]) : null;
+    public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job.Get(Copy)) : null;
 
     private static StepResult Fetch(Job job, StepInput input) => WithAssignment(job, input, assignment =>
         {
@@ -113,7 +113,7 @@ public static class RestoreJob
             {
                 var kept = DataRollbackScheduler.CopyOf(input.State, assignment, input.StandbyOf(assignment));
                 if (
-                    job[Copy] == PreUpdate
+                    job.Get(Copy) == PreUpdate
                     && (kept?.Node ?? assignment.Standby) is { } standbyNode
                     && !input.IsResponsive(standbyNode)
                 )
@@ -125,7 +125,7 @@ public static class RestoreJob
                         : StepResult.Wait($"looking for {NameOf(job)} of {assignment.Instance}");
                 }
 
-                var copy = job[Copy] == PreUpdate ? $"{kept?.MomentMs ?? 0} {PreUpdate}" : job[Copy];
+                var copy = job.Get(Copy) == PreUpdate ? $"{kept?.MomentMs ?? 0} {PreUpdate}" : job.Get(Copy);
                 return StepResult.Wait($"fetching {NameOf(job)} of {assignment.Instance} to {name}") with
                 {
                     Job = job with
@@ -146,7 +146,7 @@ public static class RestoreJob
                     $"{NameOf(job)} of {assignment.Instance} is complete: {result.Detail}"
                 ) with
                 {
-                    Job = job.With(CopyMs, job[Copy] == PreUpdate ? $"{SnapshotTimeOf(job)}" : "") with { Work = null },
+                    Job = job.With(CopyMs, job.Get(Copy) == PreUpdate ? SnapshotTimeOf(job) : null) with { Work = null },
                 },
                 { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
                     $"{NameOf(job)} of {assignment.Instance} cannot be used, and nothing was changed: {failed.Detail}"
@@ -180,7 +180,7 @@ public static class RestoreJob
                 return StepResult.Done();
             }
 
-            return job[FailureKey].Length == 0 && input.Waited > UnresponsiveTimeout && !input.IsResponsive(running.Node)
+            return job.Get(Failure).Length == 0 && input.Waited > UnresponsiveTimeout && !input.IsResponsive(running.Node)
                 ? StepResult.RollBack($"{NodeOf(input, running)}, which has {running.Instance}, does not answer")
                 : StepResult.Wait($"waiting until {running.Instance} has stopped");
         });
@@ -192,7 +192,7 @@ public static class RestoreJob
                 return StepResult.Wait(
                     mode == Restored
                         ? $"replacing the data with {NameOf(job)}"
-                        : $"putting the previous data back: {job[FailureKey]}"
+                        : $"putting the previous data back: {job.Get(Failure)}"
                 ) with
                 {
                     Job = job with { Work = WorkOf(assignment, mode) },
@@ -210,7 +210,7 @@ public static class RestoreJob
                 },
                 ({ State: WorkState.Done } result, _) => new StepResult(
                     StepOutcome.Fail,
-                    $"{assignment.Instance} has its previous data again: {job[FailureKey]}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}"
+                    $"{assignment.Instance} has its previous data again: {job.Get(Failure)}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}"
                 ) with
                 {
                     Job = done,
@@ -218,7 +218,7 @@ public static class RestoreJob
                 },
                 ({ State: WorkState.Failed or WorkState.Lost } failed, Restored) => StepResult.Done() with
                 {
-                    Job = done.With(FailureKey, failed.Detail),
+                    Job = done.With(Failure, failed.Detail),
                     NextStep = "put-back",
                 },
                 ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(
@@ -241,29 +241,30 @@ public static class RestoreJob
         }
 
         var assignment = input.State.Running.Assignments.Find(MoveJob.InstanceOf(job))!;
-        if (long.TryParse(job[CopyMs], CultureInfo.InvariantCulture, out var copyMs))
+        if (job.Get(CopyMs) is { } copyMs)
         {
             var stoppedMs = Math.Max(copyMs, StandbySchedule.StoppedAtMs(input.State, assignment) ?? input.NowMs);
             var interval =
                 $"Writes from {ClusterTimeText.Format(copyMs)} to {ClusterTimeText.Format(stoppedMs)} are only in the former data";
-            next = next.With(Notice, next[Notice].Length == 0 ? interval : $"{interval}. {next[Notice]}");
+            next = next.With(Notice, next.Get(Notice).Length == 0 ? interval : $"{interval}. {next.Get(Notice)}");
         }
 
-        var endsRollback = assignment.Rollback.ReturnTo > 0 || (job[Copy] == PreUpdate && assignment.Rollback.Copy is not null);
+        var endsRollback =
+            assignment.Rollback.ReturnTo > 0 || (job.Get(Copy) == PreUpdate && assignment.Rollback.Copy is not null);
         if (!endsRollback)
         {
             return put with { Job = next };
         }
 
         var returned = input.Decide(assignment, JobDecision.DataReturned, $"job {job.Id} has rolled its data back");
-        return put with { Job = next.With(RolledBack, "yes"), Instances = [returned, .. put.Instances] };
+        return put with { Job = next.With(RolledBack, true), Instances = [returned, .. put.Instances] };
     }
 
     private static StepResult Start(Job job, StepInput input) => WithAssignment(job, input, assignment =>
         {
             var (status, oldDataText) = (
                 input.State.Running.StatusOf(assignment),
-                $"the previous data is kept for a day in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}{(job[Notice].Length > 0 ? $". {job[Notice]}" : "")}"
+                $"the previous data is kept for a day in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}{(job.Get(Notice).Length > 0 ? $". {job.Get(Notice)}" : "")}"
             );
             if (input.State.Running.Components[assignment.Instance.Component].Stopped)
             {
@@ -326,7 +327,7 @@ public static class RestoreJob
     /// </summary>
     private static StepResult Check(Job job, StepInput input, Assignment assignment, string message)
     {
-        if (HooksOf(assignment.Spec).Except(job[HooksRunKey].Split(' ')).FirstOrDefault() is not { } hook)
+        if (HooksOf(assignment.Spec).Except(job.Get(HooksRun)).FirstOrDefault() is not { } hook)
         {
             return StepResult.Done() with { Job = job.With(Result, message) };
         }
@@ -346,7 +347,7 @@ public static class RestoreJob
             StepOutcome.Halt => StartRollback(job, result.Message),
             StepOutcome.Done => StepResult.Wait(job.Message) with
             {
-                Job = result.Job!.With(HooksRunKey, $"{job[HooksRunKey]} {hook}".Trim()),
+                Job = result.Job!.With(HooksRun, [.. job.Get(HooksRun), hook]),
             },
             _ => result,
         };
@@ -365,11 +366,11 @@ public static class RestoreJob
         );
 
     private static StepResult StartRollback(Job job, string reason) =>
-        job[RolledBack].Length > 0
-            ? new StepResult(StepOutcome.Fail, $"the data was rolled back, but {reason}. {job[Notice]}")
+        job.Get(RolledBack)
+            ? new StepResult(StepOutcome.Fail, $"the data was rolled back, but {reason}. {job.Get(Notice)}")
             : StepResult.Done() with
             {
-                Job = (job with { Work = null }).With(FailureKey, reason),
+                Job = (job with { Work = null }).With(Failure, reason),
                 NextStep = "stop-again",
             };
 
@@ -379,13 +380,13 @@ public static class RestoreJob
     /// </summary>
     private static StepResult ResetFollowers(Job job, StepInput input)
     {
-        var at = int.TryParse(job[Emptied], CultureInfo.InvariantCulture, out var number) ? number : 1;
+        var at = (int)(job.Get(Emptied) ?? 1);
         if (at >= job.Subjects.Length)
         {
-            return new StepResult(StepOutcome.End, job[Result]);
+            return new StepResult(StepOutcome.End, job.Get(Result));
         }
 
-        var next = (job with { Work = null }).With(Emptied, (at + 1).ToString(CultureInfo.InvariantCulture));
+        var next = (job with { Work = null }).With(Emptied, at + 1);
         if (
             input.State.Running.Assignments.Find(JobRules.InstanceOf(job.Subjects[at])!.Value) is not { } copy
             || input.IsRemoved(copy.Node)
@@ -404,7 +405,7 @@ public static class RestoreJob
     }
 
     private static string NameOf(Job job) =>
-        job[Copy] switch
+        job.Get(Copy) switch
         {
             PreUpdate => "the copy from before the update",
             _ when SourceOf(job) is { } source => $"copy {source.Id}",

@@ -12,15 +12,14 @@ namespace Pryvd.Operations;
 public static class RollJob
 {
     private const string Name = "roll";
-    private const string RemainingKey = "left";
-    private const string Updated = "updated";
-    private const string Node = "node";
-    private const string Before = "before";
-    private const string Run = "run";
-    private const string Reboot = "reboot";
-    private const string NeedsApprovalKey = "asks";
-    private const string Ignored = "ignored";
-    private const string Yes = "yes";
+    private static readonly JobField<IReadOnlyList<string>> Remaining = JobField.List("left");
+    private static readonly JobField<IReadOnlyList<string>> Updated = JobField.List("updated");
+    private static readonly JobField<string> Node = JobField.Text("node");
+    private static readonly JobField<string> Before = JobField.Text("before");
+    private static readonly JobField<string> Run = JobField.Text("run");
+    private static readonly JobField<bool> Reboot = JobField.Flag("reboot");
+    private static readonly JobField<bool> NeedsApproval = JobField.Flag("asks");
+    private static readonly JobField<IReadOnlyList<string>> Ignored = JobField.List("ignored");
 
     /// <summary>If no move happens for this long, the remaining instances have nowhere to go and stop with the machine.</summary>
     private static readonly TimeSpan StuckTimeout = TimeSpan.FromSeconds(30);
@@ -59,25 +58,25 @@ public static class RollJob
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
         }
-            .With(RemainingKey, string.Join(' ', nodes))
+            .With(Remaining, nodes)
             .With(Run, run)
-            .With(Reboot, reboot ? Yes : "")
-            .With(NeedsApprovalKey, needsApproval ? Yes : "")
-            .With(Ignored, string.Join(' ', ignored));
+            .With(Reboot, reboot)
+            .With(NeedsApproval, needsApproval)
+            .With(Ignored, [.. ignored]);
 
-    private static StepInput WithIgnored(Job job, StepInput input) => input with { Ignored = ListValue(job, Ignored) };
+    private static StepInput WithIgnored(Job job, StepInput input) => input with { Ignored = job.Get(Ignored) };
 
     private static StepResult Next(Job job, StepInput input)
     {
         // Nodes that have left the cluster in the meantime are skipped.
-        var remaining = ListValue(job, RemainingKey)
+        var remaining = job.Get(Remaining)
             .Select(input.State.Nodes.FindActive)
             .OfType<Node>()
             .OrderBy(node => node.Id == input.Leader)
             .ToList();
         if (remaining.Count == 0)
         {
-            return new StepResult(StepOutcome.End, $"updated {JobMessages.Names(ListValue(job, Updated))}");
+            return new StepResult(StepOutcome.End, $"updated {JobMessages.Names(job.Get(Updated))}");
         }
 
         var node = remaining[0];
@@ -86,7 +85,7 @@ public static class RollJob
             return StepResult.Wait($"before {node.Name}: {blocker}");
         }
 
-        if (job[NeedsApprovalKey].Length > 0 && job[JobRules.Approved].Length == 0)
+        if (job.Get(NeedsApproval) && !job.Get(JobRules.Approved))
         {
             return new StepResult(StepOutcome.AwaitApproval, $"{node.Name} is next");
         }
@@ -96,10 +95,10 @@ public static class RollJob
             return new StepResult(StepOutcome.HandOver, $"{node.Name} is the leader, so another node takes over first");
         }
 
-        var reboots = job[Reboot].Length > 0;
+        var reboots = job.Get(Reboot);
         return StepResult.Done() with
         {
-            Job = job.With(Node, node.Name).With(Before, PreviousNodeState.Capture(node)).With(JobRules.Approved, ""),
+            Job = job.With(Node, node.Name).With(Before, PreviousNodeState.Capture(node)).With(JobRules.Approved, false),
             Nodes =
                 PreviousNodeState.Desired(node) == NodeState.Maintenance
                     ? []
@@ -136,21 +135,21 @@ public static class RollJob
         });
 
     private static StepResult RunCommand(Job job, StepInput input) =>
-        job[Run].Length == 0 ? StepResult.Done() : InMaintenance(job, input, node => WorkStep.Do(
+        job.Get(Run).Length == 0 ? StepResult.Done() : InMaintenance(job, input, node => WorkStep.Do(
                     job,
                     input,
                     new JobWork
                     {
                         Node = node.Id,
                         Action = JobWork.Run,
-                        Command = job[Run],
+                        Command = job.Get(Run),
                     },
                     "the command",
                     TimeSpan.MaxValue
                 ));
 
     private static StepResult Restart(Job job, StepInput input) =>
-        job[Reboot].Length == 0
+        !job.Get(Reboot)
             ? StepResult.Done()
             : InMaintenance(job, input, node =>
                 WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.Reboot }, "the reboot", StepTimeout)
@@ -163,11 +162,11 @@ public static class RollJob
             {
                 return StepResult.Done() with
                 {
-                    Job = job.With(RemainingKey, string.Join(' ', ListValue(job, RemainingKey).Where(name => name != node.Name)))
-                        .With(Updated, $"{job[Updated]} {node.Name}".Trim())
+                    Job = job.With(Remaining, [.. job.Get(Remaining).Where(name => name != node.Name)])
+                        .With(Updated, [.. job.Get(Updated), node.Name])
                         .With(Node, "")
                         .With(Before, ""),
-                    Nodes = PreviousNodeState.Restore(node, job[Before]),
+                    Nodes = PreviousNodeState.Restore(node, job.Get(Before)),
                     NextStep = "next",
                 };
             }
@@ -179,10 +178,12 @@ public static class RollJob
 
     private static StepResult Restore(Job job, StepInput input) =>
         StepResult.Done(
-            $"updated {JobMessages.Names([.. ListValue(job, Updated).DefaultIfEmpty("no node")])}; not updated: {JobMessages.Names(ListValue(job, RemainingKey))}"
+            $"updated {JobMessages.Names([.. job.Get(Updated).DefaultIfEmpty("no node")])}; not updated: {JobMessages.Names(job.Get(Remaining))}"
         ) with
         {
-            Nodes = input.State.Nodes.FindActive(job[Node]) is { } node ? PreviousNodeState.Restore(node, job[Before]) : [],
+            Nodes = input.State.Nodes.FindActive(job.Get(Node)) is { } node
+                ? PreviousNodeState.Restore(node, job.Get(Before))
+                : [],
         };
 
     /// <summary>No work starts on a node that an operator has returned to service in the meantime (O4).</summary>
@@ -195,10 +196,10 @@ public static class RollJob
 
     /// <summary>Halts the job. If an operator resumes it, the node is taken out of service again.</summary>
     private static StepResult ReclaimNode(Job job, Node node, string action) =>
-        job[JobRules.Retry].Length > 0
+        job.Get(JobRules.Retry)
             ? StepResult.Wait($"taking {node.Name} out of service again") with
             {
-                Job = job.With(JobRules.Retry, ""),
+                Job = job.With(JobRules.Retry, false),
                 Nodes = [new JobNodeAction(node.Name, action)],
             }
             : new StepResult(
@@ -207,14 +208,11 @@ public static class RollJob
             );
 
     private static StepResult WithNode(Job job, StepInput input, Func<Node, StepResult> step) =>
-        input.State.Nodes.FindActive(job[Node]) is { } node
+        input.State.Nodes.FindActive(job.Get(Node)) is { } node
             ? step(node)
             : StepResult.Done() with
             {
                 Job = job with { Work = null },
                 NextStep = "next",
             };
-
-    private static List<string> ListValue(Job job, string name) =>
-        [.. job[name].Split(' ', StringSplitOptions.RemoveEmptyEntries)];
 }

@@ -39,7 +39,7 @@ public static class AutomaticFailovers
 
     /// <summary>Creates the failover job that the leader starts automatically.</summary>
     public static Job CreateJob(Assignment assignment) =>
-        FailoverJob.Create(assignment.Instance, machineOff: false).With(FailoverJob.ByItself, "yes");
+        FailoverJob.Create(assignment.Instance, machineOff: false).With(FailoverJob.ByItself, true);
 
     private static bool IsWanted(ClusterState state, Assignment assignment) =>
         state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false } component

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -13,8 +12,8 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class DataRollbackScheduler
 {
-    private const string Failed = "failed_version";
-    private const string ForVersion = "for_version";
+    private static readonly JobField<long?> Failed = JobField.OptionalInteger("failed_version");
+    private static readonly JobField<long?> ForVersion = JobField.OptionalInteger("for_version");
 
     /// <summary>Delay after a job that could not restore the data, for example because a disk was full.</summary>
     private const long RetryMs = 600_000;
@@ -32,7 +31,7 @@ public static class DataRollbackScheduler
         && copy?.PreUpdate is { } preUpdate
         && (DataRollbacks.AreRecorded(state) ? preUpdate.Version == failed : preUpdate.Version <= failed)
         && state.Running.Versions.Find(component.Name, preUpdate.Version) is not { Fate: VersionOutcome.Ran }
-        && !JobsOf(state, assignment).Any(job => job[Failed] == Text(failed) && job.State is JobState.Done or JobState.Cancelled);
+        && !JobsOf(state, assignment).Any(job => job.Get(Failed) == failed && job.State is JobState.Done or JobState.Cancelled);
 
     /// <summary>Returns the restore jobs to start now.</summary>
     public static IEnumerable<Job> Due(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
@@ -71,7 +70,7 @@ public static class DataRollbackScheduler
     /// <summary>The last job that failed to bring the data back for the present version, or was cancelled.</summary>
     public static Job? LastFailure(ClusterState state, Component component, Assignment assignment) =>
         JobsOf(state, assignment).LastOrDefault() is { State: JobState.Failed or JobState.Cancelled } job
-        && job[ForVersion] == Text(component.Version)
+        && job.Get(ForVersion) == component.Version
             ? job
             : null;
 
@@ -102,7 +101,7 @@ public static class DataRollbackScheduler
             {
                 yield return RestoreJob
                     .Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false)
-                    .With(ForVersion, Text(component.Version));
+                    .With(ForVersion, component.Version);
             }
         }
     }
@@ -115,22 +114,20 @@ public static class DataRollbackScheduler
             IsDue(state, component, assignment, copyOf(assignment))
             && !JobsOf(state, assignment)
                 .Any(job =>
-                    job.IsOpen || (job[Failed] == Text(component.Update.Failed) && nowMs < state.PastMs(job.ChangedMs) + RetryMs)
+                    job.IsOpen || (job.Get(Failed) == component.Update.Failed && nowMs < state.PastMs(job.ChangedMs) + RetryMs)
                 )
         select RestoreJob
             .Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false)
-            .With(Failed, Text(component.Update.Failed));
+            .With(Failed, component.Update.Failed);
 
     /// <summary>Returns the last job that failed to roll back the instance's data, or null if none failed.</summary>
     public static Job? LastFailedJob(ClusterState state, Component component, Assignment assignment) =>
         JobsOf(state, assignment)
-            .LastOrDefault(job => job.State == JobState.Failed && job[Failed] == Text(component.Update.Failed));
+            .LastOrDefault(job => job.State == JobState.Failed && job.Get(Failed) == component.Update.Failed);
 
     private static IEnumerable<Job> JobsOf(ClusterState state, Assignment assignment)
     {
         var subject = JobRules.SubjectOf(assignment.Instance);
         return state.Jobs.Values.Where(job => job.Subjects.Contains(subject));
     }
-
-    private static string Text(long version) => version.ToString(CultureInfo.InvariantCulture);
 }

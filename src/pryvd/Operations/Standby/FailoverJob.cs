@@ -14,31 +14,31 @@ namespace Pryvd.Operations;
 public static class FailoverJob
 {
     /// <summary>Set when the leader started the job and no person chose the standby.</summary>
-    public const string ByItself = "by_itself";
+    public static readonly JobField<bool> ByItself = JobField.Flag("by_itself");
 
     /// <summary>The lineage of the instance when the job began.</summary>
-    private const string Lineage = "lineage";
+    private static readonly JobField<long> Lineage = JobField.Integer("lineage");
 
     /// <summary>Set when the standby is from before the instance's data was replaced.</summary>
-    private const string Replaced = "replaced";
+    private static readonly JobField<bool> Replaced = JobField.Flag("replaced");
 
     private const string Name = "failover";
 
     /// <summary>The instance. It is set when the instance is assigned to the standby node, so it shows that the failover has happened.</summary>
-    private const string FailedOver = "instance";
+    private static readonly JobField<InstanceId?> FailedOver = JobField.Instance("instance");
 
-    private const string To = "to";
-    private const string SnapshotTimeKey = "moment_ms";
-    private const string AgeMs = "age_ms";
-    private const string MachineOff = "machine_off";
+    private static readonly JobField<string> To = JobField.Text("to");
+    private static readonly JobField<long> SnapshotMs = JobField.Integer("moment_ms");
+    private static readonly JobField<long> AgeMs = JobField.Integer("age_ms");
+    private static readonly JobField<bool> MachineOff = JobField.Flag("machine_off");
 
     /// <summary>
-    /// Job value: whether the node reported the data as lost. It stops reporting that once the job has stopped the instance.
+    /// Whether the node reported the data as lost. It stops reporting that once the job has stopped the instance.
     /// </summary>
-    private const string Lost = "lost";
+    private static readonly JobField<bool> Lost = JobField.Flag("lost");
 
     /// <summary>When a clean shutdown stopped the instance; absent if its node failed.</summary>
-    private const string ShutdownMs = "shutdown_ms";
+    private static readonly JobField<long?> ShutdownMs = JobField.OptionalInteger("shutdown_ms");
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
@@ -55,7 +55,7 @@ public static class FailoverJob
             Subjects = [JobRules.SubjectOf(instance)],
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
-        }.With(MachineOff, machineOff ? "yes" : "");
+        }.With(MachineOff, machineOff);
 
     public static bool IsUnderWay(ClusterState state, Assignment assignment) =>
         state.Jobs.Values.Any(job =>
@@ -63,7 +63,7 @@ public static class FailoverJob
         );
 
     /// <summary>The time of the standby that the job gave to its instance; 0 for other jobs, and before that step.</summary>
-    public static long MomentOf(Job job) => job.Kind == Name ? Number(job[SnapshotTimeKey]) : 0;
+    public static long MomentOf(Job job) => job.Kind == Name ? job.Get(SnapshotMs) : 0;
 
     /// <summary>Returns the reason why an instance cannot fail over to its standby, or null if it can.</summary>
     /// <param name="copy">The reported status of the standby.</param>
@@ -104,7 +104,7 @@ public static class FailoverJob
     /// </summary>
     private static string? FindFencingError(Job job, ClusterState state, Assignment assignment) =>
         assignment is { Spec.Exclusive: true, IsLeased: false }
-        && job[MachineOff].Length == 0
+        && !job.Get(MachineOff)
         && state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: NodeState.Dead } home
         && !HasLostData(state, assignment)
             ? $"node {home.Name} does not answer, but its machine may still run {assignment.Instance}, and both copies would write. Switch that machine off, and confirm it with --machine-off"
@@ -119,13 +119,12 @@ public static class FailoverJob
         }
 
         var isReplaced = input.StandbyOf(assignment) is { IsComplete: true } copy && copy.Lineage != assignment.History.Lineage;
-        if (isReplaced && job[ByItself].Length > 0)
+        if (isReplaced && job.Get(ByItself))
         {
             return Fail($"the standby of {instance} is from before its data was replaced");
         }
 
-        job = job.With(Lineage, assignment.History.Lineage.ToString(CultureInfo.InvariantCulture))
-            .With(Replaced, isReplaced ? "yes" : "");
+        job = job.With(Lineage, assignment.History.Lineage).With(Replaced, isReplaced);
         return
             (FindError(input.State, assignment, input.StandbyOf(assignment)) ?? FindFencingError(job, input.State, assignment))
                 is { } error
@@ -134,7 +133,7 @@ public static class FailoverJob
             {
                 Job = job.With(Job.From, input.State.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value)
                     .With(To, input.State.Nodes.Find(assignment.Standby!.Value)!.Name)
-                    .With(Lost, HasLostData(input.State, assignment) ? "yes" : ""),
+                    .With(Lost, HasLostData(input.State, assignment)),
             };
     }
 
@@ -142,11 +141,11 @@ public static class FailoverJob
     {
         if (
             input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is not { } assignment
-            || input.State.Nodes.FindActive(job[To]) is not { } standbyNode
+            || input.State.Nodes.FindActive(job.Get(To)) is not { } standbyNode
             || assignment.Standby != standbyNode.Id
         )
         {
-            return StepResult.RollBack($"the instance no longer exists, or {job[To]} no longer has its standby");
+            return StepResult.RollBack($"the instance no longer exists, or {job.Get(To)} no longer has its standby");
         }
 
         if (input.IsBeingRemoved(assignment))
@@ -159,17 +158,17 @@ public static class FailoverJob
             return StepResult.RollBack($"node {standbyNode.Name}, which keeps the standby of {assignment.Instance}, is dead");
         }
 
-        if (assignment.History.Lineage != Number(job[Lineage]))
+        if (assignment.History.Lineage != job.Get(Lineage))
         {
             return StepResult.RollBack($"the data of {assignment.Instance} was replaced after this failover began");
         }
 
-        if (assignment.Wanted || job[Lost].Length == 0)
+        if (assignment.Wanted || !job.Get(Lost))
         {
             if (IsHomeAvailable(input.State, assignment))
             {
                 return StepResult.RollBack(
-                    $"node {job[Job.From]} answers again, and {assignment.Instance} continues there with all its data"
+                    $"node {job.Get(Job.From)} answers again, and {assignment.Instance} continues there with all its data"
                 );
             }
 
@@ -181,9 +180,9 @@ public static class FailoverJob
 
         if (assignment.Wanted)
         {
-            return StepResult.Wait($"stopping {assignment.Instance} on {job[Job.From]}") with
+            return StepResult.Wait($"stopping {assignment.Instance} on {job.Get(Job.From)}") with
             {
-                Job = job.With(ShutdownMs, $"{CleanShutdown.StoppedAtMs(input.State, assignment)}"),
+                Job = job.With(ShutdownMs, CleanShutdown.StoppedAtMs(input.State, assignment)),
                 Instances =
                 [
                     input.Decide(
@@ -197,7 +196,7 @@ public static class FailoverJob
 
         if (!input.IsFenced(assignment) && !input.HasStopped(assignment))
         {
-            return StepResult.Wait($"waiting until {assignment.Instance} is certain to have stopped on {job[Job.From]}");
+            return StepResult.Wait($"waiting until {assignment.Instance} is certain to have stopped on {job.Get(Job.From)}");
         }
 
         if (job.Work is not { } work)
@@ -233,9 +232,9 @@ public static class FailoverJob
         }
 
         var next = (job with { Work = null })
-            .With(FailedOver, $"{assignment.Instance}")
-            .With(SnapshotTimeKey, snapshotTime)
-            .With(AgeMs, $"{Math.Max(0, input.NowMs - Number(snapshotTime))}");
+            .With(FailedOver, assignment.Instance)
+            .With(SnapshotMs, Number(snapshotTime))
+            .With(AgeMs, Math.Max(0, input.NowMs - Number(snapshotTime)));
         return StepResult.Done($"starting {assignment.Instance} on {standbyNode.Name} {DescribeData(next)}") with
         {
             Job = next,
@@ -261,7 +260,7 @@ public static class FailoverJob
         var instance = MoveJob.InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } assignment || assignment.HomeJob != job.Id)
         {
-            return new StepResult(StepOutcome.End, $"{instance} was assigned to {job[To]}, but has been changed since");
+            return new StepResult(StepOutcome.End, $"{instance} was assigned to {job.Get(To)}, but has been changed since");
         }
 
         if (input.State.Running.IsServing(assignment) && FrozenUsers.Thaw(job, input, assignment, MomentOf(job)) is { } thawing)
@@ -271,20 +270,20 @@ public static class FailoverJob
 
         var status = input.State.Running.StatusOf(assignment);
         var oldDataText =
-            $"{LostWrites(job)}. What {job[Job.From]} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
+            $"{LostWrites(job)}. What {job.Get(Job.From)} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
         if (!assignment.Wanted)
         {
-            return StepResult.Done($"{instance} is on {job[To]} {DescribeData(job)}, and is stopped. {oldDataText}");
+            return StepResult.Done($"{instance} is on {job.Get(To)} {DescribeData(job)}, and is stopped. {oldDataText}");
         }
 
         if (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
         {
-            return StepResult.Done($"{instance} runs on {job[To]} {DescribeData(job)}. {oldDataText}");
+            return StepResult.Done($"{instance} runs on {job.Get(To)} {DescribeData(job)}. {oldDataText}");
         }
 
         return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
             ? Fail(
-                $"{instance} is on {job[To]} {DescribeData(job)}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. {oldDataText}"
+                $"{instance} is on {job.Get(To)} {DescribeData(job)}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. {oldDataText}"
             )
             : StepResult.Wait(job.Message);
     }
@@ -292,24 +291,20 @@ public static class FailoverJob
     /// <summary>Returns null unless the job is a failover that has happened and may have lost writes.</summary>
     public static (InstanceId Instance, string Text)? DescribeLoss(Job job)
     {
-        var (snapshotMs, shutdownMs) = (Number(job[SnapshotTimeKey]), Number(job[ShutdownMs]));
-        if (
-            job.Kind != Name
-            || !InstanceId.TryParse(job[FailedOver], out var instance)
-            || (shutdownMs > 0 && snapshotMs >= shutdownMs)
-        )
+        var (snapshotMs, shutdownMs) = (job.Get(SnapshotMs), job.Get(ShutdownMs) ?? 0);
+        if (job.Kind != Name || job.Get(FailedOver) is not { } instance || (shutdownMs > 0 && snapshotMs >= shutdownMs))
         {
             return null;
         }
 
-        return (instance, $"{instance} failed over from {job[Job.From]} to {job[To]}. {LostWrites(job)}");
+        return (instance, $"{instance} failed over from {job.Get(Job.From)} to {job.Get(To)}. {LostWrites(job)}");
     }
 
     private static string DescribeData(Job job) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(Number(job[SnapshotTimeKey])):yyyy-MM-dd HH:mm:ss} UTC, {Age.Format(Number(job[AgeMs]))} old"
-        ) + (job[Replaced].Length > 0 ? ", from before its data was replaced" : "");
+            $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(job.Get(SnapshotMs)):yyyy-MM-dd HH:mm:ss} UTC, {Age.Format(job.Get(AgeMs))} old"
+        ) + (job.Get(Replaced) ? ", from before its data was replaced" : "");
 
     private static long Number(string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
@@ -317,13 +312,13 @@ public static class FailoverJob
     /// <summary>The interval ends at the shutdown. After a failure only its upper bound is known, the time of the failover.</summary>
     private static string LostWrites(Job job)
     {
-        var (fromMs, shutdownMs) = (Number(job[SnapshotTimeKey]), Number(job[ShutdownMs]));
+        var (fromMs, shutdownMs) = (job.Get(SnapshotMs), job.Get(ShutdownMs) ?? 0);
         if (shutdownMs > 0 && fromMs >= shutdownMs)
         {
             return "No write is lost";
         }
 
-        var toMs = shutdownMs > 0 ? shutdownMs : fromMs + Number(job[AgeMs]);
+        var toMs = shutdownMs > 0 ? shutdownMs : fromMs + job.Get(AgeMs);
         return $"Writes between {ClusterTimeText.Format(fromMs)} and {ClusterTimeText.Format(toMs)} are lost";
     }
 

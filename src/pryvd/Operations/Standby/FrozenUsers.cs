@@ -1,4 +1,3 @@
-using System.Globalization;
 using Pryvd.Commands;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -9,16 +8,16 @@ namespace Pryvd.Operations;
 /// <summary>A standby may have been made while a job had frozen one user. After a failover, those users are thawed.</summary>
 public static class FrozenUsers
 {
-    private const string User = "thaw_user";
+    private static readonly JobField<string> User = JobField.Text("thaw_user");
 
     /// <summary>The last job whose user has been thawed.</summary>
-    private const string DoneUpTo = "thawed_job";
+    private static readonly JobField<long> DoneUpTo = JobField.Integer("thawed_job");
 
     /// <summary>The user whom a failover is thawing; null for other jobs.</summary>
     public static UserMove? Read(Job job) =>
-        job[User].Length == 0
+        job.Get(User).Length == 0
             ? null
-            : new UserMove(job[User], MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsFinalPass: false);
+            : new UserMove(job.Get(User), MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsFinalPass: false);
 
     /// <summary>The next change of the failover job; null when no user is left to thaw.</summary>
     public static StepResult? Thaw(Job failover, StepInput input, Assignment assignment, long standbyMs)
@@ -28,7 +27,7 @@ public static class FrozenUsers
             return null;
         }
 
-        _ = long.TryParse(failover[DoneUpTo], CultureInfo.InvariantCulture, out var doneUpTo);
+        var doneUpTo = failover.Get(DoneUpTo);
         var earlier = input.State.Jobs.Values.FirstOrDefault(job =>
             job.Id > doneUpTo && MayHaveFrozen(job, input, assignment, standbyMs)
         );
@@ -48,7 +47,7 @@ public static class FrozenUsers
             return result;
         }
 
-        var next = result.Job!.With(User, "").With(DoneUpTo, earlier.Id.ToString(CultureInfo.InvariantCulture));
+        var next = result.Job!.With(User, "").With(DoneUpTo, earlier.Id);
         return StepResult.Wait(failover.Message) with { Job = next };
     }
 

@@ -13,12 +13,12 @@ namespace Pryvd.Operations;
 public static class SwitchoverJob
 {
     private const string Name = "switchover";
-    private const string SuccessorNodeKey = "heir_on";
-    private const string SuccessorKey = "heir";
-    private const string Position = "position";
+    private static readonly JobField<string> SuccessorNode = JobField.Text("heir_on");
+    private static readonly JobField<InstanceId?> Successor = JobField.Instance("heir");
+    private static readonly JobField<long?> Position = JobField.OptionalInteger("position");
 
-    /// <summary>Job value that is set when an operator accepts losing the data that the new primary lacks.</summary>
-    private const string AcceptLoss = "accept_loss";
+    /// <summary>Set when an operator accepts losing the data that the new primary lacks.</summary>
+    private static readonly JobField<bool> AcceptLoss = JobField.Flag("accept_loss");
 
     /// <summary>Short, because no replica accepts writes in the meantime.</summary>
     private static readonly TimeSpan HandoverTimeout = TimeSpan.FromSeconds(15);
@@ -61,12 +61,12 @@ public static class SwitchoverJob
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
         }
-            .With(SuccessorNodeKey, to ?? "")
-            .With(AcceptLoss, acceptsLoss ? "yes" : "");
+            .With(SuccessorNode, to ?? "")
+            .With(AcceptLoss, acceptsLoss);
 
     private static StepResult RunEmbedded(JobStep step, Job job, StepInput input)
     {
-        if (step == Kind.Steps[0] ? PrimaryOf(job, input) is null : job[SuccessorKey].Length == 0)
+        if (step == Kind.Steps[0] ? PrimaryOf(job, input) is null : job.Get(Successor) is null)
         {
             return StepResult.Done();
         }
@@ -93,9 +93,9 @@ public static class SwitchoverJob
             .Where(copy =>
                 CanTakeOver(copy, input)
                 && (
-                    job[SuccessorNodeKey].Length == 0
+                    job.Get(SuccessorNode).Length == 0
                         ? AutomaticSwitchovers.Stays(input.State, copy)
-                        : input.State.Nodes.Find(copy.Node)?.Name == job[SuccessorNodeKey]
+                        : input.State.Nodes.Find(copy.Node)?.Name == job.Get(SuccessorNode)
                 )
             )
             .OrderByDescending(copy => input.PositionOf(copy)?.Value ?? 0)
@@ -103,10 +103,10 @@ public static class SwitchoverJob
         return successor is not null
             ? StepResult.Done() with
             {
-                Job = job.With(SuccessorKey, successor.Instance.ToString()),
+                Job = job.With(Successor, successor.Instance),
             }
             : Fail(
-                $"{primary.Instance} stays the primary: {(job[SuccessorNodeKey].Length > 0 ? $"node {job[SuccessorNodeKey]} has no" : "there is no")} other copy that is healthy; 'pryvd component show {primary.Instance.Component}' shows them"
+                $"{primary.Instance} stays the primary: {(job.Get(SuccessorNode).Length > 0 ? $"node {job.Get(SuccessorNode)} has no" : "there is no")} other copy that is healthy; 'pryvd component show {primary.Instance.Component}' shows them"
             );
     }
 
@@ -162,7 +162,7 @@ public static class SwitchoverJob
         {
             return StepResult.Wait($"stopping {primary.Instance}") with
             {
-                Job = job.With(Position, Text(input.PositionOf(primary)?.Value ?? 0)),
+                Job = job.With(Position, input.PositionOf(primary)?.Value ?? 0),
                 Instances = [input.Decide(primary, JobDecision.Stop, $"job {job.Id} makes {successor.Instance} the primary")],
             };
         }
@@ -179,7 +179,7 @@ public static class SwitchoverJob
             // The position reported after the stop is final. A component that cannot report one must have sent everything before
             // it exited.
             var last = Math.Max(
-                long.Parse(job[Position], CultureInfo.InvariantCulture),
+                job.Get(Position) ?? throw new FormatException($"job {job.Id} has no position"),
                 CurrentPosition(input, primary, primary)?.Value ?? 0
             );
             var (successorPosition, isKnown) = (
@@ -193,7 +193,7 @@ public static class SwitchoverJob
                     return StepResult.Wait($"{successor.Instance} is catching up with the last writes of {primary.Instance}");
                 }
 
-                return job[AcceptLoss].Length > 0
+                return job.Get(AcceptLoss)
                     ? Promote(job, input, primary, successor)
                     : StepResult.RollBack(
                         $"{successor.Instance} {(successorPosition is { } reached ? $"is at position {Text(reached)} of {Text(last)} and does not catch up" : $"cannot take over: its hook {HookNames.Position} fails")}, so {primary.Instance} stays the primary"
@@ -224,7 +224,7 @@ public static class SwitchoverJob
     {
         if (SuccessorOf(job, input) is not { Role: not InstanceRole.Follower } successor)
         {
-            return new StepResult(StepOutcome.End, $"{job[SuccessorKey]} became the primary, but has lost that role since");
+            return new StepResult(StepOutcome.End, $"{job.Get(Successor)} became the primary, but has lost that role since");
         }
 
         if (input.State.Running.IsServing(successor))
@@ -247,9 +247,9 @@ public static class SwitchoverJob
             return wait;
         }
 
-        var done = StepResult.Done() with { Job = job.With(Position, "") with { Work = null } };
+        var done = StepResult.Done() with { Job = job.With(Position, null) with { Work = null } };
         return
-            job[Position].Length == 0
+            job.Get(Position) is null
             && PrimaryOf(job, input) is { Wanted: true } primary
             && primary.Spec.Hooks.ContainsKey(HookNames.Demote)
             ? done with
@@ -267,7 +267,7 @@ public static class SwitchoverJob
 
     /// <summary>A primary whose node does not answer can neither be stopped nor send its remaining data.</summary>
     private static bool IsPrimaryAbandoned(Job job, StepInput input, Assignment primary) =>
-        job[AcceptLoss].Length > 0 && !input.IsResponsive(primary.Node);
+        job.Get(AcceptLoss) && !input.IsResponsive(primary.Node);
 
     private static ReplicaPosition? CurrentPosition(StepInput input, Assignment primary, Assignment copy) =>
         input.PositionOf(copy) is { } reported
@@ -282,7 +282,7 @@ public static class SwitchoverJob
         input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is { Role: InstanceRole.Primary } primary ? primary : null;
 
     private static Assignment? SuccessorOf(Job job, StepInput input) =>
-        InstanceId.TryParse(job[SuccessorKey], out var successor) ? input.State.Running.Assignments.Find(successor) : null;
+        job.Get(Successor) is { } successor ? input.State.Running.Assignments.Find(successor) : null;
 
     private static StepResult Fail(string message) => new(StepOutcome.Fail, message);
 

@@ -11,7 +11,7 @@ namespace Pryvd.Operations;
 public static class ErasePages
 {
     /// <summary>The job's value with the last line that it has received. The next page starts after that line.</summary>
-    public const string Cursor = "after";
+    public static readonly JobField<string> Cursor = JobField.Text("after");
 
     /// <summary>Starts the last line of a page that has a successor. A leader before 0.5 reads it as "no known time".</summary>
     private const string MoreMark = "00 ";

@@ -15,21 +15,21 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class UserEraseJob
 {
-    /// <summary>Job value: the deleted items, one per line, each as a cluster time in milliseconds and a description.</summary>
-    public const string Deleted = "deleted";
+    /// <summary>The deleted items, one per line, each as a cluster time in milliseconds and a description.</summary>
+    public static readonly JobField<string> Deleted = JobField.Text("deleted");
 
-    /// <summary>Job value: the remaining items in the same format, with their expiry time, or 0 if it is unknown.</summary>
-    public const string Remains = "remains";
+    /// <summary>The remaining items in the same format, with their expiry time, or 0 if it is unknown.</summary>
+    public static readonly JobField<string> Remains = JobField.Text("remains");
 
     /// <summary>In a node's result, marks the lines for deleted items, as opposed to remaining ones.</summary>
     public const char DeletedPrefix = '+';
 
     private const string Name = "user-erase";
-    private const string UserNameKey = "user";
-    private const string InstancesKey = "in";
-    private const string IndexKey = "at";
-    private const string CleanedNodesKey = "asked";
-    private const string ErrorKey = "problem";
+    private static readonly JobField<string> UserText = JobField.Text("user");
+    private static readonly JobField<IReadOnlyList<InstanceId>> InstanceIds = JobField.InstanceList("in");
+    private static readonly JobField<long> InstanceIndex = JobField.Integer("at");
+    private static readonly JobField<IReadOnlyList<string>> CleanedNodes = JobField.List("asked");
+    private static readonly JobField<string> Error = JobField.Text("problem");
 
     /// <summary>Both lists together must stay below <see cref="Limits.JobCharacters"/>.</summary>
     private const int MaxListLength = 48 << 10;
@@ -68,20 +68,20 @@ public static class UserEraseJob
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
         }
-            .With(UserNameKey, user.Text)
-            .With(InstancesKey, string.Join(' ', instances));
+            .With(UserText, user.Text)
+            .With(InstanceIds, instances);
 
     /// <summary>Returns the hook parameters of an erase job, or null for other jobs.</summary>
     public static UserMove? Read(Job job) =>
-        job.Kind == Name ? new UserMove(job[UserNameKey], default, default, "", IsFinalPass: false) : null;
+        job.Kind == Name ? new UserMove(job.Get(UserText), default, default, "", IsFinalPass: false) : null;
 
     /// <summary>Returns the subject under which the user's backups are stored.</summary>
     public static string SubjectOf(Job job) => job.Subjects[0];
 
     private static StepResult Delete(Job job, StepInput input)
     {
-        var instances = InstancesOf(job);
-        var index = int.TryParse(job[IndexKey], NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        var instances = job.Get(InstanceIds);
+        var index = (int)job.Get(InstanceIndex);
         if (index >= instances.Count)
         {
             return StepResult.Done();
@@ -101,17 +101,14 @@ public static class UserEraseJob
         [
             new UserHomeChange(KeyOf(job), instances[index], 0, instances[index], 0)
             {
-                NewName = job[UserNameKey],
+                NewName = job.Get(UserText),
                 RemovesUser = true,
             },
         ];
-        var (assignment, nextIndex) = (
-            input.State.Running.Assignments.ServingOf(instances[index]),
-            (index + 1).ToString(CultureInfo.InvariantCulture)
-        );
+        var (assignment, nextIndex) = (input.State.Running.Assignments.ServingOf(instances[index]), index + 1);
         if (assignment is null || OtherJobOn(input.State, UserEvent.CopyOf(instances[index], KeyOf(job)), job.Id) is not null)
         {
-            return StepResult.Wait(job.Message) with { Job = job.With(IndexKey, nextIndex), Users = removal };
+            return StepResult.Wait(job.Message) with { Job = job.With(InstanceIndex, nextIndex), Users = removal };
         }
 
         if (job.Work is null && !IsServing(input, assignment))
@@ -119,7 +116,7 @@ public static class UserEraseJob
             return StepResult.Wait(job.Message) with
             {
                 Job = AddRemaining(
-                    job.With(IndexKey, nextIndex),
+                    job.With(InstanceIndex, nextIndex),
                     0,
                     $"the data in {assignment.Instance}, which is not running; it deletes that at its next start, before it serves, and until then new copies of the instance have it too"
                 ),
@@ -130,10 +127,10 @@ public static class UserEraseJob
         var result = UserSteps.RunRequired(job, input, HookNames.Delete, instances[index]);
         return result.Outcome switch
         {
-            StepOutcome.Done => StepResult.Wait($"deleted the data of {job[UserNameKey]} in {assignment.Instance}") with
+            StepOutcome.Done => StepResult.Wait($"deleted the data of {job.Get(UserText)} in {assignment.Instance}") with
             {
                 Job = Add(
-                    result.Job!.With(IndexKey, nextIndex),
+                    result.Job!.With(InstanceIndex, nextIndex),
                     Deleted,
                     input.NowMs,
                     $"the data in {assignment.Instance} on {NameOf(input, assignment.Node)}"
@@ -142,7 +139,7 @@ public static class UserEraseJob
             },
             StepOutcome.Halt => new StepResult(
                 StepOutcome.Fail,
-                $"{result.Message}. {job[UserNameKey]} still exists; you can run 'pryvd user erase' again"
+                $"{result.Message}. {job.Get(UserText)} still exists; you can run 'pryvd user erase' again"
             ),
             _ => result,
         };
@@ -168,9 +165,9 @@ public static class UserEraseJob
             {
                 Node = input.Leader,
                 Action = JobWork.UserForget,
-                Command = job[InstancesKey],
+                Command = string.Join(' ', job.Get(InstanceIds)),
             },
-            $"the backups of {job[UserNameKey]}",
+            $"the backups of {job.Get(UserText)}",
             TimeSpan.MaxValue
         );
         return result.Outcome switch
@@ -186,9 +183,9 @@ public static class UserEraseJob
                 Job = AddRemaining(
                         (job with { Work = null }).With(ErasePages.Cursor, ""),
                         0,
-                        $"backups of {job[UserNameKey]}, if there are any"
+                        $"backups of {job.Get(UserText)}, if there are any"
                     )
-                    .With(ErrorKey, result.Message),
+                    .With(Error, result.Message),
             },
             _ => result,
         };
@@ -197,7 +194,7 @@ public static class UserEraseJob
     /// <summary>Each node cleans its other copies, such as standbys and retired homes, and reports what remains.</summary>
     private static StepResult CleanNodes(Job job, StepInput input)
     {
-        var cleanedNodes = job[CleanedNodesKey].Split(' ');
+        var cleanedNodes = job.Get(CleanedNodes);
         if (
             input.State.Nodes.Active.FirstOrDefault(node => node.Has(Duty.Worker) && !cleanedNodes.Contains(node.Id.Value))
             is not { } node
@@ -212,9 +209,7 @@ public static class UserEraseJob
             return StepResult.Wait(job.Message) with { Job = (job with { Work = null }).With(ErasePages.Cursor, "") };
         }
 
-        var next = (job with { Work = null })
-            .With(CleanedNodesKey, $"{job[CleanedNodesKey]} {node.Id}".Trim())
-            .With(ErasePages.Cursor, "");
+        var next = (job with { Work = null }).With(CleanedNodes, [.. cleanedNodes, node.Id.Value]).With(ErasePages.Cursor, "");
         if (!input.IsResponsive(node.Id))
         {
             return input.Waited < UnresponsiveTimeout
@@ -232,7 +227,7 @@ public static class UserEraseJob
             {
                 Node = node.Id,
                 Action = JobWork.UserRemains,
-                Command = job[InstancesKey],
+                Command = string.Join(' ', job.Get(InstanceIds)),
             },
             "the cleanup of copies",
             TimeSpan.MaxValue
@@ -254,7 +249,7 @@ public static class UserEraseJob
 
     private static StepResult End(Job job, StepInput input)
     {
-        foreach (var instance in InstancesOf(job))
+        foreach (var instance in job.Get(InstanceIds))
         {
             if (OtherJobOn(input.State, UserEvent.CopyOf(instance, KeyOf(job)), job.Id) is not { } other)
             {
@@ -282,13 +277,13 @@ public static class UserEraseJob
         }
 
         var remainingText =
-            job[Remains].Length == 0
+            job.Get(Remains).Length == 0
                 ? "only the name is left"
                 : "data that remains in full copies of instances is listed with its expiry time";
         var ended = WithName(job with { Work = null }, input);
-        return job[ErrorKey].Length > 0
-            ? new StepResult(StepOutcome.Fail, $"{job[ErrorKey]}. You can run 'pryvd user erase' again") { Job = ended }
-            : new StepResult(StepOutcome.End, $"the data of {job[UserNameKey]} is deleted; {remainingText}") { Job = ended };
+        return job.Get(Error).Length > 0
+            ? new StepResult(StepOutcome.Fail, $"{job.Get(Error)}. You can run 'pryvd user erase' again") { Job = ended }
+            : new StepResult(StepOutcome.End, $"the data of {job.Get(UserText)} is deleted; {remainingText}") { Job = ended };
     }
 
     /// <summary>Lists where the cluster itself keeps the name of the user.</summary>
@@ -320,7 +315,7 @@ public static class UserEraseJob
         var (lines, cursor) = ErasePages.Read(answer, node);
         if (lines is [not "0" and var count, ..])
         {
-            job = Add(job, Deleted, nowMs, $"{count} {(count == "1" ? "backup" : "backups")} of {job[UserNameKey]}");
+            job = Add(job, Deleted, nowMs, $"{count} {(count == "1" ? "backup" : "backups")} of {job.Get(UserText)}");
         }
 
         job = RecordCleanupResult(job, lines.Skip(1), nowMs).With(ErasePages.Cursor, cursor);
@@ -339,32 +334,21 @@ public static class UserEraseJob
 
     private static Job AddRemaining(Job job, long untilMs, string what) => Add(job, Remains, untilMs, what);
 
-    private static Job Add(Job job, string list, long ms, string what) =>
+    private static Job Add(Job job, JobField<string> list, long ms, string what) =>
         Append(job, list, string.Create(CultureInfo.InvariantCulture, $"{ms} {what.ReplaceLineEndings(" ")}"));
 
-    private static Job Append(Job job, string list, string line)
+    private static Job Append(Job job, JobField<string> list, string line)
     {
-        if (job[list].EndsWith(Overflow, StringComparison.Ordinal))
+        if (job.Get(list).EndsWith(Overflow, StringComparison.Ordinal))
         {
             return job;
         }
 
-        return job.With(list, $"{job[list]}\n{(job[list].Length > MaxListLength ? Overflow : line)}".Trim('\n'));
+        return job.With(list, $"{job.Get(list)}\n{(job.Get(list).Length > MaxListLength ? Overflow : line)}".Trim('\n'));
     }
 
     private static Job? OtherJobOn(ClusterState state, string subject, long except) =>
         state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != except && job.Subjects.Contains(subject));
-
-    private static List<InstanceId> InstancesOf(Job job) =>
-        [
-            .. job[InstancesKey]
-                .Split(' ', StringSplitOptions.RemoveEmptyEntries)
-                .Select(name =>
-                    InstanceId.TryParse(name, out var instance)
-                        ? instance
-                        : throw new FormatException($"job {job.Id} names no instance")
-                ),
-        ];
 
     /// <summary>Also checks the node, because the recorded status of an instance on an unresponsive node is outdated.</summary>
     private static bool IsServing(StepInput input, Assignment assignment) =>

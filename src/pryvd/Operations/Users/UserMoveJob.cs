@@ -17,29 +17,29 @@ public static class UserMoveJob
     public const string FinalPass = "last";
 
     /// <summary>
-    /// Job value: the position up to which the target has the data, as reported by its hook. The next export starts there.
+    /// The position up to which the target has the data, as reported by its hook. The next export starts there.
     /// </summary>
-    public const string CursorKey = "mark";
+    public static readonly JobField<string> Cursor = JobField.Text("mark");
 
     /// <summary>The step from which on only the old copy remains to be dealt with.</summary>
     public const string RetentionStep = "keep";
 
     private const string Name = "user-move";
-    private const string UserNameKey = "user";
-    private const string From = "from";
-    private const string To = "to";
-    private const string Keep = "keep_ms";
-    private const string Frozen = "frozen_ms";
-    private const string Passes = "passes";
+    private static readonly JobField<string> UserText = JobField.Text("user");
+    private static readonly JobField<InstanceId?> From = JobField.Instance("from");
+    private static readonly JobField<InstanceId?> To = JobField.Instance("to");
+    private static readonly JobField<TimeSpan> Keep = JobField.Duration("keep_ms");
+    private static readonly JobField<TimeSpan> Frozen = JobField.Duration("frozen_ms");
+    private static readonly JobField<long> Passes = JobField.Integer("passes");
 
-    /// <summary>Job value: the duration of the previous pass. Without a cursor, the final pass takes just as long.</summary>
-    private const string LastPassMsKey = "took_ms";
+    /// <summary>The duration of the previous pass. Without a cursor, the final pass takes just as long.</summary>
+    private static readonly JobField<TimeSpan> LastPassTime = JobField.Duration("took_ms");
 
-    private const string GenerationsKey = "seen";
-    private const string AssignmentVersionsKey = "orders";
+    private static readonly JobField<string> Generations = JobField.Text("seen");
+    private static readonly JobField<string> AssignmentVersions = JobField.Text("orders");
 
-    /// <summary>Job value: the cluster time at which the old copy may be deleted.</summary>
-    private const string Due = "due_ms";
+    /// <summary>The cluster time at which the old copy may be deleted.</summary>
+    private static readonly JobField<long> Due = JobField.Integer("due_ms");
 
     /// <summary>Maximum number of passes while the user is active. They leave little for the final pass.</summary>
     private const int MaxLivePasses = 5;
@@ -83,20 +83,20 @@ public static class UserMoveJob
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
         }
-            .With(UserNameKey, user.Name)
-            .With(From, $"{user.Instance}")
-            .With(To, $"{to}")
-            .With(Keep, Text(keep))
-            .With(Frozen, Text(frozen));
+            .With(UserText, user.Name)
+            .With(From, user.Instance)
+            .With(To, to)
+            .With(Keep, keep)
+            .With(Frozen, frozen);
 
     /// <summary>Returns the parameters of a user move job, or null for other jobs.</summary>
     public static UserMove? Read(Job job) =>
-        job.Kind == Name && InstanceId.TryParse(job[From], out var from) && InstanceId.TryParse(job[To], out var to)
+        job.Kind == Name && job.Get(From) is { } from && job.Get(To) is { } to
             ? new UserMove(
-                job[UserNameKey],
+                job.Get(UserText),
                 from,
                 to,
-                job[CursorKey],
+                job.Get(Cursor),
                 IsFinalPass: job is { Step: "switch", State: JobState.Running }
             )
             : null;
@@ -108,18 +108,18 @@ public static class UserMoveJob
             RunPass(ResetCursorIfChanged(job, source, target), input, target, "") switch
             {
                 { Outcome: StepOutcome.Done, Job: { } next }
-                    when input.Waited > TargetPassTime && next[CursorKey].Length > 0 && Number(next, Passes) < MaxLivePasses =>
+                    when input.Waited > TargetPassTime && next.Get(Cursor).Length > 0 && next.Get(Passes) < MaxLivePasses =>
                     StepResult.Wait(job.Message) with
                     {
                         Job = next,
                     },
                 { Outcome: StepOutcome.Done, Job: { } next }
-                    when next[CursorKey].Length == 0 && input.Waited > Time(job, Frozen) => StepResult.RollBack(
-                    $"copying {job[UserNameKey]}'s data takes {Seconds(input.Waited)}, longer than the writes of {job[UserNameKey]} may be frozen; {RaiseLimitHint}"
+                    when next.Get(Cursor).Length == 0 && input.Waited > job.Get(Frozen) => StepResult.RollBack(
+                    $"copying {job.Get(UserText)}'s data takes {Seconds(input.Waited)}, longer than the writes of {job.Get(UserText)} may be frozen; {RaiseLimitHint}"
                 ),
                 { Outcome: StepOutcome.Done, Job: { } next } result => result with
                 {
-                    Job = next.With(LastPassMsKey, Text(input.Waited)),
+                    Job = next.With(LastPassTime, input.Waited),
                 },
                 var result => result,
             }
@@ -129,13 +129,13 @@ public static class UserMoveJob
         {
             // If either instance has moved to another node since, its data is from an unknown point in time.
             var generations = $"{source.Generation} {target.Generation}";
-            if (job.Work is not null && job[GenerationsKey] != generations)
+            if (job.Work is not null && job.Get(Generations) != generations)
             {
-                return StepResult.RollBack($"{job[From]} or {job[To]} was moved in the meantime");
+                return StepResult.RollBack($"{job.Get(From)} or {job.Get(To)} was moved in the meantime");
             }
 
             var result = RunPass(
-                ResetCursorIfChanged(job.With(GenerationsKey, generations), source, target),
+                ResetCursorIfChanged(job.With(Generations, generations), source, target),
                 input,
                 target,
                 FinalPass
@@ -144,7 +144,7 @@ public static class UserMoveJob
             {
                 StepOutcome.Done => result with
                 {
-                    Message = $"{job[UserNameKey]} lives in {job[To]}",
+                    Message = $"{job.Get(UserText)} lives in {job.Get(To)}",
                     Users =
                     [
                         new UserHomeChange(
@@ -156,12 +156,12 @@ public static class UserMoveJob
                         ),
                     ],
                 },
-                StepOutcome.Wait when input.Waited > Time(job, Frozen) => StepResult.RollBack(
-                    $"the final copy took longer than {JobMessages.Time(Time(job, Frozen))}, during which {job[UserNameKey]} could not write; {RaiseLimitHint}"
+                StepOutcome.Wait when input.Waited > job.Get(Frozen) => StepResult.RollBack(
+                    $"the final copy took longer than {JobMessages.Time(job.Get(Frozen))}, during which {job.Get(UserText)} could not write; {RaiseLimitHint}"
                 ),
                 StepOutcome.Wait => result with
                 {
-                    Message = $"{job[UserNameKey]} cannot write for about {Seconds(Time(job, LastPassMsKey))}: {result.Message}",
+                    Message = $"{job.Get(UserText)} cannot write for about {Seconds(job.Get(LastPassTime))}: {result.Message}",
                 },
                 _ => result,
             };
@@ -174,9 +174,9 @@ public static class UserMoveJob
     private static Job ResetCursorIfChanged(Job job, Assignment source, Assignment target)
     {
         var versions = $"{source.Changed} {target.Changed}";
-        return job.Work is not null || job[AssignmentVersionsKey] == versions
+        return job.Work is not null || job.Get(AssignmentVersions) == versions
             ? job
-            : job.With(AssignmentVersionsKey, versions).With(CursorKey, "");
+            : job.With(AssignmentVersions, versions).With(Cursor, "");
     }
 
     /// <summary>Runs one pass to the target and records the target's new cursor.</summary>
@@ -191,14 +191,14 @@ public static class UserMoveJob
                 Action = JobWork.UserCopy,
                 Command = command,
             },
-            $"{job[UserNameKey]}'s data",
+            $"{job.Get(UserText)}'s data",
             TimeSpan.MaxValue
         );
         return result.Outcome switch
         {
             StepOutcome.Done => result with
             {
-                Job = result.Job!.With(CursorKey, input.ResultOf(job.Work!)!.Detail).With(Passes, Text(Number(job, Passes) + 1)),
+                Job = result.Job!.With(Cursor, input.ResultOf(job.Work!)!.Detail).With(Passes, job.Get(Passes) + 1),
             },
             StepOutcome.Halt => StepResult.RollBack(result.Message),
             StepOutcome.Wait when input.Waited > UnresponsiveTimeout && !input.IsResponsive(target.Node) => StepResult.RollBack(
@@ -217,7 +217,7 @@ public static class UserMoveJob
         return result.Outcome == StepOutcome.Done
             ? result with
             {
-                Job = result.Job!.With(Due, Text(input.NowMs + Number(job, Keep))) with
+                Job = result.Job!.With(Due, input.NowMs + KeepMs(job)) with
                 {
                     Subjects = [UserEvent.CopyOf(Instance(job, From), KeyOf(job))],
                 },
@@ -234,15 +234,15 @@ public static class UserMoveJob
             return null;
         }
 
-        var arrivedMs = Number(job, Due) - Number(job, Keep);
+        var arrivedMs = job.Get(Due) - KeepMs(job);
         var standbyMs = input.State.Jobs.GetValueOrDefault(target.HomeJob) is { } mover ? FailoverJob.MomentOf(mover) : 0;
-        var hasMovedSince = job[GenerationsKey].Split(' ')[^1] != Text(target.Generation);
+        var hasMovedSince = job.Get(Generations).Split(' ')[^1] != Text(target.Generation);
         if (hasMovedSince && standbyMs > 0 && standbyMs < arrivedMs)
         {
             return new StepResult(
                 StepOutcome.Fail,
-                $"{job[To]} failed over to a standby from before {job[UserNameKey]} had moved there, and may lack the data. "
-                    + $"{job[From]} keeps its copy, which is not deleted"
+                $"{job.Get(To)} failed over to a standby from before {job.Get(UserText)} had moved there, and may lack the data. "
+                    + $"{job.Get(From)} keeps its copy, which is not deleted"
             );
         }
 
@@ -250,7 +250,7 @@ public static class UserMoveJob
             input.StandbyOf(target) is { IsComplete: true, Error: "" } standby && standby.SnapshotTimeMs < arrivedMs;
         return isStandbyBehind && IsDue(job, input)
             ? StepResult.Wait(
-                $"{job[UserNameKey]} lives in {job[To]}; {job[From]} keeps its copy until the standby of {job[To]} has the data"
+                $"{job.Get(UserText)} lives in {job.Get(To)}; {job.Get(From)} keeps its copy until the standby of {job.Get(To)} has the data"
             )
             : null;
     }
@@ -262,14 +262,14 @@ public static class UserMoveJob
         {
             return new StepResult(
                 StepOutcome.Fail,
-                $"{job[To]} lost its node after {job[UserNameKey]} had moved there; {job[From]} keeps its old copy, which will not be deleted"
+                $"{job.Get(To)} lost its node after {job.Get(UserText)} had moved there; {job.Get(From)} keeps its old copy, which will not be deleted"
             );
         }
 
         return (IsDue(job, input) && Serving(input, Instance(job, To)) is not null) || IsCopyObsolete(job, input)
             ? StepResult.Done(job.Message)
             : StepResult.Wait(
-                $"{job[UserNameKey]} lives in {job[To]}; {job[From]} keeps its copy for {JobMessages.Time(Time(job, Keep))}"
+                $"{job.Get(UserText)} lives in {job.Get(To)}; {job.Get(From)} keeps its copy for {JobMessages.Time(job.Get(Keep))}"
             );
     }
 
@@ -278,7 +278,7 @@ public static class UserMoveJob
     /// the wait.
     /// </summary>
     private static bool IsDue(Job job, StepInput input) =>
-        (Number(job, Due) is > 0 and var due && input.NowMs >= due) || input.Waited >= Time(job, Keep);
+        (job.Get(Due) is > 0 and var due && input.NowMs >= due) || input.Waited >= job.Get(Keep);
 
     /// <summary>
     /// The old copy is obsolete if the user was removed or has moved on. If the user is moving back, the copy is in the way.
@@ -286,7 +286,7 @@ public static class UserMoveJob
     private static bool IsCopyObsolete(Job job, StepInput input) =>
         input.HomeOf(Instance(job, From).Component, KeyOf(job)) != Instance(job, To)
         || input.State.Jobs.Values.Any(other =>
-            other.IsOpen && other.Kind == Name && other[To] == job[From] && KeyOf(other) == KeyOf(job)
+            other.IsOpen && other.Kind == Name && other.Get(To) == job.Get(From) && KeyOf(other) == KeyOf(job)
         );
 
     private static StepResult Delete(Job job, StepInput input)
@@ -295,7 +295,7 @@ public static class UserMoveJob
         return result.Outcome == StepOutcome.Done
             ? result with
             {
-                Message = $"{job[UserNameKey]} moved to {job[To]}, and the old copy in {job[From]} was deleted",
+                Message = $"{job.Get(UserText)} moved to {job.Get(To)}, and the old copy in {job.Get(From)} was deleted",
             }
             : result;
     }
@@ -309,7 +309,7 @@ public static class UserMoveJob
 
     private static StepResult? StopCopy(Job job, StepInput input) => UserSteps.StopWork(job, input, JobWork.UserCopy);
 
-    private static StepResult RunRequiredHook(Job job, StepInput input, string hook, string side) =>
+    private static StepResult RunRequiredHook(Job job, StepInput input, string hook, JobField<InstanceId?> side) =>
         UserSteps.RunRequired(job, input, hook, Instance(job, side));
 
     /// <summary>Runs a step if both instances are serving. Otherwise waits or rolls back.</summary>
@@ -322,7 +322,7 @@ public static class UserMoveJob
         }
 
         return job.Work is null || input.Waited > UnresponsiveTimeout
-            ? StepResult.RollBack($"{(from is null ? job[From] : job[To])} is not running")
+            ? StepResult.RollBack($"{(from is null ? job.Get(From) : job.Get(To))} is not running")
             : StepResult.Wait(job.Message);
     }
 
@@ -331,22 +331,15 @@ public static class UserMoveJob
             ? assignment
             : null;
 
-    private static InstanceId Instance(Job job, string side) =>
-        InstanceId.TryParse(job[side], out var instance)
-            ? instance
-            : throw new FormatException($"job {job.Id} names no instance as {side}");
+    private static InstanceId Instance(Job job, JobField<InstanceId?> side) =>
+        job.Get(side) ?? throw new FormatException($"job {job.Id} names no instance as {side.Key}");
 
     private static string KeyOf(Job job) => UserEvent.KeyOf(job.Subjects[0]);
 
-    private static TimeSpan Time(Job job, string name) => TimeSpan.FromMilliseconds(Number(job, name));
-
-    private static long Number(Job job, string name) =>
-        long.TryParse(job[name], CultureInfo.InvariantCulture, out var number) ? number : 0;
+    private static long KeepMs(Job job) => (long)job.Get(Keep).TotalMilliseconds;
 
     private static string Seconds(TimeSpan time) =>
         JobMessages.Time(TimeSpan.FromSeconds(Math.Max(1, Math.Round(time.TotalSeconds))));
-
-    private static string Text(TimeSpan time) => Text((long)time.TotalMilliseconds);
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

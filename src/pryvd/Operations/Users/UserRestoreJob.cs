@@ -13,13 +13,13 @@ namespace Pryvd.Operations;
 public static class UserRestoreJob
 {
     private const string Name = "user-restore";
-    private const string UserNameKey = "user";
-    private const string Home = "home";
-    private const string Copy = "copy";
-    private const string IsNew = "new";
+    private static readonly JobField<string> UserText = JobField.Text("user");
+    private static readonly JobField<InstanceId?> Home = JobField.Instance("home");
+    private static readonly JobField<string> Copy = JobField.Text("copy");
+    private static readonly JobField<bool> IsNew = JobField.Flag("new");
 
-    /// <summary>Job value: the result message for the operator.</summary>
-    private const string Result = "result";
+    /// <summary>The result message for the operator.</summary>
+    private static readonly JobField<string> Result = JobField.Text("result");
 
     public static readonly JobKind Kind = new(
         Name,
@@ -43,26 +43,26 @@ public static class UserRestoreJob
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
         }
-            .With(UserNameKey, user.Text)
-            .With(Home, $"{home}")
+            .With(UserText, user.Text)
+            .With(Home, home)
             .With(Copy, copy)
-            .With(IsNew, isNew ? "yes" : "");
+            .With(IsNew, isNew);
 
     /// <summary>Returns the parameters of a user restore job, or null for other jobs.</summary>
     public static UserMove? Read(Job job) =>
         job.Kind == Name || job.Kind == Verification.Name
-            ? new UserMove(job[UserNameKey], HomeOf(job), HomeOf(job), "", IsFinalPass: false)
+            ? new UserMove(job.Get(UserText), HomeOf(job), HomeOf(job), "", IsFinalPass: false)
             : null;
 
     /// <summary>Id of the backup.</summary>
-    public static string CopyOf(Job job) => job[Copy];
+    public static string CopyOf(Job job) => job.Get(Copy);
 
     /// <summary>Whether the component may have no data of the user.</summary>
-    public static bool MayHaveNoData(Job job) => job[IsNew].Length > 0;
+    public static bool MayHaveNoData(Job job) => job.Get(IsNew);
 
     private static StepResult Fetch(Job job, StepInput input)
     {
-        var description = $"backup {job[Copy][..8]} of {job[UserNameKey]}";
+        var description = $"backup {job.Get(Copy)[..8]} of {job.Get(UserText)}";
         var result = UserSteps.WaitForOldCopyDeletion(job, input, HomeOf(job), KeyOf(job))
             ?? RunOnHomeNode(job, input, JobWork.UserFetch, description);
         return result.Outcome == StepOutcome.Done ? result with { Message = $"{description} is complete" } : result;
@@ -70,7 +70,7 @@ public static class UserRestoreJob
 
     private static StepResult Import(Job job, StepInput input)
     {
-        var result = RunOnHomeNode(job, input, JobWork.UserPut, $"the data of {job[UserNameKey]}");
+        var result = RunOnHomeNode(job, input, JobWork.UserPut, $"the data of {job.Get(UserText)}");
         if (result.Outcome != StepOutcome.Done)
         {
             return result;
@@ -79,12 +79,12 @@ public static class UserRestoreJob
         var home = input.State.Running.Assignments.ServingOf(HomeOf(job))!;
         if (input.HomeOf(home.Instance.Component, KeyOf(job)) is { } known && known != HomeOf(job))
         {
-            return StepResult.RollBack($"{job[UserNameKey]} was given a home in {known} in the meantime");
+            return StepResult.RollBack($"{job.Get(UserText)} was given a home in {known} in the meantime");
         }
 
         var done = result.Job!.With(
             Result,
-            $"{job[UserNameKey]} has the data of backup {job[Copy][..8]} in {HomeOf(job)}{input.ResultOf(job.Work!)!.Detail}"
+            $"{job.Get(UserText)} has the data of backup {job.Get(Copy)[..8]} in {HomeOf(job)}{input.ResultOf(job.Work!)!.Detail}"
         );
         return MayHaveNoData(job) && input.HomeOf(home.Instance.Component, KeyOf(job)) is null
             ? result with
@@ -94,7 +94,7 @@ public static class UserRestoreJob
                 [
                     new UserHomeChange(KeyOf(job), HomeOf(job), home.Generation, HomeOf(job), home.Generation)
                     {
-                        NewName = job[UserNameKey],
+                        NewName = job.Get(UserText),
                     },
                 ],
             }
@@ -107,7 +107,7 @@ public static class UserRestoreJob
     private static StepResult Thaw(Job job, StepInput input)
     {
         var result = UserSteps.RunRequired(job, input, HookNames.Thaw, HomeOf(job));
-        return result.Outcome == StepOutcome.Done ? result with { Message = job[Result] } : result;
+        return result.Outcome == StepOutcome.Done ? result with { Message = job.Get(Result) } : result;
     }
 
     /// <summary>Runs work on the instance's node. Any failure rolls the job back.</summary>
@@ -118,7 +118,7 @@ public static class UserRestoreJob
             || (job.Work is { } work && work.Node != assignment.Node)
         )
         {
-            return StepResult.RollBack($"{job[Home]} was stopped or moved in the meantime");
+            return StepResult.RollBack($"{job.Get(Home)} was stopped or moved in the meantime");
         }
 
         var result = WorkStep.Do(
@@ -129,7 +129,7 @@ public static class UserRestoreJob
             TimeSpan.MaxValue
         );
         return result.Outcome == StepOutcome.Halt
-            ? StepResult.RollBack($"{result.Message}; {job[UserNameKey]} has the same data as before")
+            ? StepResult.RollBack($"{result.Message}; {job.Get(UserText)} has the same data as before")
             : result;
     }
 
@@ -142,14 +142,11 @@ public static class UserRestoreJob
                     job,
                     input,
                     new JobWork { Node = assignment.Node, Action = JobWork.UserBack },
-                    $"the previous data of {job[UserNameKey]}"
+                    $"the previous data of {job.Get(UserText)}"
                 )
         );
 
-    private static InstanceId HomeOf(Job job) =>
-        InstanceId.TryParse(job[Home], out var instance)
-            ? instance
-            : throw new FormatException($"job {job.Id} names no instance");
+    private static InstanceId HomeOf(Job job) => job.Get(Home) ?? throw new FormatException($"job {job.Id} names no instance");
 
     private static string KeyOf(Job job) => UserEvent.KeyOf(job.Subjects[0]);
 }

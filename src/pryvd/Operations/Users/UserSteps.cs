@@ -1,4 +1,3 @@
-using System.Globalization;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Users;
@@ -8,7 +7,7 @@ namespace Pryvd.Operations;
 /// <summary>Helpers for steps that work on a user's data through the component's hooks.</summary>
 internal static class UserSteps
 {
-    private const string Tries = "tries";
+    private static readonly JobField<long?> Tries = JobField.OptionalInteger("tries");
 
     /// <summary>Number of retries for work that must succeed.</summary>
     private const int MaxRetries = 10;
@@ -91,19 +90,16 @@ internal static class UserSteps
         }
 
         var result = WorkStep.Do(job, input, task, description, TimeSpan.MaxValue);
-        var tries = int.TryParse(job[Tries], CultureInfo.InvariantCulture, out var number) ? number : 0;
+        var tries = job.Get(Tries) ?? 0;
         return result.Outcome switch
         {
-            StepOutcome.Done => result with { Job = result.Job!.With(Tries, ""), Message = job.Message },
+            StepOutcome.Done => result with { Job = result.Job!.With(Tries, null), Message = job.Message },
             StepOutcome.Halt when tries >= MaxRetries && job.State == JobState.Running => result with
             {
-                Job = job.With(Tries, ""),
+                Job = job.With(Tries, null),
             },
             StepOutcome.Halt when input.Waited < RetryDelay => StepResult.Wait(result.Message),
-            StepOutcome.Halt => StepResult.Wait(result.Message) with
-            {
-                Job = (job with { Work = null }).With(Tries, (tries + 1).ToString(CultureInfo.InvariantCulture)),
-            },
+            StepOutcome.Halt => StepResult.Wait(result.Message) with { Job = (job with { Work = null }).With(Tries, tries + 1) },
             _ => result,
         };
     }

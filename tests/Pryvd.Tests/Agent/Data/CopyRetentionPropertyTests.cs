@@ -194,7 +194,10 @@ public sealed class CopyRetentionPropertyTests
 
             var source = _assignment.Node;
             _health = Pick(InstanceState.Healthy, InstanceState.CrashLoop, InstanceState.Stopped, InstanceState.Starting);
-            var move = MoveJob.Create(Instance, null, (Job.From, _cluster.Nodes.Find(source)!.Name), (Job.Keep, Pick("0", "")));
+            var move = MoveJob
+                .Create(Instance, null)
+                .With(Job.From, _cluster.Nodes.Find(source)!.Name)
+                .With(Job.Keep, Pick<long?>(0, null));
             var job = AddJob(move, _health is InstanceState.Healthy or InstanceState.Stopped ? JobState.Done : JobState.Failed);
             CopyHome(CopiedHome.CreateStaging(Paths(target), Instance, job));
             _assignment = _assignment with

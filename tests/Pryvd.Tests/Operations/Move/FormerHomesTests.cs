@@ -222,7 +222,7 @@ public sealed class FormerHomesTests : IDisposable
     {
         Folders.Ensure(InitialAssignment);
         var state = Unreported(MovedAssignment with { Node = Other }, job);
-        state = state with { Jobs = state.Jobs.SetItem(JobId, state.Jobs[JobId].With(MoveJob.Keep, "0")) };
+        state = state with { Jobs = state.Jobs.SetItem(JobId, state.Jobs[JobId].With(MoveJob.Keep, 0)) };
 
         foreach (var days in new[] { 0, 1, 2, 90 })
         {
@@ -240,7 +240,7 @@ public sealed class FormerHomesTests : IDisposable
     {
         Folders.Ensure(InitialAssignment);
         var state = State(MovedAssignment with { Node = Other }, JobState.Done);
-        state = state with { Jobs = state.Jobs.SetItem(JobId, state.Jobs[JobId].With(MoveJob.Keep, "0")) };
+        state = state with { Jobs = state.Jobs.SetItem(JobId, state.Jobs[JobId].With(MoveJob.Keep, 0)) };
 
         CleanUp(state, Now);
         CleanUp(state, Now.AddSeconds(2));
@@ -456,7 +456,7 @@ public sealed class FormerHomesTests : IDisposable
             Nodes = Nodes,
             Jobs = ClusterState.Empty.Jobs.Add(
                 JobId,
-                MoveJob.Create(Make.Core0, null, ("from", "here")) with
+                MoveJob.Create(Make.Core0, null).With(Job.From, "here") with
                 {
                     Id = JobId,
                     State = job,

@@ -92,15 +92,15 @@ public sealed class UserEraseJobTests
         );
         Assert.Equal(
             ["the data in core/1 on n1", "the data in core/0 on n1", "2 backups of ana", "the former data of core/1"],
-            Job[UserEraseJob.Deleted].Split('\n').Select(line => line.Split(' ', 2)[1])
+            Job.Get(UserEraseJob.Deleted).Split('\n').Select(line => line.Split(' ', 2)[1])
         );
         Assert.StartsWith(
             $"{ExpiresMs} 3 backups of core/0\n0 the standby of core/0\n",
-            Job[UserEraseJob.Remains],
+            Job.Get(UserEraseJob.Remains),
             StringComparison.Ordinal
         );
         var eventsEndMs = Make.StartMs + (_records.State.Settings.EventsMaxAgeHours * 3_600_000);
-        Assert.Contains($"\n{eventsEndMs} ", Job[UserEraseJob.Remains], StringComparison.Ordinal);
+        Assert.Contains($"\n{eventsEndMs} ", Job.Get(UserEraseJob.Remains), StringComparison.Ordinal);
         Assert.Null(_records.FindUser("core", "ana"));
         Assert.NotNull(_records.FindUser("core", "ben"));
         Assert.Equal(["core/0 False", "core/1 False"], Tombstones.Select(user => $"{user.Instance} {user.IsDeletionPending}"));
@@ -117,7 +117,7 @@ public sealed class UserEraseJobTests
         Run();
 
         Assert.Equal(JobState.Done, Job.State);
-        Assert.Contains("core/0, which is not running", Job[UserEraseJob.Remains], StringComparison.Ordinal);
+        Assert.Contains("core/0, which is not running", Job.Get(UserEraseJob.Remains), StringComparison.Ordinal);
         Assert.True(Tombstones.Single(user => user.Instance.Ordinal == 0).IsDeletionPending);
     }
 
@@ -170,7 +170,7 @@ public sealed class UserEraseJobTests
         ];
         Run();
 
-        var remains = Job[UserEraseJob.Remains].Split('\n');
+        var remains = Job.Get(UserEraseJob.Remains).Split('\n');
         Assert.All(_backups.Concat(_copies), line => Assert.Single(remains, line));
     }
 
@@ -191,7 +191,7 @@ public sealed class UserEraseJobTests
             };
         Run();
 
-        Assert.Contains("retired", Job[UserEraseJob.Remains], StringComparison.Ordinal);
+        Assert.Contains("retired", Job.Get(UserEraseJob.Remains), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -277,8 +277,8 @@ public sealed class UserEraseJobTests
         action switch
         {
             JobWork.UserForget =>
-                $"{(Job[ErasePages.Cursor].Length == 0 ? 2 : 0)}\n{ErasePages.Write(_backups, Job[ErasePages.Cursor])}",
-            JobWork.UserRemains => ErasePages.Write(_copies, Job[ErasePages.Cursor]),
+                $"{(Job.Get(ErasePages.Cursor).Length == 0 ? 2 : 0)}\n{ErasePages.Write(_backups, Job.Get(ErasePages.Cursor))}",
+            JobWork.UserRemains => ErasePages.Write(_copies, Job.Get(ErasePages.Cursor)),
             _ => "",
         };
 

@@ -223,7 +223,7 @@ public sealed class UserMoveJobTests
         world.Unresponsive.Add(new("id3"));
         world.Until(_ => world.Elapsed > TimeSpan.FromSeconds(4));
         world.Unresponsive.Clear();
-        world.Until(job => job["mark"].Length > 0);
+        world.Until(job => job.Values.ContainsKey("mark"));
         Assert.Equal("copy", world.Job.Step);
         world.RestoreSource();
         world.Until(job => !job.IsOpen);

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
@@ -32,10 +31,7 @@ internal sealed class HomeMove(AgentContext context)
 
         var folder = CopiedHome.CreateStaging(self.Paths, instance, job.Id);
         using var progress = new CopyProgress(self.Paths.LogsOf(JobWork.RunOf(job.Id)), TimeProvider.System);
-        var copy = new HomeCopy(Rsync.Find(self.Name), folder)
-        {
-            Limit = long.TryParse(job[MoveJob.Limit], CultureInfo.InvariantCulture, out var limit) ? limit : 0,
-        };
+        var copy = new HomeCopy(Rsync.Find(self.Name), folder) { Limit = job.Get(MoveJob.Limit) ?? 0 };
         var home = new HomeSource(context.Session, source, what => new Pryv.Internal.V1.StreamOpening
         {
             What = what,
@@ -73,7 +69,7 @@ internal sealed class HomeMove(AgentContext context)
             }
 
             DurableFile.CreateFolder(folder);
-            await rounds.CopyLiveAsync(verify: job[MoveJob.Verify].Length > 0, cancel);
+            await rounds.CopyLiveAsync(verify: job.Get(MoveJob.Verify), cancel);
             await PrepareAsync(assignment, cancel);
         }
 

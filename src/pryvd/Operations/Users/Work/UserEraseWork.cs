@@ -168,7 +168,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         ];
 
     private string? NextPage(WorkRequest request) =>
-        request.Job[ErasePages.Cursor] is { Length: > 0 } cursor
+        request.Job.Get(ErasePages.Cursor) is { Length: > 0 } cursor
         && _latest is { } answer
         && answer.Job == request.Job.Id
         && answer.Action == request.Work.Action
@@ -178,7 +178,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     private string Remember(WorkRequest request, string[] lines)
     {
         _latest = new Answer(request.Job.Id, request.Work.Action, lines);
-        return ErasePages.Write(lines, request.Job[ErasePages.Cursor]);
+        return ErasePages.Write(lines, request.Job.Get(ErasePages.Cursor));
     }
 
     private sealed record Answer(long Job, string Action, string[] Lines);

@@ -1,0 +1,60 @@
+using System.Globalization;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Model.Jobs;
+
+/// <summary>A typed entry of <see cref="Job.Values"/>. An empty text stands for an absent entry in both directions.</summary>
+public sealed class JobField<T>(string key, Func<string, T> parse, Func<T, string> format)
+{
+    public string Key => key;
+
+    public T Parse(string text) => parse(text);
+
+    public string Format(T value) => format(value);
+}
+
+/// <summary>
+/// Declares job fields. Keys and texts must not change, because the API shows them and nodes of another version continue the
+/// same jobs.
+/// </summary>
+public static class JobField
+{
+    /// <summary>An empty text is stored as absent.</summary>
+    public static JobField<string> Text(string key) => new(key, text => text, text => text);
+
+    /// <summary>False is stored as absent.</summary>
+    public static JobField<bool> Flag(string key) => new(key, text => text.Length > 0, isSet => isSet ? "yes" : "");
+
+    /// <summary>An absent entry is read as 0. Use <see cref="OptionalInteger"/> if the two differ.</summary>
+    public static JobField<long> Integer(string key) => new(key, text => ParseInteger(text) ?? 0, FormatInteger);
+
+    /// <summary>Null is stored as absent.</summary>
+    public static JobField<long?> OptionalInteger(string key) =>
+        new(key, ParseInteger, number => number is null ? "" : FormatInteger(number.Value));
+
+    /// <summary>Stored in whole milliseconds. An absent entry is read as zero.</summary>
+    public static JobField<TimeSpan> Duration(string key) =>
+        new(key, text => TimeSpan.FromMilliseconds(ParseInteger(text) ?? 0), time => FormatInteger((long)time.TotalMilliseconds));
+
+    /// <summary>Null is stored as absent.</summary>
+    public static JobField<InstanceId?> Instance(string key) => new(key, ParseInstance, instance => instance?.ToString() ?? "");
+
+    /// <summary>The items must not contain spaces. An empty list is stored as absent.</summary>
+    public static JobField<IReadOnlyList<string>> List(string key) => new(key, ParseList, items => string.Join(' ', items));
+
+    /// <summary>An empty list is stored as absent.</summary>
+    public static JobField<IReadOnlyList<InstanceId>> InstanceList(string key) =>
+        new(key, ParseInstances, instances => string.Join(' ', instances));
+
+    private static long? ParseInteger(string text) =>
+        long.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private static string FormatInteger(long number) => number.ToString(CultureInfo.InvariantCulture);
+
+    private static InstanceId? ParseInstance(string text) => InstanceId.TryParse(text, out var instance) ? instance : null;
+
+    private static string[] ParseList(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+
+    private static InstanceId[] ParseInstances(string text) =>
+        [.. ParseList(text).Select(name => ParseInstance(name) ?? throw new FormatException($"'{name}' is not an instance"))];
+}
