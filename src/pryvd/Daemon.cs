@@ -31,8 +31,8 @@ public static class Daemon
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// A disk that does not respond for this long is considered hung. A disk that is only busy may take seconds, and a leader has
-    /// stepped down by then.
+    /// A disk that does not respond within this timeout is considered hung. The timeout is long because a busy disk may take
+    /// seconds. A leader steps down before the timeout expires.
     /// </summary>
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(15);
 
@@ -192,7 +192,7 @@ public static class Daemon
         else
         {
             log.Warning(
-                "Leadership could not be handed over before the stop: no other voter took it in time. The others will elect a leader after the election timeout"
+                "Leadership could not be handed over before the stop: no other voter accepted it in time. The other voters will elect a leader after the election timeout"
             );
         }
     }

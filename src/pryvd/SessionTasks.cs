@@ -27,7 +27,9 @@ internal sealed class SessionTasks(
     private readonly Members _members = new(host);
     private readonly CurrentLeaderLoop _overseer = new(host);
 
-    /// <summary>Discovery commands and notification commands run under the guard, as instances do.</summary>
+    /// <summary>
+    /// Runs discovery and notification commands. Like instances, these commands are child processes of the guard.
+    /// </summary>
     private RunCommand CommandRunner => agent is null ? RejectCommand : agent.RunCommandAsync;
 
     public void Register()
@@ -49,7 +51,9 @@ internal sealed class SessionTasks(
         CancellationToken cancel
     ) => Task.FromResult<(string, string?)>(("", "was not run: this node does not run commands"));
 
-    /// <summary>The check reads every row, so it waits until the busiest part of the start is over.</summary>
+    /// <summary>
+    /// Checks the integrity of the state database. The check reads every row, so it is delayed until the startup load has passed.
+    /// </summary>
     private static async Task CheckIntegrityAsync(ClusterSession session)
     {
         await Task.WhenAny(session.Ended, Task.Delay(IntegrityCheckDelay));

@@ -56,16 +56,21 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     public MetricHistory Metrics { get; } = new();
 
-    /// <summary>Compose projects that are running on this node again although pryvd took them over.</summary>
+    /// <summary>
+    /// Compose projects that were migrated to pryvd but have since been started again outside pryvd on this node.
+    /// </summary>
     public IReadOnlyList<ReturnedProject> Returned { get; private set; } = [];
 
     /// <summary>Whether the daemon runs under systemd and is therefore started again after a reboot.</summary>
     public bool IsService { get; init; }
 
-    /// <summary>Runs this node's share of operations until cancelled.</summary>
+    /// <summary>Executes the operation steps that are assigned to this node, until cancelled.</summary>
     public required Func<AgentContext, LocalStore, CancellationToken, Task> Operations { get; init; }
 
-    /// <summary>Opens the backup repository and returns the error, or an empty string. The argument is null between two sessions.</summary>
+    /// <summary>
+    /// Opens the backup repository and returns an error message, or an empty string on success. The context is null while no
+    /// cluster session is active.
+    /// </summary>
     public required Func<AgentContext?, CancellationToken, Task<string>> BackupRepositoryCheck { get; init; }
 
     /// <summary>The agent's dependencies. Null between sessions.</summary>
@@ -147,7 +152,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     public Task ShutDownMachineAsync(Action<TimeSpan> extendTimeout) =>
         _runner?.ShutDownMachineAsync(extendTimeout) ?? Task.CompletedTask;
 
-    /// <summary>Applies an operator's decision about a home on this node whose data is missing.</summary>
+    /// <summary>Applies an operator's decision about an instance whose data folder is missing on this node.</summary>
     /// <exception cref="RpcException">The decision was rejected or could not be applied.</exception>
     public Task<DecideDataReply> DecideDataAsync(DecideDataRequest request, CancellationToken cancel) =>
         _runner?.DecideDataAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
@@ -198,8 +203,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             : throw Errors.NoLeader("This node is changing its cluster membership");
 
     /// <summary>
-    /// Stops all runs after the node has left its cluster, which may start the same instances elsewhere. The driver kills a run
-    /// after its grace period.
+    /// Stops all instance processes after the node has left its cluster, because the cluster may start the same instances
+    /// elsewhere. The driver kills a process that outlasts its grace period.
     /// </summary>
     public async Task StopAllRunsAsync()
     {
@@ -230,7 +235,9 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     public void Dispose() => _sessionLock.Dispose();
 
-    /// <summary>Logs a failure instead of throwing, so that the remaining runs are still stopped.</summary>
+    /// <summary>
+    /// Stops one process. A failure is logged instead of thrown, so that the remaining processes are still stopped.
+    /// </summary>
     private async Task StopRunAsync(DriverInstance run, StopPolicy stop, CancellationToken cancel)
     {
         try
@@ -254,7 +261,10 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         File.SetUnixFileMode(paths.Logs, ownerOnly);
     }
 
-    /// <summary>Report numbers restart in each session, so each session gets its own run id.</summary>
+    /// <summary>
+    /// Describes this node for a new cluster session. Each session gets a new random id, because the sequence numbers of reports
+    /// restart with the session.
+    /// </summary>
     private AgentSelf Self(ClusterSession session) =>
         new(
             new NodeId(session.NodeId),

@@ -8,15 +8,15 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Computes what an apply changed. If the request is retried because its first reply was lost with a leader, the state already
-/// contains the change, so the diff is reconstructed from the events.
+/// Computes the changes made by an apply request. When a request is retried after a leader failure, the state may already contain
+/// the changes; the diff is then reconstructed from the events.
 /// </summary>
 internal static class AppliedDiffs
 {
     /// <summary>Returns one diff per spec.</summary>
-    /// <param name="before">The view when the request arrived.</param>
+    /// <param name="before">The cluster state when the request arrived.</param>
     /// <param name="index">The log index at which the command was applied.</param>
-    /// <param name="now">A view that includes that index.</param>
+    /// <param name="now">The cluster state after the command was applied.</param>
     public static IReadOnlyList<SpecDiff> Compute(
         ReadView before,
         LogIndex index,
@@ -48,7 +48,9 @@ internal static class AppliedDiffs
             _ => new SpecDiff(spec.Name, SpecDiff.Changed, []),
         };
 
-    /// <summary>Returns null if the event has only the size and hash of a long spec.</summary>
+    /// <summary>
+    /// Extracts the spec JSON from an event value. Returns null if the spec was too long and only its size and hash were stored.
+    /// </summary>
     private static string? SpecOf(string shown)
     {
         using var document = JsonDocument.Parse(shown);

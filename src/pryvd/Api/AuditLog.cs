@@ -26,12 +26,12 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     // The cache is bounded, because only the server's own methods reach this interceptor.
     private static readonly ConcurrentDictionary<string, bool> Audited = new(StringComparer.Ordinal);
 
-    /// <summary>Lets a handler name the object that a call acts on.</summary>
+    /// <summary>Records the target of a call for the audit log.</summary>
     public static void SetSubject(ServerCallContext context, string subject) => context.UserState[SubjectKey] = subject;
 
     protected override Task<T> RunAsync<T>(ServerCallContext context, object? request, Func<Task<T>> next)
     {
-        // A node that may decrypt secrets for its instances does not necessarily reveal them to its local users.
+        // Refuse to reveal secrets on a read-only node, even if the node can decrypt secrets for its own instances.
         if (
             request is IMessage message
             && MethodAccess.RevealsSecrets(message)
@@ -41,7 +41,7 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
         )
         {
             log.Security(
-                "{Method:l} was refused to uid {Uid} on {Node:l}: no secrets are shown there",
+                "{Method:l} was refused to uid {Uid} on {Node:l}: this node does not reveal secrets",
                 context.Method,
                 Caller.Identify(context, own.Name).Uid,
                 own.Name
@@ -81,8 +81,8 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
         );
 
     /// <summary>
-    /// Logs the start of a program that an operator runs in an instance. Its outcome is logged like that of any call. Its input
-    /// is never logged.
+    /// Logs that an operator started a program in an instance. The outcome is logged separately, as for any API call. The
+    /// program's input is never logged.
     /// </summary>
     public void ExecStarted(Actor actor, string instance, string node, string command) =>
         log.ForContext(LogCategory.Property, LogCategory.Audit)
@@ -96,8 +96,8 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
                 actor.Node
             );
 
-    /// <summary>Logs the start of such a program on the instance's node, for a caller whom another node authorized.</summary>
-    /// <param name="caller">The caller, as formatted by <see cref="NameOf"/> on that node.</param>
+    /// <summary>Logs, on the instance's node, that an operator started a program through another node.</summary>
+    /// <param name="caller">The caller, as formatted by <see cref="NameOf"/> on the authorizing node.</param>
     public static void RemoteExecStarted(Serilog.ILogger log, string caller, string instance, string command) =>
         log.ForContext(LogCategory.Property, LogCategory.Audit)
             .Information(

@@ -82,7 +82,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         );
     }
 
-    /// <summary>A backup is restored on the instance's node, so the instance must have one.</summary>
+    /// <summary>Ensures that the instance is assigned to a node, because the backup is restored on that node.</summary>
     private async Task RequireNodeAsync(
         ClusterState state,
         Assignment assignment,
@@ -103,7 +103,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         else if (LostHome.IsHomeNodeRemoved(state, assignment))
         {
             throw Errors.Conflict(
-                $"{assignment.Instance} has no node to try the backup on: {LostHome.Explain(state, assignment)}."
+                $"{assignment.Instance} has no node on which to verify the backup: {LostHome.Explain(state, assignment)}."
             );
         }
     }
@@ -223,7 +223,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
 
         if (!assignment.Spec.KeepsData)
         {
-            throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.");
+            throw Errors.Invalid($"{instance} stores no data: its component has 'home: anywhere'.");
         }
 
         return request.OnlyVerify

@@ -31,7 +31,9 @@ internal static class Caller
     {
         private Actor _actor = new("", (int)peer.Uid, peer.Pid);
 
-        /// <summary>Reuses one object for all calls, because a node's name changes only once.</summary>
+        /// <summary>
+        /// Returns the caller's Actor for the given node name. The object is cached, because a node's name changes only once.
+        /// </summary>
         public Actor On(string node)
         {
             var actor = _actor;

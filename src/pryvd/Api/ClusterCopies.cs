@@ -6,7 +6,7 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Api;
 
-/// <summary>Collects the catalogues of all nodes.</summary>
+/// <summary>Lists the copies of instance data that are stored on all nodes.</summary>
 internal static class ClusterCopies
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);

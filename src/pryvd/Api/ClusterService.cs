@@ -54,12 +54,12 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         var peers = request
             .Peers.Select(p =>
                 HostAndPort.Parse(p, DaemonOptions.DefaultPeerPort)
-                ?? throw Errors.Invalid($"'{p}' is not a valid address; a peer is HOST or HOST:PORT.")
+                ?? throw Errors.Invalid($"'{p}' is not a valid peer address; expected HOST or HOST:PORT.")
             )
             .ToList();
         if (peers.Count == 0)
         {
-            throw Errors.Invalid("No peer was given; name a member of the cluster as HOST or HOST:PORT.");
+            throw Errors.Invalid("No peer was specified; specify a member of the cluster as HOST or HOST:PORT.");
         }
 
         DateTime? until = context.Deadline == DateTime.MaxValue ? null : context.Deadline - ReplyMargin;
@@ -136,8 +136,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         Task.FromResult(new NewRequestIdReply { RequestId = RequestIds.New(host.RequireSession().Store.Applied).ToString() });
 
     /// <summary>
-    /// Describes what remains on this node after it has left. The data of instances belongs to the operator and is never deleted
-    /// here.
+    /// Describes the data that remains on this node after it leaves the cluster. Leaving never deletes instance data.
     /// </summary>
     /// <param name="archivePath">The result of <see cref="LeaveFlow.WipeAsync"/>.</param>
     private string DescribeRemainingData(bool purge, string? archivePath)
@@ -177,7 +176,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         }
     }
 
-    /// <summary>Returns identity errors to the caller as invalid arguments.</summary>
+    /// <summary>Converts an IdentityException into an InvalidArgument error for the caller.</summary>
     private static async Task<T> MapIdentityErrorsAsync<T>(Func<Task<T>> step)
     {
         try

@@ -8,7 +8,7 @@ namespace Pryvd.Api;
 internal static class ComponentMessages
 {
     /// <summary>
-    /// The state of an instance whose node is unresponsive or removed, so that its last report may be outdated.
+    /// The state shown for an instance on an unresponsive or removed node. The node's last report may be outdated.
     /// </summary>
     public const string Unknown = "unknown";
 
@@ -137,14 +137,14 @@ internal static class ComponentMessages
             .Select(item => StateOf(state, item).State)
             .Concat(UnplacedOf(state, component).Select(_ => InstanceState.Pending.Word()));
 
-    /// <summary>Returns the wanted instances that have no node yet.</summary>
+    /// <summary>Returns the desired instances that are not assigned to a node yet.</summary>
     public static IEnumerable<InstanceId> UnplacedOf(ClusterState state, Component component) =>
         component.Deleting || component.Stopped
             ? []
             : Wanted(state, component)
                 .Except(state.Running.Assignments.ForComponent(component.Name).Select(item => item.Instance));
 
-    /// <summary>Builds the message for a wanted instance that has no node yet.</summary>
+    /// <summary>Builds the API message for a desired instance that is not assigned to a node yet.</summary>
     public static Pryv.V1.Instance Unplaced(InstanceId instance) =>
         new()
         {
@@ -241,8 +241,8 @@ internal static class ComponentMessages
     }
 
     /// <summary>
-    /// For a component that runs on each node the result is approximate, because it may depend on tags that nodes report, which
-    /// only the leader knows.
+    /// Returns the desired instances. The result is approximate for a component that runs on every node, because placement may
+    /// depend on node tags that only the leader knows.
     /// </summary>
     private static IEnumerable<InstanceId> Wanted(ClusterState state, Component component) =>
         !component.Spec.OnEachNode
@@ -252,7 +252,7 @@ internal static class ComponentMessages
                 .Select(assignment => assignment.Instance)
                 .Concat(Planning.PerNodePlanner.Missing(state, component.Spec, view: null).Select(missing => missing.Instance));
 
-    /// <summary>Returns the wanted instances, placed or not, and the unwanted ones that still exist.</summary>
+    /// <summary>Returns all desired instances, assigned or not, and the surplus instances that still exist.</summary>
     private static IEnumerable<Pryv.V1.Instance> InstancesOf(ClusterState state, Component component)
     {
         var placed = state.Running.Assignments.ForComponent(component.Name).ToDictionary(item => item.Instance);

@@ -11,7 +11,7 @@ using SpecJson = Pryvd.Model.Components.SpecJson;
 
 namespace Pryvd.Api;
 
-/// <summary>Answers what the leader would do with components and why, based on the input of its next plan.</summary>
+/// <summary>Handles dry-run and explain requests for components, using the leader's current planner input.</summary>
 internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
 {
     /// <summary>Maximum number of overloaded nodes for which a move is planned.</summary>
@@ -149,13 +149,14 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
     }
 
     /// <summary>
-    /// The hint is shown only when a component first becomes leased. Operators who deploy a proxy rarely think of this.
+    /// Returns true if the user should be told that a routed component or proxy may not need a lease. The hint is shown only when
+    /// the component first becomes leased.
     /// </summary>
     private static bool NeedsNoLease(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec) =>
         spec is { IsLeased: true, IsReplicated: false, Routes.Count: > 0 } or { IsLeased: true, Traffic.Length: > 0 }
         && running.Components.GetValueOrDefault(spec.Name) is not { Spec.IsLeased: true };
 
-    /// <summary>Warns that the same spec failed before. The apply is not blocked.</summary>
+    /// <summary>Returns a warning if an identical spec has failed before. The warning does not block the apply request.</summary>
     private static string? FailedBefore(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec)
     {
         var failed = running

@@ -46,11 +46,11 @@ internal static class ComponentRequests
         return state.Running.Versions.Find(name, previous.Version) is { } retained
             ? [retained.Spec]
             : throw Errors.NotFound(
-                $"Version {previous.Version} of {name} is not kept; 'pryvd component history {name}' shows those that are."
+                $"Version {previous.Version} of {name} is not retained; 'pryvd component history {name}' shows the retained versions."
             );
     }
 
-    /// <summary>Returns the diff of each spec against the cluster's current one, in the same order.</summary>
+    /// <summary>Compares each spec with the current spec in the cluster, and returns the diffs in input order.</summary>
     public static IReadOnlyList<SpecDiff> Diffs(ClusterState state, IEnumerable<ComponentSpec> specs) =>
         [.. specs.Select(spec => SpecDiff.Create(state.Running.Components.GetValueOrDefault(spec.Name), spec))];
 
@@ -78,7 +78,7 @@ internal static class ComponentRequests
             if (specs.Count != 1)
             {
                 throw Errors.Invalid(
-                    $"if_version is for one component, but the files hold {specs.Count}; apply them one at a time."
+                    $"if_version applies to a single component, but the files contain {specs.Count}; apply them one at a time."
                 );
             }
 
@@ -133,7 +133,7 @@ internal static class ComponentRequests
                     $"A component is stopped or started as a whole; to stop {request.Target} alone, lower the count or drain its node."
                 );
             case ("pause" or "resume" or "promote", true):
-                throw Errors.Invalid($"An update applies to all instances of a component; name {instance.Component}.");
+                throw Errors.Invalid($"An update applies to all instances of a component; specify {instance.Component} instead.");
             default:
                 throw Errors.Invalid(
                     $"'{Clip.To(request.Change, 32)}' is not a valid change; use stop, start, restart, restart_in_turn, pause, resume or promote."

@@ -214,7 +214,7 @@ internal sealed class ComponentService(
         var reply = await InstanceNode.ForwardAsync(
             host,
             instance.Parent,
-            "only that node knows its files",
+            "only that node can render its files",
             () => host.Workloads.RenderAsync(request, context.CancellationToken),
             node => node.RenderInstanceAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)
         );
@@ -306,7 +306,7 @@ internal sealed class ComponentService(
     }
 
     /// <summary>
-    /// Builds the delete command. While any node runs 0.3, the data is kept without expiry, as in that version.
+    /// Builds the delete command. While any node runs pryvd 0.3, the component's data is retained without expiry, as 0.3 does.
     /// </summary>
     private DeleteComponent Delete(DeleteComponentRequest request)
     {

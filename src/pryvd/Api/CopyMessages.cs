@@ -5,7 +5,7 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Api;
 
-/// <summary>Converts the records of the catalogue to and from protobuf.</summary>
+/// <summary>Converts DataCopy records to and from protobuf messages.</summary>
 internal static class CopyMessages
 {
     public static CopyInfo ToProto(DataCopy copy)

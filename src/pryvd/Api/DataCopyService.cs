@@ -13,7 +13,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>Lists, deletes and restores the copies of data on the nodes.</summary>
+/// <summary>Lists, deletes and restores the copies of instance data that are stored on the nodes.</summary>
 internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes writes) : DataCopies.DataCopiesBase
 {
     private const string RestoreMethod = "/pryv.v1.DataCopies/RestoreCopy";
@@ -41,7 +41,9 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             }
         );
 
-    /// <summary>Needs no leader, because the list matters most when the cluster is damaged.</summary>
+    /// <summary>
+    /// Lists the data copies on all nodes. Works without a leader, because the list is needed most when the cluster is damaged.
+    /// </summary>
     public override async Task<ListCopiesReply> ListCopies(ListCopiesRequest request, ServerCallContext context)
     {
         var session = host.RequireSession();
@@ -94,7 +96,7 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
         var state = session.Store.Read().State;
         if (CopyPolicy.IsLive(state, copy))
         {
-            throw Errors.Conflict($"Copy {copy.Id} is the live data of {copy.Instance} already.");
+            throw Errors.Conflict($"Copy {copy.Id} is already the live data of {copy.Instance}.");
         }
 
         if (!CopyPolicy.IsGood(copy))
@@ -149,14 +151,14 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
             _ => throw Errors.Conflict($"Several copies have the id {id}, so nothing was changed."),
         };
 
-    /// <summary>The assignment that takes the writes of the instance.</summary>
+    /// <summary>Returns the assignment to restore into: the replica that accepts the instance's writes.</summary>
     private static Assignment RestoreTarget(ClusterState state, InstanceId instance)
     {
         var target = BackupJob.SourceAssignment(state, instance)
             ?? throw Errors.NotFound($"There is no instance {instance}. Apply or scale its component first.");
         return target.Spec.KeepsData
             ? target
-            : throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.");
+            : throw Errors.Invalid($"{instance} stores no data: its component has 'home: anywhere'.");
     }
 
     private static bool CanFailOver(ClusterState state, DataCopy copy)

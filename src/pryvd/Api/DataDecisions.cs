@@ -8,8 +8,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Forwards an operator's decision about lost data to the node that has the home. If that node was removed, the instance is first
-/// assigned to another node (S7).
+/// Forwards an operator's decision about lost data to the node that holds the instance's data folder. If that node was removed,
+/// the instance is first assigned to another node (S7).
 /// </summary>
 internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
 {

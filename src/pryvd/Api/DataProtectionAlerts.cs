@@ -4,10 +4,10 @@ using Pryvd.Operations;
 
 namespace Pryvd.Api;
 
-/// <summary>Alerts about writes that were lost, and about protection that was configured but is not in effect.</summary>
+/// <summary>Builds alerts about lost writes, and about data protection that is configured but not working.</summary>
 internal static class DataProtectionAlerts
 {
-    /// <summary>How long a failover that lost writes stays in the status.</summary>
+    /// <summary>How long the status reports a failover that lost writes.</summary>
     private static readonly TimeSpan DataLossRetention = TimeSpan.FromDays(1);
 
     public static IEnumerable<Notice> From(ClusterState state, long nowMs) =>

@@ -14,11 +14,14 @@ internal static class DataRollbackPlans
 {
     private const int MaxNamedInstances = 20;
 
-    /// <summary>Whether the request is a rollback with data that all nodes support.</summary>
+    /// <summary>Whether the request asks to roll back data too, and all nodes support data rollback.</summary>
     public static bool ReturnsData(ClusterState state, FormerVersion? former) =>
         former is { WithData: true } && CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
-    /// <summary>The cost of an update; null if it changes no program that has data.</summary>
+    /// <summary>
+    /// Describes the downtime and possible data loss of an update. Returns null if the update does not affect a program that
+    /// stores data.
+    /// </summary>
     public static string? UpdateNote(ClusterState state, ComponentSpec spec)
     {
         if (
@@ -33,7 +36,7 @@ internal static class DataRollbackPlans
         if (CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is { } node)
         {
             return $"Node {node.Name} is older than 0.5, so the data of {spec.Name} is copied when the update starts. "
-                + "If the new version fails, all writes since then are lost, including those to the present version.";
+                + "If the new version fails, all writes since that copy are lost, including writes accepted by the current version.";
         }
 
         var hook = spec.Hooks.ContainsKey(HookNames.Release) ? ", and the first one also while the release hook runs" : "";
@@ -41,8 +44,9 @@ internal static class DataRollbackPlans
             + "If the new version fails, the writes that it has accepted are set aside.";
     }
 
-    /// <summary>The writes that a rollback with data sets aside, by instance.</summary>
-    /// <exception cref="Grpc.Core.RpcException">An instance has no suitable copy, or no instance has newer data.</exception>
+    /// <summary>Describes, per instance, which writes a data rollback would undo.</summary>
+    /// <exception cref="Grpc.Core.RpcException">An instance has no suitable copy of its data, or no instance has data newer than
+    /// the target version.</exception>
     public static IEnumerable<string> RollbackNotes(PlanInput input, FormerVersion former)
     {
         var target = input.Running.Versions.Find(former.Component, former.Version)!;
@@ -65,7 +69,7 @@ internal static class DataRollbackPlans
         var notes = affected.Select(assignment => RollbackNote(input, target, assignment)).ToList();
         return notes.Count <= MaxNamedInstances
             ? notes
-            : [.. notes.Take(MaxNamedInstances), $"{notes.Count - MaxNamedInstances} more instances get their data back."];
+            : [.. notes.Take(MaxNamedInstances), $"The data of {notes.Count - MaxNamedInstances} more instances is rolled back."];
     }
 
     private static string RollbackNote(PlanInput input, ComponentVersion target, Assignment assignment)

@@ -6,7 +6,10 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>Names the instances that wait because no leader has verified this node's disk, and the command that starts them.</summary>
+/// <summary>
+/// Builds alerts for instances that cannot start until a leader has verified this node's disk. Each alert includes the command to
+/// force the start.
+/// </summary>
 internal static class DiskTrustAlerts
 {
     public static IEnumerable<Notice> Of(DiskTrust trust, ClusterState state, NodeId self, bool hasQuorum)
@@ -27,7 +30,7 @@ internal static class DiskTrustAlerts
                 $"instance/{held.Instance}",
                 $"{held.Instance} is not started on this node until a leader confirms that this disk is not an older copy, because "
                     + "a standby or a backup could be newer. If it does not run and this machine was not restored from an image, "
-                    + $"'pryvd component adopt {held.Instance} --from {LostHome.Homes}{held.Instance}' here starts it."
+                    + $"run 'pryvd component adopt {held.Instance} --from {LostHome.Homes}{held.Instance}' on this node to start it."
             ));
     }
 }

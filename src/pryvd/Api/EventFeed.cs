@@ -9,14 +9,14 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Streams the events after a position: first pages of events that this node has applied, then new events as they arrive. Waits
-/// if this node has not reached the position yet.
+/// Streams the events after a position: first the stored events, in pages, then new events as they arrive. Waits if this node has
+/// not reached the position yet.
 /// </summary>
 internal static class EventFeed
 {
     private const int PageSize = 128;
 
-    /// <summary>Yields non-empty pages of events, each with a view of the state that includes all their effects.</summary>
+    /// <summary>Yields non-empty pages of events. Each page comes with a view of the state after those events.</summary>
     public static async IAsyncEnumerable<(ReadView View, IReadOnlyList<Event> Events)> FollowAsync(
         ClusterSession session,
         EventPosition position,

@@ -52,7 +52,7 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
             Cause = item.Cause,
         };
 
-    /// <summary>Returns the last segment of the event's subject. For a variable, this is its key.</summary>
+    /// <summary>Returns the last segment of the event's Subject path, which is the key in the case of a variable.</summary>
     private static string KeyOf(Model.Event item) => item.Subject[(item.Subject.LastIndexOf('/') + 1)..];
 
     private sealed class AllEventsFeed(string subject) : Feed<Pryv.V1.Event>(subject)

@@ -33,7 +33,8 @@ internal abstract class Feed<T>(string subject)
     }
 
     /// <summary>
-    /// Returns the current records. Only the last one may carry a position, because a reader cannot resume in the middle of them.
+    /// Returns the current records. Only the last record may contain a resume position, because a reader cannot resume in the
+    /// middle of the initial list.
     /// </summary>
     protected virtual IEnumerable<T> InitialItems(ReadView view) => [];
 

@@ -44,7 +44,7 @@ internal static class InstanceDrift
             return "is to be removed";
         }
 
-        // The instance uses the new version from its next run on.
+        // A scheduled instance that is running now switches to the new version at its next start.
         if (shown.NextRunMs > 0 && !isScheduled)
         {
             return "";

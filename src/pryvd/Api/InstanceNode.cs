@@ -12,8 +12,8 @@ namespace Pryvd.Api;
 internal static class InstanceNode
 {
     /// <summary>
-    /// Guards calls that change or start something. Other nodes reject such calls from a read-only node, but calls that this node
-    /// handles itself must be checked here.
+    /// Throws if this node is read-only. Needed for write calls that this node handles locally; forwarded calls are checked by
+    /// the receiving node.
     /// </summary>
     /// <exception cref="RpcException">Users of this node have read-only access.</exception>
     public static void RequireOperator(ClusterSession session)
@@ -41,7 +41,7 @@ internal static class InstanceNode
         var state = session.Store.Read().State;
         var assignment = state.Running.Assignments.Find(instance)
             ?? throw Errors.NotFound(
-                $"There is no instance {instance} on any node; 'pryvd component list' shows those that there are."
+                $"There is no instance {instance} on any node; 'pryvd component list' shows the existing instances."
             );
         if (state.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)
         {

@@ -10,8 +10,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Assigns an instance that lost its data to an active node, either the requested one or the best available, before its data is
-/// restored (S7).
+/// Assigns an instance that lost its data to an active node before the data is restored (S7). Uses the requested node, or else
+/// the best available node.
 /// </summary>
 internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
 {
@@ -20,15 +20,15 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
     private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Returns once the instance is assigned to an active node. Does nothing if it is already on the requested node, or if its
-    /// home exists and no node was requested.
+    /// Assigns the instance to an active node and waits for the assignment. Does nothing if the instance is already on the
+    /// requested node, or if its data folder exists and no node was requested.
     /// </summary>
-    /// <param name="instance">The copy that accepts writes.</param>
-    /// <param name="to">Name of the target node, or empty for the best available.</param>
+    /// <param name="instance">The replica that accepts writes.</param>
+    /// <param name="to">Name of the target node, or empty for the best available node.</param>
     /// <param name="cause">The reason recorded in the history.</param>
-    /// <param name="mayLeave">Whether the target node may be outside the location to which the instance is bound.</param>
+    /// <param name="mayLeave">Whether the target node may be outside the instance's required location.</param>
     /// <returns>True if the instance was assigned to a different node.</returns>
-    /// <exception cref="RpcException">The node does not exist, the instance has its data on another node, or no node can take the
+    /// <exception cref="RpcException">The node does not exist, the instance's data is on another node, or no node can host the
     /// instance.</exception>
     public async Task<bool> EnsureAsync(InstanceId instance, string to, string cause, bool mayLeave, ServerCallContext context)
     {

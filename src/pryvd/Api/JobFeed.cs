@@ -9,8 +9,8 @@ using Job = Pryvd.Model.Jobs.Job;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Streams one job to a watcher until the job ends: its record, and the output of its commands, fetched from the nodes that run
-/// them.
+/// Streams a job's status and command output to a watcher until the job ends. The output is fetched from the nodes that run the
+/// commands.
 /// </summary>
 internal sealed class JobFeed(
     ClusterSession session,

@@ -22,7 +22,9 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     private const string CancelMethod = "/pryv.v1.Jobs/CancelJob";
     private const string ApproveMethod = "/pryv.v1.Jobs/ApproveJob";
 
-    /// <summary>A change is retried because the leader may advance the job concurrently.</summary>
+    /// <summary>
+    /// Maximum number of attempts to update a job. Retries are needed because the leader may advance the job concurrently.
+    /// </summary>
     private const int MaxAttempts = 20;
 
     public void Register()
@@ -100,7 +102,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
             }
         );
 
-    /// <summary>Runs on the leader. A failover first ends the job that is in its way.</summary>
+    /// <summary>Starts a move job; runs on the leader. For a failover, any conflicting job is ended first.</summary>
     private async Task<WriteReply> StartMoveAsync(MoveInstanceRequest request, Actor actor, CancellationToken cancel)
     {
         var state = host.RequireSession().Store.Read().State;
@@ -121,7 +123,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         Job Preempt(Job other) => other.IsOpen ? JobPreemption.Preempt(state, other, assignment) : other;
     }
 
-    /// <summary>No job is ended for a failover that would be refused anyway.</summary>
+    /// <summary>Throws if the failover would be rejected, so that a conflicting job is not ended needlessly.</summary>
     private static void RequireFailoverPossible(ClusterState state, Model.Components.Assignment assignment, bool isMachineOff)
     {
         if (assignment.Standby is not { } standby || JobPreemption.IsNodeDown(state, standby))
@@ -134,7 +136,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         if (mayStillRun && !isMachineOff)
         {
             throw Errors.Conflict(
-                $"The machine of {assignment.Instance} may still be running it. Switch the machine off, then add --machine-off."
+                $"{assignment.Instance} may still be running on its machine. Switch the machine off, then add --machine-off."
             );
         }
     }
@@ -142,7 +144,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     private Task<WriteReply> StartAsync<T>(OperationRequest<T> start, T request, ServerCallContext context)
         where T : IMessage<T> => writes.SendAsync<WriteReply>(request, start.Subject(request), context);
 
-    /// <summary>Runs on the leader. The change is computed from the job's current record and is idempotent.</summary>
+    /// <summary>Applies an idempotent change to the job's current record; runs on the leader.</summary>
     private async Task<WriteReply> ChangeAsync(
         long id,
         Actor actor,
@@ -188,5 +190,5 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         job.IsOpen ? job : throw Errors.Conflict($"Job {job.Id} has ended: it is {job.State.Word()}.");
 
     private static RpcException NotFound(long id) =>
-        Errors.NotFound($"There is no job {id}; 'pryvd job list' shows those that run and the last ones that ended.");
+        Errors.NotFound($"There is no job {id}; 'pryvd job list' shows running and recently finished jobs.");
 }

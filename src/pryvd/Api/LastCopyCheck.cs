@@ -8,8 +8,10 @@ namespace Pryvd.Api;
 /// <summary>Refuses to drain or decommission a node that has the only or newest copy of an instance's data.</summary>
 internal static class LastCopyCheck
 {
-    /// <summary>A drain removes no data, so it is refused only for copies that an instance needs in order to recover.</summary>
-    /// <exception cref="Grpc.Core.RpcException">The node has such a copy.</exception>
+    /// <summary>
+    /// Rejects a drain only if an instance needs a data copy on this node for recovery, because draining deletes no data.
+    /// </summary>
+    /// <exception cref="Grpc.Core.RpcException">The node stores such a copy.</exception>
     public static void RequireDrainable(ClusterState state, string name)
     {
         if (state.Nodes.Find(name) is { IsRemoved: false } node)
@@ -18,8 +20,11 @@ internal static class LastCopyCheck
         }
     }
 
-    /// <summary>Reads the catalogues of all nodes if the node could have the last copy of an instance that lives elsewhere.</summary>
-    /// <exception cref="Grpc.Core.RpcException">The node has such a copy.</exception>
+    /// <summary>
+    /// Rejects removing a node that stores the last copy of an instance's data. Queries the data copies on all nodes if the
+    /// instance may be assigned to another node.
+    /// </summary>
+    /// <exception cref="Grpc.Core.RpcException">The node stores such a copy.</exception>
     public static async Task RequireRemovableAsync(ClusterSession session, string name, CancellationToken cancel)
     {
         var state = session.Store.Read().State;
@@ -36,7 +41,8 @@ internal static class LastCopyCheck
         RequireRemovable(state, name, needsCatalog ? await ClusterCopies.ListAsync(session, "", measure: false, cancel) : null);
     }
 
-    /// <exception cref="Grpc.Core.RpcException">The node has such a copy.</exception>
+    /// <summary>Rejects removing a node that stores the last copy of an instance's data.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The node stores such a copy.</exception>
     public static void RequireRemovable(ClusterState state, string name, CopyList? catalog = null)
     {
         if (state.Nodes.Find(name) is not { IsRemoved: false } node)
@@ -44,7 +50,7 @@ internal static class LastCopyCheck
             return;
         }
 
-        // A node that failed seconds ago still counts as ready in the state.
+        // Treat nodes that did not respond as unreachable, because the cluster state still shows a recently failed node as ready.
         var silent = catalog?.Unlisted.Where(other => other.Reason == UnlistedReason.NoAnswer && other.Node != node.Id) ?? [];
         foreach (var other in silent.Select(other => state.Nodes.Find(other.Node)).OfType<Node>().ToList())
         {
@@ -68,7 +74,7 @@ internal static class LastCopyCheck
 
         var advice = first.Kind switch
         {
-            LastCopyKind.Standby => $"Bring the home back or run 'pryvd component failover {first.Instance}' first",
+            LastCopyKind.Standby => $"Bring the instance's node back or run 'pryvd component failover {first.Instance}' first",
             LastCopyKind.ScaledDown =>
                 $"Scale {first.Instance.Component} up again and move {first.Instance} to another node first",
             _ => $"'pryvd component explain {first.Instance}' shows how to recover it first",

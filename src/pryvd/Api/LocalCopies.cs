@@ -8,10 +8,10 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>Lists and deletes the copies on this node, for the local API and for peers.</summary>
+/// <summary>Lists and deletes the copies of instance data on this node, for the local API and for peers.</summary>
 internal static class LocalCopies
 {
-    /// <summary>Copies that are not measured within this time are listed without a size.</summary>
+    /// <summary>Time limit for measuring the size of data copies. Unmeasured copies are listed without a size.</summary>
     public static readonly TimeSpan MeasureTimeout = TimeSpan.FromSeconds(4);
 
     private const int MaxParallelMeasurements = 4;
@@ -41,7 +41,7 @@ internal static class LocalCopies
         return copies;
     }
 
-    /// <summary>Deletes a copy after checking against the current state that nothing uses it.</summary>
+    /// <summary>Deletes a data copy after verifying in the current cluster state that the copy is unused.</summary>
     /// <exception cref="RpcException">The copy does not exist, is in use, or cannot be deleted.</exception>
     public static async Task DeleteAsync(ClusterSession session, string id, ServerCallContext context)
     {
@@ -75,7 +75,7 @@ internal static class LocalCopies
         var refusal = verdict switch
         {
             DeleteVerdict.Live =>
-                $"is the live data of {copy.Instance}. 'pryvd component delete {copy.Component} --purge' deletes the component with it",
+                $"is the live data of {copy.Instance}. 'pryvd component delete {copy.Component} --purge' deletes the component and its data",
             DeleteVerdict.InUse =>
                 $"is the current standby of {copy.Instance}, or a job or an update may need it. Remove the standby from the "
                     + "component, or wait for the operation to end",

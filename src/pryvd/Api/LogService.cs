@@ -78,7 +78,8 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
     }
 
     /// <summary>
-    /// Reads the locally stored output of an instance or job after a position. The result is empty if this node has none.
+    /// Reads the output of an instance or job that is stored on this node, starting after a position. The result is empty if no
+    /// output is stored.
     /// </summary>
     public IAsyncEnumerable<LogLines> ReadStored(InstanceId instance, string after, CancellationToken cancel) =>
         FilesOf(instance).ReadAsync(0, follow: false, OutputPosition.TryParse(after, out var position) ? position : null, cancel);
@@ -141,7 +142,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
             throw Errors.Invalid(
                 parts.Count == 0
                     ? $"{instance.Parent} has no parts; leave '/{instance.Part}' out."
-                    : $"{instance.Parent} has these parts, each with its own output: {string.Join(", ", parts)}. Name one, as in {instance.Parent}/{parts[0]}."
+                    : $"{instance.Parent} has these parts, each with its own output: {string.Join(", ", parts)}. Specify one, such as {instance.Parent}/{parts[0]}."
             );
         }
     }

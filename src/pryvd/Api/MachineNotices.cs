@@ -9,7 +9,8 @@ namespace Pryvd.Api;
 internal static class MachineNotices
 {
     /// <summary>
-    /// Node certificates are renewed ten days before they expire, so one that expires within this time indicates a fault.
+    /// Warn when a node certificate expires within this period. Renewal normally happens ten days before expiry, so renewal must
+    /// have failed.
     /// </summary>
     private static readonly TimeSpan CertificateWarningPeriod = TimeSpan.FromDays(5);
 
@@ -49,8 +50,8 @@ internal static class MachineNotices
             ));
 
     /// <summary>
-    /// Reports instances that continue on an outdated disk. Instances with newer data elsewhere do not run, and are reported with
-    /// the other instances that are down.
+    /// Reports instances that keep running with old data after their node's disk was reverted. An instance with newer data on
+    /// another node is not started, and is reported as down instead.
     /// </summary>
     private static IEnumerable<Notice> OldDisks(ClusterState state, long nowMs) =>
         from node in state.Nodes.Active
@@ -81,7 +82,9 @@ internal static class MachineNotices
             .SelectMany(node => node.Warnings.Select(warning => ToAlert(node.Name, warning, nowMs)))
             .OfType<Notice>();
 
-    /// <summary>Returns null for the warnings that are reported together with others.</summary>
+    /// <summary>
+    /// Converts a node warning to an alert. Returns null for warning kinds that are reported in a combined notice.
+    /// </summary>
     private static Notice? ToAlert(string node, NodeWarning warning, long nowMs) =>
         warning.Kind switch
         {
@@ -126,7 +129,10 @@ internal static class MachineNotices
             _ => null,
         };
 
-    /// <summary>The text names no node, so the proxies that share a certificate produce a single alert.</summary>
+    /// <summary>
+    /// Builds the alert for an expiring HTTPS certificate. The text omits the node name, so that proxies sharing a certificate
+    /// produce a single alert.
+    /// </summary>
     private static Notice HttpsAlert(NodeWarning warning, long nowMs)
     {
         var hasExpired = warning.ExpiresMs <= nowMs;

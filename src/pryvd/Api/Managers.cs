@@ -7,7 +7,7 @@ namespace Pryvd.Api;
 /// </summary>
 internal static class Managers
 {
-    /// <summary>Rejects a tag change that removes the manager duty from a node that is needed as a manager.</summary>
+    /// <summary>Rejects a tag change that would leave too few manager nodes.</summary>
     /// <param name="name">Name or id of the node.</param>
     /// <param name="change">Maps the node's current cluster-assigned tags to its new tags.</param>
     public static void RequireEnough(ClusterState state, string name, Func<TagSet, TagSet> change)

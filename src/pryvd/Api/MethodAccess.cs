@@ -27,7 +27,7 @@ internal static class MethodAccess
         "Watch",
     ];
 
-    /// <summary>Read-only methods that start a process on each node. They need more than read access.</summary>
+    /// <summary>Read-only methods that start a process on each node and therefore require write access.</summary>
     private static readonly string[] ProcessStartingMethods = ["FindPlace"];
 
     private static readonly string[] WriteVerbs =
@@ -72,7 +72,7 @@ internal static class MethodAccess
     public static bool IsWrite(string method) =>
         !StartsWithAny(ReadVerbs, method) || StartsWithAny(ProcessStartingMethods, method);
 
-    /// <summary>Whether the method's verb is in one of the lists.</summary>
+    /// <summary>Whether the method name starts with a known read or write verb.</summary>
     public static bool IsKnown(string method) => StartsWithAny(ReadVerbs, method) || StartsWithAny(WriteVerbs, method);
 
     /// <summary>Whether the request asks for secrets in plain text.</summary>

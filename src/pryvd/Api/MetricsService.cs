@@ -43,8 +43,8 @@ internal sealed class MetricsService(NodeHost host) : Figures.FiguresBase
     }
 
     /// <summary>
-    /// Returns the nodes to query, starting with the instance's current node. The instance may have run on any node during the
-    /// last day.
+    /// Returns the nodes to query for metrics. For an instance, all nodes are queried, its current node first, because the
+    /// instance may have moved during the last day.
     /// </summary>
     private static List<Model.Node> NodesFor(string subject, ClusterState state)
     {

@@ -4,7 +4,7 @@ using Pryvd.Model.Alerts;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Reports the faults that nodes detect on their own machines. A node knows its own fault before the other nodes do, even without
+/// Reports the faults that nodes detect on their own machines. This node's own fault is read locally, so it is shown even without
 /// a leader.
 /// </summary>
 internal static class NodeConditionNotices

@@ -32,8 +32,8 @@ internal sealed class NodeFeed() : Feed<NodeChange>(SubjectPrefix)
     }
 
     /// <summary>
-    /// Returns null if the node changed again later, because that change has its own event. Also returns null for a commissioned
-    /// name, which is not a node yet.
+    /// Converts an event to a node change. Returns null if a later event supersedes the change, or if the node was only
+    /// commissioned and has not joined yet.
     /// </summary>
     private static NodeChange? Changed(ReadView view, string name, Model.Event item) =>
         item.Kind != "node.commissioned" && view.State.Nodes.FindActive(name) is { } node && node.Changed == item.Position.Index

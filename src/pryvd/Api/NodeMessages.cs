@@ -34,7 +34,8 @@ internal static class NodeMessages
     }
 
     /// <summary>
-    /// Converts a discovered machine. Tags commissioned for its name take precedence over the tags from its source.
+    /// Converts a discovered machine to an API message. Tags set by 'node commission' take precedence over tags from the
+    /// discovery source.
     /// </summary>
     public static Pryv.V1.Machine ToProto(MachineSource source, Machine machine, ClusterState state)
     {

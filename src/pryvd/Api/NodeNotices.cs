@@ -67,7 +67,7 @@ internal static class NodeNotices
                 ClusterNotice(
                     AlertCode.NoLeader,
                     "leader",
-                    $"No leader can be reached from here: writes and plain reads fail; --stale reads answer from this node.{(reply.WaitsFor == "" ? " If most voters are lost for good, see 'pryvd raft recover --help'." : "")}"
+                    $"This node cannot reach a leader: writes and normal reads fail; --stale reads use this node's local state.{(reply.WaitsFor == "" ? " If most voters are permanently lost, see 'pryvd raft recover --help'." : "")}"
                 ),
             ];
 
@@ -118,7 +118,7 @@ internal static class NodeNotices
             yield return new Notice(
                 AlertCode.VoterNotManager,
                 $"node/{session.NameOfNode(relieved.Node)}",
-                $"{session.NameOfNode(relieved.Node)} votes although it is not a manager: no manager is available to replace it."
+                $"{session.NameOfNode(relieved.Node)} is a voter although it is not a manager: no manager is available to replace it."
             );
         }
     }
@@ -139,7 +139,7 @@ internal static class NodeNotices
             yield return new Notice(
                 AlertCode.NoUpstream,
                 $"node/{reply.Node}",
-                "This observer has no upstream, so its state is becoming stale. It keeps retrying the members and the observers above it."
+                "This observer has no upstream node, so its state is becoming stale. It keeps trying to connect to members and to observers closer to the leader."
             );
         }
     }

@@ -7,8 +7,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Determines which secrets a node needs: those that its instances use, and the backup secrets while it saves or fetches a
-/// backup. Instances are configured here as on their node, because a template can compute variable names.
+/// Determines which secrets a node needs: the secrets used by its instances, and the backup secrets during a backup or restore.
+/// The instances' templates are rendered for this check, because a template can compute variable names.
 /// </summary>
 /// <param name="state">The leader's state.</param>
 /// <param name="node">The requesting node.</param>
@@ -67,7 +67,8 @@ internal sealed class NodeSecrets(
         await reading.ValuesAsync(cancel);
         foreach (var file in reading.Assignment.Spec.Files)
         {
-            // The instance's own node reports template errors. Secrets that were used before the error still count.
+            // Template errors are ignored, because the instance's own node reports them. Secrets read before the error still
+            // count as needed.
             await ((Task)reading.RenderAsync(file, cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancel.ThrowIfCancellationRequested();
         }

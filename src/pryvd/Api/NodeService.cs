@@ -20,7 +20,8 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     private ClusterState State => host.RequireSession().Store.Read().State;
 
     /// <summary>
-    /// Registers the leader-side write handlers. DecommissionNode needs several commands, so the leader duties register it.
+    /// Registers the leader-side write handlers. The DecommissionNode handler is registered by the leader's background tasks
+    /// instead, because it commits several commands.
     /// </summary>
     public void Register()
     {
@@ -84,7 +85,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         var node = view.State.Nodes.Find(request.Node)
             ?? throw Errors.NotFound(
                 view.State.FindMachine(request.Node) is var (source, _)
-                    ? $"{request.Node} is not a node yet, only a machine that source {source.Name} lists. It becomes a node when it joins with a token: see 'pryvd join --help'."
+                    ? $"{request.Node} is not a node yet, only a machine listed by source {source.Name}. It becomes a node when it joins with a token: see 'pryvd join --help'."
                     : $"There is no node '{request.Node}'; 'pryvd node list' shows those that exist."
             );
         var history = view.NodeHistory(node.Id).Select(NodeMessages.ToProto);
@@ -153,7 +154,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     {
         RequireName(request.Node);
         ThrowIfInvalid(
-            request.Set.Count + request.Remove.Count == 0 ? "There is no tag to set or remove; give at least one." : null
+            request.Set.Count + request.Remove.Count == 0 ? "There is no tag to set or remove; specify at least one." : null
         );
         ThrowIfInvalid(TagSet.From(request.Set).Validate() ?? Duties.Validate(request.Set));
         return new ChangeNodeTags

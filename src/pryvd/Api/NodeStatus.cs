@@ -18,8 +18,8 @@ internal static class NodeStatus
     private static readonly TimeSpan MaxLeaderSilence = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Longer than for members, because each upstream reports its own age once a second and an observer may be several hops from
-    /// the leader.
+    /// How long an observer may go without news from the leader. Longer than for members, because the news may travel several
+    /// hops, each of which reports once a second.
     /// </summary>
     private static readonly TimeSpan MaxLeaderSilenceOnObserver = TimeSpan.FromSeconds(5);
 
@@ -45,7 +45,7 @@ internal static class NodeStatus
         return reply;
     }
 
-    /// <summary>Returns all notices, without the limit that the status reply applies.</summary>
+    /// <summary>Returns all notices, without the count limit of the status reply.</summary>
     public static IReadOnlyList<Notice> Notices(NodeHost host) => [.. Notices(host, BaseStatus(host))];
 
     private static IEnumerable<Notice> Notices(NodeHost host, StatusReply reply) =>
@@ -147,7 +147,10 @@ internal static class NodeStatus
             _ => "",
         };
 
-    /// <summary>Returns null for a member. For an observer that has lost its upstream, the name is empty.</summary>
+    /// <summary>
+    /// Describes the node from which this observer replicates. The name is empty while disconnected. Returns null if this node is
+    /// not an observer.
+    /// </summary>
     private static Upstream? UpstreamOf(ClusterSession session) =>
         session is not ObserverSession observer
             ? null
@@ -159,7 +162,10 @@ internal static class NodeStatus
                 Behind = observer.Commit - observer.Store.Applied,
             };
 
-    /// <summary>A leader checks its quorum itself. Other nodes judge by how recently they heard from the leader.</summary>
+    /// <summary>
+    /// Whether the cluster has a quorum. The leader knows this directly; other nodes check how recently they heard from the
+    /// leader.
+    /// </summary>
     public static bool HasQuorum(ClusterSession session) =>
         session.Leads
         || (
@@ -189,7 +195,8 @@ internal static class NodeStatus
             Datacenter = node?.Datacenter ?? "",
             Version = node is null ? "" : CommandVersions.ReleaseOf(node),
 
-            // A follower sends nothing to other followers, so it would not notice that they have recovered.
+            // A follower hides connection errors while there is a quorum. Followers do not contact each other, so the errors may
+            // be stale.
             Problem = session.Leads || !HasQuorum(session) ? session.Notices.ReasonFor(member.Node) : "",
         };
     }

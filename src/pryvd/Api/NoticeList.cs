@@ -2,7 +2,9 @@ using Pryvd.Model.Alerts;
 
 namespace Pryvd.Api;
 
-/// <summary>Shortens the notice list for display to the first few of each kind, followed by a count of the rest.</summary>
+/// <summary>
+/// Shortens the notice list for display: shows the first few notices of each kind, followed by the number omitted.
+/// </summary>
 internal static class NoticeList
 {
     private const int MaxPerKind = 10;
@@ -32,8 +34,7 @@ internal static class NoticeList
     }
 
     /// <summary>
-    /// Takes the first notice of every component before the second of any, so that a component with many instances does not hide
-    /// the others.
+    /// Selects notices round-robin across components, so that a component with many instances does not hide other components.
     /// </summary>
     private static (List<Notice> Chosen, int Left) Choose(List<Notice> same)
     {

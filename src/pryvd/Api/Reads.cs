@@ -30,7 +30,8 @@ public sealed class Reads(NodeHost host)
         await ConfirmAsync(session, context);
         if (host.Session != session)
         {
-            // The confirmation applies to the previous session. The state of the new session may be older.
+            // The session changed during the read. The leader confirmed only the previous session, and the new session's state
+            // may be older.
             throw Errors.NoLeader("This node restarted its cluster session during the read");
         }
 

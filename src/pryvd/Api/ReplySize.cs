@@ -51,7 +51,7 @@ internal static class ReplySize
         requested switch
         {
             0 => defaultLimit,
-            < 0 => throw Errors.Invalid($"{field} is {requested}; give a number from 1 to {max}, or none."),
+            < 0 => throw Errors.Invalid($"{field} is {requested}; specify a number from 1 to {max}, or omit it."),
             _ when requested > max => throw Errors.Invalid(
                 $"{field} is {requested}, but at most {max} are returned at a time; request the rest in further calls."
             ),

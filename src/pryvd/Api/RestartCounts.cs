@@ -5,7 +5,8 @@ using Pryvd.Membership;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Adds information that nodes report only to the leader to this node's replies: restart counts and the age of standbys.
+/// Adds restart counts and standby ages to this node's replies. The values are fetched from the leader, because nodes report them
+/// only to the leader.
 /// </summary>
 internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
 {
@@ -13,8 +14,8 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Returns an empty reply for a stale read or if the leader does not respond, because the rest of the reply does not depend
-    /// on it.
+    /// Fetches restart counts and standby ages from the leader. The values are optional, so the result is empty for a stale read
+    /// or if the leader does not respond.
     /// </summary>
     public async Task<GetRestartsReply> ReadAsync(ReadInfo info, ServerCallContext context)
     {

@@ -32,7 +32,9 @@ internal static class RunningNotices
             .Concat(OutdatedFiles(state));
     }
 
-    /// <summary>Reports the instances that must stop on a node without quorum, because another node may take them over.</summary>
+    /// <summary>
+    /// Reports the leased instances on a node without quorum. These instances must stop, because another node may take them over.
+    /// </summary>
     public static IEnumerable<Notice> Leased(ClusterState state, NodeId node)
     {
         var leased = state
@@ -67,8 +69,8 @@ internal static class RunningNotices
             );
 
     /// <summary>
-    /// Groups by node the instances that depend on their node, including scheduled ones between runs. Excludes instances that can
-    /// start anywhere and run-once instances that have finished.
+    /// Returns the instances that cannot run without their current node, grouped by node. Includes idle scheduled instances.
+    /// Excludes instances that can start anywhere and finished run-once instances.
     /// </summary>
     private static ILookup<NodeId, Assignment> Homes(ClusterState state) =>
         state
@@ -122,7 +124,7 @@ internal static class RunningNotices
         if (shutDown[true].Any())
         {
             yield return $"{node.Name} was shut down; {ListNames([.. shutDown[true]])} will fail over only if the standby has the last "
-                + "writes. 'pryvd component explain INSTANCE' shows whether it has, and 'pryvd component failover INSTANCE' fails over now.";
+                + "writes. 'pryvd component explain INSTANCE' shows the state of the standby, and 'pryvd component failover INSTANCE' fails over now.";
         }
 
         if (shutDown[false].Any())
@@ -143,7 +145,10 @@ internal static class RunningNotices
         }
     }
 
-    /// <summary>Only the leader knows whether a standby is complete and current, so the other way out is always named.</summary>
+    /// <summary>
+    /// Returns recovery advice for the case that the standby is unusable. Always shown, because only the leader knows whether a
+    /// standby is complete and current.
+    /// </summary>
     private static string WithoutStandby(ClusterState state, Node node, IEnumerable<Assignment> instances) =>
         $" 'pryvd component explain {instances.First().Instance}' says whether the standby can be used. "
         + RecoveryAdvice(node, instances.Any(assignment => HasBackup(state, assignment)));
@@ -169,7 +174,7 @@ internal static class RunningNotices
     }
 
     /// <summary>
-    /// Reports instances whose nodes were removed from the cluster. Those with a backup can be restored with one command.
+    /// Reports instances whose nodes were removed from the cluster, with the restore command if a backup exists.
     /// </summary>
     private static IEnumerable<Notice> Lost(ClusterState state)
     {
@@ -218,8 +223,8 @@ internal static class RunningNotices
         new(code, $"instance/{assignment.Instance}", text);
 
     /// <summary>
-    /// Reports instances without a node. Only the leader can give the reason, because it knows the remaining capacity of each
-    /// node.
+    /// Reports instances that are not assigned to a node. The notice omits the reason, because only the leader knows each node's
+    /// free capacity.
     /// </summary>
     private static IEnumerable<Notice> Unplaced(ClusterState state) =>
         state
@@ -320,7 +325,10 @@ internal static class RunningNotices
                 }
             );
 
-    /// <summary>The alert of a halted update already names the instance that it waits for. No other state of an update may hide an outage.</summary>
+    /// <summary>
+    /// Whether the alert for a halted update already reports this instance. In all other update phases, the outage gets its own
+    /// alert.
+    /// </summary>
     private static bool IsReportedByUpdate(ClusterState state, InstanceStatus status) =>
         status.State != InstanceState.DataLost
         && state.Running.Components.GetValueOrDefault(status.Instance.Component) is { } component
@@ -338,7 +346,10 @@ internal static class RunningNotices
         status.State is InstanceState.DataLost or InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed
         || status is { State: InstanceState.Unhealthy, Reason: StatusReason.RemovedUsersRemain };
 
-    /// <summary>An instance that was stopped for an update is not started again while its data is lost.</summary>
+    /// <summary>
+    /// Whether a desired instance has lost its data. Covers an instance that was stopped for an update and cannot restart for
+    /// that reason.
+    /// </summary>
     private static bool AwaitsLostData(ClusterState state, Assignment assignment) =>
         IsWanted(state, assignment) && state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
 }

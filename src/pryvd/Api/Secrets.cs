@@ -34,7 +34,7 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
     }
 
     /// <summary>
-    /// Returns the decrypted JSON value of a version, for use in a write. The value is not shown to the caller.
+    /// Returns the decrypted JSON value of a variable version, for use in a write. The value is not shown to the caller.
     /// </summary>
     public async Task<string> OpenAsync(ExtraVar item, ServerCallContext context) =>
         !item.IsSecret
@@ -80,7 +80,9 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
         return messages;
     }
 
-    /// <summary>Runs on the leader. The actor's node is taken from the certificate of the call.</summary>
+    /// <summary>
+    /// Decrypts secrets for another node; runs on the leader. The requesting node is identified by its TLS certificate.
+    /// </summary>
     private async Task<OpenSecretsReply> OpenForNodeAsync(OpenSecretsRequest request, Actor actor, CancellationToken cancel)
     {
         var session = host.RequireSession();

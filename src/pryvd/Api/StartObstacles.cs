@@ -4,11 +4,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Finds reasons why running instances could not start again. A restart would only stop them, so it is rejected.
+/// Checks whether running instances would fail to start again. If so, a restart request is rejected, because it would leave the
+/// instances stopped.
 /// </summary>
 internal static class StartObstacles
 {
-    /// <param name="state">Must include every acknowledged write, because a node reports a missing variable only later.</param>
+    /// <summary>Checks whether the instances can restart.</summary>
+    /// <param name="state">An up-to-date cluster state. Node reports are not sufficient, because nodes report missing variables
+    /// with a delay.</param>
     /// <param name="numbers">The instance numbers, or empty for all.</param>
     /// <returns>An error message, or null if the instances can restart.</returns>
     public static string? Find(ClusterState state, string component, IReadOnlyCollection<int> numbers) =>

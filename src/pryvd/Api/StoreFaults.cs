@@ -4,12 +4,11 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Maps state store failures to Unavailable. The node is about to exit, so callers should try another node rather than treat the
-/// error as their own.
+/// Maps state store failures to the gRPC status Unavailable. The node is about to exit, so callers should retry on another node.
 /// </summary>
 internal static class StoreFaults
 {
-    /// <summary>Returns null for any other kind of failure.</summary>
+    /// <summary>Converts a StoreException to an RpcException. Returns null for other exceptions.</summary>
     public static RpcException? ToRpcException(Exception failure) =>
         failure is StoreException fault
             ? new RpcException(

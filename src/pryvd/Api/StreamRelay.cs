@@ -8,8 +8,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Connects a local process to a process that another node starts. Restricted to root, because the other node entrusts its data
-/// to this node and not to every local user.
+/// Relays a stream between a local process and a process started on another node. Restricted to root, because the remote node's
+/// data must not be exposed to other local users.
 /// </summary>
 internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStreams.ProgramStreamsBase
 {

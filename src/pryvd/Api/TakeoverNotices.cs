@@ -6,8 +6,8 @@ using Pryvd.Planning;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Reports instances that accept no writes because failover is blocked: an unavailable copy may have newer data than the running
-/// ones.
+/// Reports instances that accept no writes because failover is blocked: an unavailable replica may contain newer data than the
+/// running replicas.
 /// </summary>
 internal static class TakeoverNotices
 {
@@ -19,7 +19,9 @@ internal static class TakeoverNotices
         where text is not null
         select new Notice(AlertCode.FailoverBlocked, $"instance/{assignment.Instance.First}", text);
 
-    /// <summary>Returns null if the instance is not waiting for another copy.</summary>
+    /// <summary>
+    /// Explains why the failover is blocked. Returns null if the instance is not waiting for an unavailable replica.
+    /// </summary>
     public static string? Describe(ClusterState state, Assignment primary, long nowMs)
     {
         if (Succession.AwaitedSince(state, primary) is not { } since)

@@ -60,7 +60,9 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
                 $"'{Clip.To(request.Id, Names.MaxName)}' is not a valid token id; 'pryvd token list' shows those that exist."
             );
 
-    /// <summary>Runs on the leader. A retry of the same request derives the same token and finds it already recorded.</summary>
+    /// <summary>
+    /// Creates a join token; runs on the leader. The token is derived from the request id, so a retry returns the same token.
+    /// </summary>
     private async Task<CreateTokenReply> CreateAsync(CreateTokenRequest request, Actor actor, CancellationToken cancel)
     {
         var session = host.RequireSession();

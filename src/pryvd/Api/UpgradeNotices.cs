@@ -32,7 +32,8 @@ internal static class UpgradeNotices
             .Concat(Guards(state).Select(text => new Notice(AlertCode.GuardOutdated, "cluster/guards", text)));
 
     /// <summary>
-    /// While nodes run different versions, lists the nodes by version and the features that wait for the older nodes.
+    /// If nodes run different versions, lists the nodes by version, and the features that are unavailable until all nodes are
+    /// upgraded.
     /// </summary>
     public static IEnumerable<string> Versions(ClusterState state)
     {
@@ -75,7 +76,7 @@ internal static class UpgradeNotices
             ? []
             :
             [
-                $"The guard of {ListNames(waiting)} still runs the previous version, because an upgrade stops no instance. Running instances are safe; containers may need the new guard. "
+                $"The guard of {ListNames(waiting)} still runs the previous version, because an upgrade does not stop instances. Running instances are safe; containers may need the new guard. "
                     + "A reboot updates it: 'pryvd node roll --reboot' reboots the machines one at a time.",
             ];
     }

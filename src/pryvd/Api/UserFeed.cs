@@ -14,7 +14,10 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
 
     protected override string PositionOf(UserChange message) => message.Position;
 
-    /// <summary>A user that changes during the listing is sent in its new state, and its events follow afterwards.</summary>
+    /// <summary>
+    /// Lists all current users. A user that changes during the listing is sent in its new state; the change events follow
+    /// afterwards.
+    /// </summary>
     protected override IEnumerable<UserChange> InitialItems(ReadView view)
     {
         var last = "";
@@ -44,7 +47,7 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
         }
     }
 
-    /// <summary>Skips users that changed again later, because that change has its own event.</summary>
+    /// <summary>Converts an event to user changes. Skips users whose change is superseded by a later event.</summary>
     private IEnumerable<UserChange> ChangesFor(Model.Event item)
     {
         var exists = !item.NewValue.IsEmpty;

@@ -17,8 +17,8 @@ using UserChange = Pryv.V1.UserChange;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Manages which instance is each user's home (S2). Lookups read this node's local state, because proxies and registries make one
-/// for every request.
+/// Manages which instance stores each user's data (S2). Lookups read this node's local state, because proxies and registries
+/// perform a lookup for every request.
 /// </summary>
 internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches)
     : Users.UsersBase
@@ -87,7 +87,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
             );
         }
 
-        // The component is chosen here, so that the reply can name the instances.
+        // Resolve the component before forwarding the request, so that the reply can contain full instance names.
         request.Component = UserRequests.Add(host.RequireSession().Store.Read().State, request).Component;
         var reply = await writes.SendAsync<WriteReply>(
             request,
@@ -135,7 +135,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
             && UserMoveRequest.DescribeMissingHooks(assignment) is { Length: > 0 } missing
         )
         {
-            throw Errors.Conflict($"{request.To} cannot keep a copy: {missing}");
+            throw Errors.Conflict($"{request.To} cannot store a replica of the user: {missing}");
         }
 
         var (store, target) = (host.RequireStore(), RequestParser.ParseInstance(request.To));
@@ -209,7 +209,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     ) =>
         watches.RunAsync(context, responseStream, request.Since, session => new UserFeed(session.Store.Users, request.Component));
 
-    /// <summary>Runs on the leader.</summary>
+    /// <summary>Starts the job that moves a user to another instance; runs on the leader.</summary>
     private async Task<WriteReply> MoveAsync(MoveUserRequest request, Actor actor, CancellationToken cancel)
     {
         var view = host.RequireSession().Store.Read();

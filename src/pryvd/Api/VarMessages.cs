@@ -23,7 +23,8 @@ internal static class VarMessages
     public static string MaskPassword(string key, string json) =>
         BackupSettings.HasPassword(key, json) ? BackupSettings.MaskPasswords(json) : json;
 
-    /// <param name="item">Must already be masked, because a password cannot be recognized in a truncated value.</param>
+    /// <summary>Truncates a variable's value for display.</summary>
+    /// <param name="item">The variable, with passwords already masked. A password cannot be recognized after truncation.</param>
     /// <param name="maxLength">Maximum number of characters, or 0 for no limit.</param>
     public static Var Truncate(Var item, int maxLength)
     {

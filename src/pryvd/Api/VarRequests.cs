@@ -14,7 +14,7 @@ namespace Pryvd.Api;
 /// </summary>
 internal static class VarRequests
 {
-    /// <summary>Lower than the limit for plain values, because encryption adds bytes.</summary>
+    /// <summary>Maximum size of a secret. Lower than the limit for plain values, because encryption adds bytes.</summary>
     public const int MaxSecretBytes = Limits.ValueBytes - ClusterSealer.OverheadBytes;
 
     private const string DefaultScope = "cluster";
@@ -94,8 +94,8 @@ internal static class VarRequests
             throw Errors.Invalid(rejection.Message);
         }
 
-        // The schedule is fully validated only here. Its meaning depends on a library, so the replicated command checks only the
-        // syntax.
+        // Validate the backup schedule fully on the API side. The replicated command checks only the syntax, because full
+        // validation depends on a library.
         return
             name == new VarName(VarScope.Cluster, BackupSettings.ScheduleKey)
             && CronSchedule.Validate(new ScheduleSpec(ExtraVar.Unquote(json), ScheduleSpec.Utc)) is { } error

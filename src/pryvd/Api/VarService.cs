@@ -79,7 +79,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         var previous = FindPrevious(history, request.Version)
             ?? throw Errors.NotFound(
                 request.Version > 0
-                    ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is not kept, or is a deletion; 'pryvd var history {name.Key}' shows the available versions."
+                    ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is not retained, or records a deletion; 'pryvd var history {name.Key}' shows the available versions."
                     : $"There is no earlier value of {name.Key} in scope {name.Scope}; if it was set by mistake, 'pryvd var delete {name.Key}' removes it."
             );
         var currentVersion = history[0].Deleted ? 0 : history[0].Version;
@@ -88,7 +88,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             Scope = name.Scope.ToString(),
             Key = name.Key,
             Json = await secrets.OpenAsync(previous, context),
-            // A value that the history hides, because the variable became a secret later, must stay hidden after the rollback.
+            // Store the restored value as a secret if any later version was a secret, because the history hides such values too.
             Secret = previous.IsSecret || history.Any(item => item.Version > previous.Version && item.IsSecret),
             IfVersion = request.HasIfVersion ? request.IfVersion : currentVersion,
         };
@@ -205,7 +205,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     }
 
     /// <summary>
-    /// Marks writes to existing secrets as secret before the request is forwarded, because a 0.3 leader does not do that.
+    /// Marks writes to existing secrets as secret before forwarding the request, because a leader running pryvd 0.3 does not
+    /// preserve the flag.
     /// </summary>
     /// <returns>Notes for the user.</returns>
     private static IReadOnlyList<string> KeepSecrets(SetVarsRequest request, List<VarName> names, ReadView view)
@@ -288,7 +289,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     }
 
     /// <summary>
-    /// Resolves a node name or id. Also accepts a name that is commissioned or has variables; any other name is probably a typo.
+    /// Resolves a node name or id. Also accepts the name of a future node that is commissioned or has variables. Rejects any
+    /// other name as a probable typo.
     /// </summary>
     private static string KnownNode(ClusterState state, string node)
     {

@@ -18,7 +18,10 @@ internal static class VarUses
     /// </summary>
     private const int MaxInstancesChecked = 3;
 
-    /// <summary>Caches the variable keys of each spec. A spec remains the same object while it is in use.</summary>
+    /// <summary>
+    /// Caches the variable keys of each spec. The cache is keyed by reference, because a spec object is reused until the spec
+    /// changes.
+    /// </summary>
     private static readonly ConditionalWeakTable<ComponentSpec, IReadOnlySet<string>> KeyCache = [];
 
     /// <summary>
@@ -77,8 +80,8 @@ internal static class VarUses
         + (components.Count > MaxListed ? $" and {components.Count - MaxListed} more" : "");
 
     /// <summary>
-    /// Returns the instances that see the variable or saw it before the change, grouped by component. A narrower scope can hide
-    /// the variable from an instance.
+    /// Returns the instances for which the variable is in effect before or after the change, grouped by component. A variable in
+    /// a narrower scope can override it.
     /// </summary>
     private static List<IGrouping<string, Assignment>> UsersOf(ClusterState before, ClusterState after, VarName name) =>
         [

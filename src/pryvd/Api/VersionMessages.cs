@@ -54,7 +54,7 @@ internal static class VersionMessages
     {
         if (command.Data == DataRetention.Purged.Word())
         {
-            return "its data is deleted; offline nodes delete theirs as soon as they are back.";
+            return "its data is deleted; offline nodes delete their copies as soon as they are back.";
         }
 
         return CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null

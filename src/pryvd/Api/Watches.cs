@@ -7,8 +7,8 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Runs all change streams of this node. Each stream reads the state independently, so a slow reader blocks no other and nothing
-/// is queued.
+/// Runs all watch streams of this node. Each stream reads the state independently and without a queue, so a slow reader does not
+/// block other readers.
 /// </summary>
 internal sealed class Watches(NodeHost host, WatchLimits limits)
 {

@@ -17,7 +17,7 @@ internal sealed class Writes(NodeHost host, LeaderCalls leader)
     public const int MaxRequestBytes = Limits.CommandBytes - (128 << 10);
 
     /// <summary>Forwards a validated request to the leader.</summary>
-    /// <param name="subject">The subject recorded in the audit log.</param>
+    /// <param name="subject">The target of the request, as recorded in the audit log.</param>
     /// <param name="method">The leader method to call, or null for the method that the client called.</param>
     public Task<TReply> SendAsync<TReply>(IMessage request, string subject, ServerCallContext context, string? method = null)
         where TReply : IMessage<TReply>, new()

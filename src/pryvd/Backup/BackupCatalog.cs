@@ -63,8 +63,10 @@ public sealed class BackupCatalog(Repository repository)
         await new Restic(repository) { ReportWaiting = report }.QueryAsync(["prune", "--max-unused", "0"], cancel);
     }
 
-    /// <summary>Deletes backups but not their data, and checks that they are gone: restic's exit code does not prove it.</summary>
-    /// <exception cref="ResticException">Some are still there.</exception>
+    /// <summary>
+    /// Removes backups without pruning their data. Verifies the removal afterwards, because restic's exit code is not reliable.
+    /// </summary>
+    /// <exception cref="ResticException">Some of the backups still exist.</exception>
     public async Task ForgetAsync(IReadOnlyCollection<string> ids, Action<string> report, CancellationToken cancel)
     {
         if (ids.Count == 0)
@@ -78,19 +80,19 @@ public sealed class BackupCatalog(Repository repository)
             await restic.QueryAsync(["forget", .. batch], cancel);
         }
 
-        // Restic 0.14 names a new backup only by the start of its id.
+        // Compare by prefix, because restic 0.14 reports only a shortened id for a new backup.
         var present = await ListIdsAsync(cancel);
         var remaining = ids.Count(id => Array.Exists(present, other => other.StartsWith(id, StringComparison.Ordinal)));
         if (remaining > 0)
         {
             throw new ResticException(
-                $"{remaining} of {ids.Count} backups are still at {repository.Location} after restic deleted them. "
+                $"{remaining} of {ids.Count} backups still exist at {repository.Location} although restic reported them as deleted. "
                     + "Check whether the server permits deletions."
             );
         }
     }
 
-    /// <summary>The ids of all backups at the place, in full.</summary>
+    /// <summary>Returns the full ids of all backups in the repository.</summary>
     internal async Task<string[]> ListIdsAsync(CancellationToken cancel)
     {
         var answer = await new Restic(repository).QueryAsync(["list", "snapshots", "--no-lock"], cancel);

@@ -6,16 +6,15 @@ using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
-/// <summary>The actions that prepare a component while it is backed up.</summary>
+/// <summary>Hooks that keep a component's files consistent during a backup.</summary>
 public interface IBackupHooks
 {
-    /// <summary>Wraps a backup that reads the files in place.</summary>
+    /// <summary>Runs the component's hooks around a backup that reads the live files directly.</summary>
     Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel);
 
     /// <summary>Briefly blocks all writes to the files.</summary>
     /// <param name="work">Runs while writes are blocked, and is cancelled if it takes too long.</param>
-    /// <returns>A message that explains why writes may have happened before the work finished, or null if there were
-    /// none.</returns>
+    /// <returns>Null if writes stayed blocked until the work finished; otherwise the reason why not.</returns>
     Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel);
 }
 
@@ -87,7 +86,7 @@ public static class BackupProcess
     }
 
     /// <summary>
-    /// Waits for other users of the repository first, so that the component's writes are not blocked during that wait.
+    /// Creates a backup. Waits for the repository lock first, so that the component's writes are not blocked during the wait.
     /// </summary>
     internal static async Task<string> SaveAsync(
         BackupWriter writer,
@@ -132,7 +131,8 @@ public static class BackupProcess
         }
         finally
         {
-            // A failure after the backup was stored does not undo the backup, and the next one builds on it.
+            // Mark changed files even after a failure: the backup may have been stored anyway, and the next backup uses it as its
+            // parent.
             unseen.TouchChangedFiles();
         }
     }

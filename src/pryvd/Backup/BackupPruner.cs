@@ -1,11 +1,12 @@
 namespace Pryvd.Backup;
 
 /// <summary>
-/// Applies the retention policy to each subject of this cluster, and prunes chunks that are no longer referenced.
+/// Applies the retention policy to this cluster's backups, separately for each instance, each user and the cluster state. Then
+/// prunes unreferenced chunks.
 /// </summary>
 internal sealed class BackupPruner(Repository repository)
 {
-    /// <summary>The instances that the cluster has.</summary>
+    /// <summary>The instances that currently exist in the cluster.</summary>
     public BackupSubjects Subjects { get; init; } = BackupSubjects.Unknown;
 
     /// <param name="cluster">The cluster that owns the backups.</param>

@@ -8,7 +8,7 @@ public static class BackupSchedule
 {
     private const int MaxListed = 5;
 
-    /// <summary>Returns whether a backup is due. Any number of missed times results in one backup.</summary>
+    /// <summary>Returns whether a scheduled backup is due. Several missed schedule times result in only one backup.</summary>
     public static bool IsDue(ClusterState state, long nowMs)
     {
         var settings = BackupSettings.From(state.Vars);
@@ -30,7 +30,7 @@ public static class BackupSchedule
             return $"No backups are made because {BackupSettings.ScheduleKey} is invalid: {error}";
         }
 
-        // One missed backup may still be running, or the next one will show the error. Report a problem only after the second.
+        // Report a backup as missing only after two missed schedule times. After the first, the backup may still be running.
         var missing = subjects
             .Where(subject => Next(settings, Next(settings, Since(state, settings, subject))) <= state.TimeMs)
             .ToList();

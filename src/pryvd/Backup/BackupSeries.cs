@@ -1,16 +1,22 @@
 namespace Pryvd.Backup;
 
-/// <summary>The backups of one subject, to which the retention policy is applied.</summary>
+/// <summary>
+/// All backups of one instance, one user or the cluster state. The retention policy is applied to each series separately.
+/// </summary>
 internal sealed class BackupSeries
 {
     private readonly IReadOnlyList<(string Age, int Count)> _rules;
 
-    /// <summary>Oldest first. An entry without a copy only occupies a slot of the policy.</summary>
+    /// <summary>
+    /// The backups, oldest first. An entry whose Copy is null is a placeholder that only counts towards the retention limits.
+    /// </summary>
     private List<(DateTimeOffset Time, StoredBackup? Copy)> _entries;
 
-    /// <param name="rules">The policy.</param>
-    /// <param name="copies">At least one backup.</param>
-    /// <param name="successors">Times of other backups. Those after the newest copy count as backups of this series.</param>
+    /// <summary>Creates a series from existing backups.</summary>
+    /// <param name="rules">The retention policy.</param>
+    /// <param name="copies">The backups; at least one.</param>
+    /// <param name="successors">Times of backups in another series. Times after this series' newest backup count towards the
+    /// retention limits.</param>
     public BackupSeries(
         IReadOnlyList<(string Age, int Count)> rules,
         IEnumerable<StoredBackup> copies,
@@ -19,17 +25,19 @@ internal sealed class BackupSeries
     {
         _rules = rules;
 
-        // Restic stores whole seconds for our backups. The id makes the order of equal times the same in every run.
+        // Sort by id as well, so that the order is deterministic. Backup times have a resolution of one second and can be equal.
         var ordered = copies.OrderBy(copy => copy.Time).ThenBy(copy => copy.Id, StringComparer.Ordinal);
         _entries = [.. ordered.Select(copy => (copy.Time, (StoredBackup?)copy))];
         Newest = _entries[^1].Copy!;
         _entries.AddRange(successors.Where(time => time > Newest.Time).Order().Select(time => (time, (StoredBackup?)null)));
     }
 
-    /// <summary>Whether each scheduled backup adds an entry.</summary>
+    /// <summary>Whether the backup schedule adds entries to this series.</summary>
     public required bool IsScheduled { get; init; }
 
-    /// <summary>Whether later entries stand for backups of another series, so this one gets no newer backup.</summary>
+    /// <summary>
+    /// Whether this series receives no new backups, and instead expires as backups are added to another series.
+    /// </summary>
     public required bool AgesWithOthers { get; init; }
 
     public required TimeSpan MinAgeOfNewest { get; init; }
@@ -44,14 +52,14 @@ internal sealed class BackupSeries
         }
     }
 
-    /// <summary>Whether later scheduled backups cannot delete anything more.</summary>
+    /// <summary>Whether future scheduled backups can no longer cause any backup in this series to expire.</summary>
     public bool IsSettled(DateTimeOffset now) =>
         _entries.TrueForAll(entry => entry.Copy is null) || (!IsScheduled && now >= _entries[^1].Time + MinAgeOfNewest);
 
     /// <summary>
-    /// Removes and returns the backups that no rule keeps. A rule such as <c>daily=7</c> keeps the newest backup of each of the
-    /// last seven days that have one, and the oldest backup while it has slots left, as restic 0.16 and later do.
-    /// Backups dated after <paramref name="now"/> come from a wrong clock: they are kept and occupy no slot.
+    /// Removes and returns the backups that no retention rule retains. As in restic 0.16 and later, <c>daily=7</c> retains the
+    /// newest backup of each of the last seven days with backups, plus the oldest backup if there are fewer such days. Backups
+    /// dated after <paramref name="now"/> come from a wrong clock; they are retained and not counted.
     /// </summary>
     public List<StoredBackup> Thin(DateTimeOffset now)
     {
@@ -74,7 +82,8 @@ internal sealed class BackupSeries
             }
         }
 
-        // Backups of other series may displace the newest backup. It is the most useful one, so it goes last.
+        // Delete the newest backup last, because it is the most useful. Placeholder entries could otherwise make it expire before
+        // older backups.
         var keepsNewest =
             now - Newest.Time < MinAgeOfNewest
             || (AgesWithOthers && _entries.Where((entry, index) => isKept[index] && entry.Copy is not null).Any());
@@ -97,7 +106,8 @@ internal sealed class BackupSeries
     }
 
     /// <summary>
-    /// Null for the rule <c>last</c>, for which each backup counts. Tick 0 is a Monday, so weeks are ISO weeks.
+    /// Returns the number of the hour, day, week, month or year that contains the time. Null for the rule <c>last</c>, which
+    /// counts every backup. Tick 0 is a Monday, so weeks are ISO weeks.
     /// </summary>
     private static long? PeriodOf(string age, DateTimeOffset time) =>
         age switch

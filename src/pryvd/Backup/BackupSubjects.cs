@@ -5,14 +5,16 @@ using Pryvd.Model.Users;
 namespace Pryvd.Backup;
 
 /// <summary>
-/// The instances that a cluster has, for <see cref="Retention"/>. Each list has ranges such as <c>core/0-3</c>, because the
-/// record travels in one environment variable.
+/// The instances that exist in a cluster, as input for <see cref="Retention"/>. The lists use ranges such as <c>core/0-3</c>,
+/// because the record must fit in one environment variable.
 /// </summary>
-/// <param name="Scheduled">Instances that the schedule saves.</param>
+/// <param name="Scheduled">Instances included in scheduled backups.</param>
 /// <param name="Unscheduled">All other instances.</param>
 public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyList<string> Unscheduled)
 {
-    /// <summary>For a cluster whose instances are not known. Every subject counts as existing.</summary>
+    /// <summary>
+    /// Used when the cluster's instances are unknown. Every backed-up instance or user is then assumed to exist.
+    /// </summary>
     public static readonly BackupSubjects Unknown = new([], []) { IsUnknown = true };
 
     public bool IsUnknown { get; init; }
@@ -72,7 +74,7 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
         var ranges = new List<string>();
         foreach (var component in instances.GroupBy(instance => instance.Component, instance => instance.Ordinal))
         {
-            // Consecutive ordinals have the same distance from their index.
+            // Group consecutive ordinals: within a consecutive range, ordinal minus index is constant.
             var runs = component.Distinct().Order().Index().GroupBy(item => item.Item - item.Index, item => item.Item);
             ranges.AddRange(
                 runs.Select(run => string.Create(CultureInfo.InvariantCulture, $"{component.Key}/{run.First()}-{run.Last()}"))
@@ -83,13 +85,13 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
     }
 }
 
-/// <summary>Whether the subject of a backup still exists, and whether the schedule saves it.</summary>
+/// <summary>Whether a backed-up instance or user still exists, and whether scheduled backups include it.</summary>
 public enum SubjectStatus
 {
     Scheduled,
     Unscheduled,
 
-    /// <summary>The instance is gone, but its component has others.</summary>
+    /// <summary>The instance no longer exists, but its component still has other instances.</summary>
     ScaledDown,
 
     /// <summary>The component is gone or has no instances.</summary>

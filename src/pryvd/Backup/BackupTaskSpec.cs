@@ -4,9 +4,9 @@ using System.Text.Json.Serialization;
 namespace Pryvd.Backup;
 
 /// <summary>
-/// Describes the work of a separate backup process that runs restic. The guard runs that process, so it survives a daemon
-/// restart. The description is passed in an environment variable, because it may name a user and command lines are visible to all
-/// local users.
+/// Describes the task of a separate backup process that runs restic. The guard starts the process, so the process survives a
+/// daemon restart. The task is passed in an environment variable, because it may contain a user name and command lines are
+/// visible to all local users.
 /// </summary>
 public sealed partial record BackupTaskSpec
 {
@@ -62,7 +62,7 @@ public sealed partial record BackupTaskSpec
     /// <summary>The backup schedule, which determines when old backups are deleted.</summary>
     public string Schedule { get; init; } = "";
 
-    /// <summary>The instances that the cluster has. Null in orders of a daemon before 0.5.</summary>
+    /// <summary>The instances that exist in the cluster. Null if the task was created by a daemon older than 0.5.</summary>
     public BackupSubjects? Subjects { get; init; }
 
     /// <summary>The cluster time at the start of the process, in Unix milliseconds, or 0 if unknown.</summary>

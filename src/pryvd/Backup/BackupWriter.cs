@@ -39,8 +39,8 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         var (time, parentOptions) = (Restic.FormatTime(Now()), await ParentOptionsAsync(parentId, cancel));
         if (await SaveAsync(host, parentOptions, requireComplete: true) is { Length: > 0 } readErrors)
         {
-            // An incomplete backup must never be mistaken for a good one or displace one. It is still stored, because it may be
-            // all that a failing disk can provide.
+            // Store an incomplete backup under a separate name, so that it never replaces or passes for a complete backup. It is
+            // still stored, because a failing disk may allow nothing better.
             var last = await ForgetAbortedAsync(task, time);
             report("some files cannot be read; backing up all other files");
             var all = await SaveAsync(
@@ -86,10 +86,10 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         new BackupCatalog(repository).ForgetAsync([copy], report, cancel);
 
     /// <summary>
-    /// Removes the backup that restic may have stored just before it was aborted. This cleanup cannot be cancelled.
+    /// Removes the backup that restic may have stored just before being aborted. This cleanup cannot be cancelled.
     /// </summary>
     /// <param name="time">The timestamp of the aborted backup.</param>
-    /// <returns>The newest complete backup of the same subject, or null.</returns>
+    /// <returns>The newest complete backup of the same data, or null.</returns>
     private async Task<StoredBackup?> ForgetAbortedAsync(BackupTaskSpec task, string time)
     {
         var copies = (await new BackupCatalog(repository).ListAsync(CancellationToken.None))

@@ -39,7 +39,7 @@ internal sealed class Restic(Repository repository)
     public TimeSpan RunTimeout { get; init; } = Timeout.InfiniteTimeSpan;
 
     /// <summary>
-    /// How long restic may do no I/O. This matches how long restic itself retries when a repository returns errors.
+    /// Maximum time without I/O before restic is aborted. Equal to restic's own retry period for repository errors.
     /// </summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(15);
 
@@ -75,7 +75,7 @@ internal sealed class Restic(Repository repository)
             }
             catch (ResticException readOnly) when (readOnly.IsReadOnly && OnlyReads(arguments))
             {
-                // The lock only protects against deletion, and a read-only repository cannot be deleted from.
+                // Retry without a lock. The lock only protects against deletions, which are impossible in a read-only repository.
                 arguments = [.. arguments, "--no-lock"];
             }
             catch (ResticException busy) when (busy.IsLocked && Stopwatch.GetElapsedTime(started) < LockTimeout)
@@ -85,7 +85,8 @@ internal sealed class Restic(Repository repository)
                     ReportWaiting($"waiting for another process to finish with {repository.Location}");
                 }
 
-                // The command has changed nothing yet. Unlock removes only the locks of dead processes.
+                // Retrying is safe, because the command has changed nothing yet. 'restic unlock' removes only the locks of dead
+                // processes.
                 await RunOnceAsync(["unlock"], "/", _ => { }, cancel);
                 await Task.Delay(LockRetryDelay, cancel);
             }
@@ -165,7 +166,7 @@ internal sealed class Restic(Repository repository)
         await listening;
         return process.ExitCode switch
         {
-            // Restic ignores some failed deletions, and has exit code 3 for others.
+            // Detect failed deletions from the error output, because restic does not always report them in its exit code.
             _ when isDeletionRefused => throw new ResticException(
                 $"Deleting data at {repository.Location} failed, so it is still there. Check whether the server permits deletions. "
                     + $"restic said: {Model.BackupSettings.MaskPasswords(ResticOutput.Tail(errors.ToString()))}"
@@ -231,8 +232,8 @@ internal sealed class Restic(Repository repository)
     }
 
     /// <summary>
-    /// Returns whether a variable must be removed from restic's environment. Some forms override ours: RESTIC_PASSWORD_FILE takes
-    /// precedence over RESTIC_PASSWORD.
+    /// Returns whether a variable must be removed from restic's environment. Some inherited variables would override pryvd's
+    /// settings; for example, RESTIC_PASSWORD_FILE overrides RESTIC_PASSWORD.
     /// </summary>
     private bool IsForeign(string variable) =>
         repository.InheritsEnvironment

@@ -10,16 +10,14 @@ internal static partial class ResticOutput
 {
     private const int MaxTailLength = 400;
 
-    /// <summary>
-    /// Every repository has a config file. This error means that the file is missing or the repository does not respond.
-    /// </summary>
+    /// <summary>Restic's error when the repository's config file is missing or the repository does not respond.</summary>
     private const string NoConfig = "unable to open config file: ";
 
     private const string NoRepository = "unable to open repository at ";
 
     private const string Locked = "already locked";
 
-    /// <summary>The errors with which folders, SFTP servers and buckets deny a write.</summary>
+    /// <summary>Error texts that indicate a denied write to a folder, SFTP server or bucket.</summary>
     private static readonly string[] AccessErrors =
     [
         "read-only file system",
@@ -35,7 +33,7 @@ internal static partial class ResticOutput
 
     private const string SomeUnreadable = "at least one source file could not be read";
 
-    /// <summary>ENOENT. The next constant is Go's text for the same error.</summary>
+    /// <summary>The errno value ENOENT.</summary>
     private const int NotFoundErrno = 2;
 
     private const string NotFoundText = "no such file or directory";
@@ -67,7 +65,7 @@ internal static partial class ResticOutput
 
         if (IsMissing(errors))
         {
-            return $"There are no backups at {location}. If it is a folder of another machine, check that it is mounted here; 'pryvd backup setup' creates a new repository.";
+            return $"There are no backups at {location}. If it is a network folder, check that it is mounted on this machine; 'pryvd backup setup' creates a new repository.";
         }
 
         if (OpenError(errors) is { } reason)
@@ -84,7 +82,8 @@ internal static partial class ResticOutput
         Array.Find(KnownErrors, item => errors.Contains(item.Said, StringComparison.OrdinalIgnoreCase)).Meaning?.Invoke(location);
 
     /// <summary>
-    /// Returns whether a line shows that the repository is read-only: even the lock file, which restic writes first, was denied.
+    /// Returns whether an error line shows that restic could not write its lock file, which means that the repository is
+    /// read-only.
     /// </summary>
     public static bool IsReadOnly(string line) =>
         line.Contains("<lock/", StringComparison.Ordinal)
@@ -129,7 +128,7 @@ internal static partial class ResticOutput
             ? errors[(at + prefix.Length)..].Split('\n')[0].Trim()
             : null;
 
-    /// <summary>Each storage backend reports a missing file in different words.</summary>
+    /// <summary>Matches the "file not found" errors of the various storage backends.</summary>
     [GeneratedRegex(
         @"no such (file|key|bucket|container)|not exist|doesn't exist|not found|(\(|: )404\b",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant

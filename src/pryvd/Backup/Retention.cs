@@ -5,17 +5,22 @@ namespace Pryvd.Backup;
 /// <summary>Decides which backups are deleted, and predicts when. Both use <see cref="BackupSeries.Thin"/>.</summary>
 public static class Retention
 {
-    /// <summary>About eleven years of hourly backups. A policy that retains backups for longer gets no expiry date.</summary>
+    /// <summary>
+    /// Limit for the expiry simulation: about eleven years of hourly backups. Backups that are retained longer get no expiry
+    /// date.
+    /// </summary>
     private const int MaxSimulatedBackups = 100_000;
 
-    /// <summary>The last backup of a deleted component, and the last incomplete one, are kept at least this long.</summary>
+    /// <summary>
+    /// Minimum retention time for the last backup of a deleted component, and for the newest incomplete backup.
+    /// </summary>
     private static readonly TimeSpan MinAgeOfLast = TimeSpan.FromDays(30);
 
-    /// <summary>Returns the backups that the policy deletes now.</summary>
-    /// <param name="keep">The policy, such as <c>daily=7 weekly=4</c>. The empty policy keeps everything.</param>
+    /// <summary>Returns the backups that have expired under the retention policy.</summary>
+    /// <param name="keep">The policy, such as <c>daily=7 weekly=4</c>. An empty policy retains everything.</param>
     /// <param name="copies">All backups of one cluster.</param>
-    /// <param name="subjects">The instances that the cluster has.</param>
-    /// <param name="now">The cluster's time.</param>
+    /// <param name="subjects">The instances that exist in the cluster.</param>
+    /// <param name="now">The cluster time.</param>
     public static IReadOnlyList<StoredBackup> Expired(
         string keep,
         IReadOnlyList<StoredBackup> copies,
@@ -23,12 +28,12 @@ public static class Retention
         DateTimeOffset now
     ) => keep.Length == 0 ? [] : [.. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now))];
 
-    /// <summary>Predicts when each backup is deleted, by applying the policy after each scheduled backup.</summary>
-    /// <param name="settings">The policy and the schedule.</param>
+    /// <summary>Predicts when each backup will be deleted, by simulating the future scheduled backups.</summary>
+    /// <param name="settings">The retention policy and the schedule.</param>
     /// <param name="copies">All backups of one cluster.</param>
-    /// <param name="subjects">The instances that the cluster has.</param>
-    /// <param name="now">The cluster's time.</param>
-    /// <returns>The times by backup id. Backups that the schedule never deletes are absent.</returns>
+    /// <param name="subjects">The instances that exist in the cluster.</param>
+    /// <param name="now">The cluster time.</param>
+    /// <returns>The deletion times by backup id. Backups that never expire are omitted.</returns>
     public static IReadOnlyDictionary<string, DateTimeOffset> ExpiryTimes(
         BackupSettings settings,
         IReadOnlyList<StoredBackup> copies,
@@ -67,7 +72,8 @@ public static class Retention
             var status = subjects.StatusOf(group.Key.Subject);
             var isGone = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
 
-            // A series that gets no new backups would never thin out, so it ages with the backups that are still made.
+            // A series without new backups would never expire, so the newer backups of another series count towards its retention
+            // limits.
             IEnumerable<DateTimeOffset> successors = [];
             if (isGone)
             {

@@ -23,14 +23,15 @@ public sealed record StoredBackup(
     long? Size
 )
 {
-    /// <summary>The subject of backups of the cluster's state and artifacts.</summary>
+    /// <summary>The Subject value for backups of the cluster's state and artifacts.</summary>
     public const string ClusterSubject = "cluster";
 
     /// <summary>The file in a cluster backup that <c>pryvd snapshot restore</c> accepts.</summary>
     public const string StateFile = "state.snapshot";
 
     /// <summary>
-    /// Host-name prefix of incomplete backups. It keeps restic and older versions from grouping them with complete ones.
+    /// Prefix for restic's host field in incomplete backups. Prevents restic and older pryvd versions from grouping incomplete
+    /// backups with complete backups.
     /// </summary>
     public const string IncompletePrefix = "incomplete:";
 
@@ -47,7 +48,9 @@ public sealed record StoredBackup(
 
     private const string ConsistencyTag = "moment:";
 
-    /// <summary>Null for backups from releases that did not record consistency.</summary>
+    /// <summary>
+    /// Whether all files in the backup are from the same point in time. Null for backups from releases that did not record this.
+    /// </summary>
     public bool? IsPointInTime { get; private init; }
 
     /// <summary>Number of segments in user/COMPONENT/NAME.</summary>
@@ -61,9 +64,9 @@ public sealed record StoredBackup(
     public string ShortId => Id[..Math.Min(8, Id.Length)];
 
     /// <summary>
-    /// Returns the value for restic's host field, which restic uses to find the parent backup. The value is visible to all local
-    /// users while restic runs, so a user's subject is replaced by an HMAC under the backup key. The subject itself is the end of
-    /// the saved path, which is encrypted.
+    /// Returns the value for restic's host field, which restic uses to find the parent backup. For a user's backup, the name is
+    /// replaced by an HMAC under the backup key, because restic's command line is visible to all local users. The real name is
+    /// stored in the encrypted backup path.
     /// </summary>
     public static string HostOf(string subject, string key) =>
         !IsUser(subject)

@@ -6,14 +6,14 @@ using Pryvd.Hosting;
 namespace Pryvd.Backup;
 
 /// <summary>
-/// Makes the next backup re-read files whose changes restic could miss. Restic relies on timestamps, but writes to a
-/// memory-mapped file update them only once until the page is flushed, and a write in the same clock tick as the read leaves them
-/// unchanged. So the disk is flushed before the backup, and every file changed since then gets a new ctime afterwards.
+/// Forces the next backup to re-read files whose changes restic could miss. Restic detects changes by timestamp, but a write may
+/// leave the timestamps unchanged: in a memory-mapped file, or within the same clock tick. This class flushes the disk before the
+/// backup, and afterwards updates the ctime of every file changed since the flush.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class UnseenWrites
 {
-    /// <summary>The kernel's clock for file timestamps lags slightly.</summary>
+    /// <summary>Safety margin, because the kernel's clock for file timestamps lags slightly.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
     private readonly string _folder;

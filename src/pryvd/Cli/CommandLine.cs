@@ -10,10 +10,12 @@ namespace Pryvd.Cli;
 /// </summary>
 public static class CommandLine
 {
-    // There are no response files, because '@' begins a value that is read from a file (var set).
+    // Response files are disabled, because 'var set' uses '@' to read a value from a file.
     private static readonly ParserConfiguration _parser = new() { ResponseFileTokenReplacer = null };
 
-    /// <summary>Runs a command in this process; the first SIGINT or SIGTERM asks it to end, the second ends the process.</summary>
+    /// <summary>
+    /// Runs a command in this process. The first SIGINT or SIGTERM cancels the command; the second terminates the process.
+    /// </summary>
     public static async Task<int> Run(string[] args, DaemonEntryPoints? entryPoints)
     {
         using var stop = new CancellationTokenSource();

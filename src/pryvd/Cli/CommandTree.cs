@@ -9,7 +9,7 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli;
 
-/// <summary>All commands of pryvd. A new verb is one file in Verbs/ and one line here.</summary>
+/// <summary>Defines all pryvd commands. To add a command, add a file in Verbs/ and register it in this class.</summary>
 internal static class CommandTree
 {
     private static readonly (string Name, Func<GlobalOptions, Verb> Create)[] Verbs =
@@ -56,7 +56,7 @@ internal static class CommandTree
         (HotSource.Verb, globals => globals.HasDaemon ? ChangedBlocksVerb.Create(globals) : Verb.LinuxOnly(HotSource.Verb)),
     ];
 
-    /// <summary>Read-only verbs, and verbs that run until they are stopped.</summary>
+    /// <summary>Commands that get no --yes flag: read-only commands, and commands that run until they are stopped.</summary>
     private static readonly HashSet<string> ReadOnlyVerbs =
     [
         "check-config",
@@ -114,8 +114,8 @@ internal static class CommandTree
     }
 
     /// <summary>
-    /// Adds a hidden --yes to every verb that changes something, so that scripts need not know which verbs prompt. The help shows
-    /// the flag only for verbs that do.
+    /// Adds a hidden --yes flag to every modifying command, so that scripts can always pass it. The help shows the flag only for
+    /// commands that prompt.
     /// </summary>
     private static Verb WithYes(Verb verb)
     {
@@ -146,7 +146,7 @@ internal static class CommandTree
     private static Verb Contexts(GlobalOptions globals) =>
         Noun(
             "context",
-            "Clusters that commands can go to, also over ssh",
+            "Clusters that the CLI can connect to, including over ssh",
             ContextAdd.Create(globals),
             ContextUse.Create(globals),
             ContextList.Create(globals),

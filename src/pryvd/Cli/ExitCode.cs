@@ -10,7 +10,7 @@ internal static class ExitCode
     public const int NotFound = 4;
     public const int Conflict = 5;
 
-    /// <summary>128 + SIGINT, as a shell and kubectl report a command that was interrupted.</summary>
+    /// <summary>128 + SIGINT, the conventional exit code of an interrupted command.</summary>
     public const int Interrupted = 130;
 
     /// <summary>The descriptions shown in the help and the manual.</summary>

@@ -93,9 +93,9 @@ public sealed record Terminal
         };
     }
 
-    // The console stream hides a broken pipe, so a watch piped into `head` would run forever. A FileStream reports it. For a
-    // regular file, however, a FileStream keeps its own position and would overwrite what another process appends, so files use
-    // the console stream.
+    // Opens redirected standard output. A pipe uses a FileStream, because the console stream hides a broken pipe and a watch
+    // piped into `head` would run forever. A regular file uses the console stream, because a FileStream tracks its own position
+    // and would overwrite what other processes append.
     private static Stream Piped()
     {
         if (OperatingSystem.IsWindows())

@@ -76,7 +76,10 @@ internal static class AdmitCommand
         return CheckIdentity(transaction, record);
     }
 
-    /// <summary>A known name keeps its id. The certificate contains that id, so the record must already have it.</summary>
+    /// <summary>
+    /// Validates the id of the joining node. A node that rejoins under a known name must reuse its id, because the id is part of
+    /// its certificate.
+    /// </summary>
     private static CommandReply? CheckIdentity(StateTransaction transaction, NodeRecord record)
     {
         if (transaction.State.Nodes.FindActive(record.Name) is { } known)
@@ -118,7 +121,10 @@ internal static class AdmitCommand
         return VarWrites.ApplyWithNode(transaction, writes, node);
     }
 
-    /// <summary>Keeps the settings from commissioning, and stores the group if the join specifies one (M4).</summary>
+    /// <summary>
+    /// Retains the settings that were stored when the node was commissioned, and updates the group if the join request specifies
+    /// a group (M4).
+    /// </summary>
     private static Commissioned Remember(StateTransaction transaction, NodeRecord record)
     {
         var before = transaction.State.Commissioned.GetValueOrDefault(record.Name)

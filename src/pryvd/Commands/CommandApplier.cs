@@ -48,7 +48,8 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         var id = new RequestId(envelope.RequestId, new LogIndex(envelope.RequestIndex));
         if (!id.IsNone && FindEarlyReply(id, records, command.Index) is { } earlyReply)
         {
-            // Advancing the time without Deletions.Pass would make deleted components expire too early.
+            // From version 4 on, leave the cluster time unchanged for an early reply. Advancing the time without adjusting the
+            // expiry times would make deleted components expire too early.
             return Unchanged(
                 before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state,
                 command.Index,
@@ -116,9 +117,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         return records.FindReply(id);
     }
 
-    /// <summary>
-    /// Stores the reply for duplicate detection, and deletes replies that are too old for <see cref="FindEarlyReply"/> to look up.
-    /// </summary>
+    /// <summary>Stores the reply for duplicate detection, and deletes replies that are past the retention limit.</summary>
     private void StoreReply(StateTransaction transaction, IRecords records, LogIndex index, RequestId id, CommandReply reply)
     {
         for (var number = 0; number < Limits.PrunedRequests; number++)
@@ -150,9 +149,8 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
     }
 
     /// <summary>
-    /// Turns a bug in a handler into the same rejection on every node. Otherwise the handler would throw on all nodes, again
-    /// after every restart, and stop the cluster. Errors from reading a row are not caught, because they are specific to this
-    /// node.
+    /// Runs the command handler and converts an exception caused by a bug into a rejection. Otherwise the exception would stop
+    /// every node, again after each restart. Errors from reading a row are not caught, because they are specific to this node.
     /// </summary>
     private static CommandReply TryDispatch(
         StateTransaction transaction,
@@ -226,8 +224,8 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
         };
 
     /// <summary>
-    /// Every variable and event refers to the actor of its change. Consecutive commands usually have the same actor, so the
-    /// object is reused to save memory.
+    /// Returns the actor of the command. If the previous command had the same actor, its object is reused to save memory, because
+    /// every variable and event references an actor.
     /// </summary>
     private static Actor ActorOf(CommandEnvelope envelope, Actor last)
     {

@@ -9,13 +9,22 @@ namespace Pryvd.Commands;
 /// <summary>Versions of the command set.</summary>
 public static class CommandVersions
 {
-    /// <summary>The highest version that this program knows. A command that needs a higher one stops this node from applying.</summary>
+    /// <summary>
+    /// The highest command set version that this program supports. The node stops applying the log at a command that requires a
+    /// higher version.
+    /// </summary>
     public const uint Known = Fifth;
 
-    /// <summary>The version of a new cluster, so that nodes of the first release can join it. It is raised before the first command that needs a higher one.</summary>
+    /// <summary>
+    /// The command set version of a new cluster, which lets nodes of the first release join. The cluster's version is raised when
+    /// a command first requires a higher version.
+    /// </summary>
     public const uint First = 1;
 
-    /// <summary>All that nodes of 0.1 do not know. Until 0.6: whatever asks whether the cluster or a node has this version.</summary>
+    /// <summary>
+    /// Adds everything that 0.1 does not support. Until 0.6: all code that checks whether the cluster or a node supports this
+    /// version.
+    /// </summary>
     public const uint Second = 2;
 
     /// <summary>Adds everything that 0.2 does not support.</summary>
@@ -24,12 +33,12 @@ public static class CommandVersions
     /// <summary>Adds everything that 0.3 does not support.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>Everything that nodes of 0.4 do not know.</summary>
+    /// <summary>Adds everything that 0.4 does not support.</summary>
     public const uint Fifth = 5;
 
     /// <summary>
-    /// Returns the version that a node must support to apply the command: that of the newest field, value, setting or component
-    /// key that it uses.
+    /// Returns the command set version that a node must support to apply the command. This is the highest version among the
+    /// command's fields, values, settings and component keys.
     /// </summary>
     public static uint RequiredBy(CommandEnvelope command) =>
         Math.Max(
@@ -47,14 +56,14 @@ public static class CommandVersions
         );
 
     /// <summary>
-    /// The oldest version that can run in the same cluster as this one. Older clusters must upgrade to the intermediate release
-    /// first.
+    /// The oldest command set version that can share a cluster with this release. Older clusters must upgrade to an intermediate
+    /// release first.
     /// </summary>
     public const uint MinCompatible = Third;
 
     /// <summary>
-    /// Returns the version at which the command has its full effect: putting a component keeps earlier versions for automatic
-    /// rollback, and users removed from an instance leave a tombstone.
+    /// Returns the command set version that enables all features of the command. For example, from that version on, putting a
+    /// component retains earlier versions for automatic rollback, and removing a user leaves a tombstone.
     /// </summary>
     public static uint PreferredBy(CommandEnvelope command) =>
         command.CommandCase is Case.PutComponent or Case.RemoveUsers
@@ -63,7 +72,10 @@ public static class CommandVersions
             ? Math.Max(Fifth, RequiredBy(command))
             : RequiredBy(command);
 
-    /// <summary>These decisions record which copies of an instance's data exist, from version 5 on.</summary>
+    /// <summary>
+    /// Whether the command contains a standby or removal decision. From version 5 on, these decisions record which copies of an
+    /// instance's data exist.
+    /// </summary>
     private static bool ChangesHistory(CommandEnvelope command) =>
         command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;
 
@@ -72,8 +84,8 @@ public static class CommandVersions
         state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < version);
 
     /// <summary>
-    /// Checked by the leader before it appends a command to the log. A node stops at a command or version raise that it does not
-    /// support, so neither is written while such a node exists.
+    /// Checks that all nodes support a command before the leader appends it to the log. A node would stop applying the log at an
+    /// unsupported command or version increase.
     /// </summary>
     /// <param name="raise">The version to raise the cluster to first, or 0.</param>
     /// <returns>The rejection, or null if the command may be written.</returns>

@@ -51,7 +51,7 @@ internal static class ComponentCommands
         {
             if (command.Stopped && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fifth)
             {
-                // An update of the stopped component can then roll back to this version.
+                // Record that this version has run, so that a later update of the stopped component can roll back to it.
                 transaction.MarkAsRun(component);
             }
 
@@ -147,7 +147,8 @@ internal static class ComponentCommands
                 return Reply.NotFound($"version {write.DataOfVersion} of {write.Name} is not in the history");
             }
 
-            // This is always a new version, so that callers can wait until every instance has it.
+            // A data rollback always creates a new component version, so that callers can wait until every instance runs that
+            // version.
             DataRollbackDrafts.RequireReturn(transaction, target, isAutomatic: false);
             version = PutNew(transaction, old, spec, write.SpecJson, isRollback: true).Version;
             return null;
@@ -306,7 +307,10 @@ internal static class ComponentCommands
         return null;
     }
 
-    /// <summary>Restarting a scheduled instance between two runs starts a run now.</summary>
+    /// <summary>
+    /// Whether the instance can be restarted. For a scheduled instance that is waiting for its next start, a restart starts the
+    /// program immediately.
+    /// </summary>
     private static bool CanRestart(Component component, Assignment item) =>
         item.Wanted || (item.Spec.Schedule is not null && !component.Stopped && !item.Rollback.BlocksStart);
 

@@ -6,13 +6,19 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Commands;
 
-/// <summary>How decisions change the <see cref="DataHistory"/> of an instance. Before command set 5 it stays empty.</summary>
+/// <summary>
+/// Updates the <see cref="DataHistory"/> of an instance when decisions are applied. The history is empty before command set
+/// version 5.
+/// </summary>
 public static class DataHistories
 {
-    /// <summary>Whether every node can apply the decisions that record a history.</summary>
+    /// <summary>Whether all nodes support the decisions that record a data history.</summary>
     public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
-    /// <summary>The decision that starts a new lineage, because a person replaces the instance's data.</summary>
+    /// <summary>
+    /// Builds the decision that records an operator's replacement of the instance's data. The replacement starts a new data
+    /// lineage.
+    /// </summary>
     public static Decision Replacement(ClusterState state, Assignment held, string reason) =>
         new()
         {
@@ -27,7 +33,7 @@ public static class DataHistories
     internal static bool AreRecorded(StateTransaction draft) =>
         draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
 
-    /// <summary>The history after another node, or none, was chosen for the standby.</summary>
+    /// <summary>Returns the data history after the standby is assigned to another node or removed.</summary>
     internal static DataHistory AfterStandbyChange(StateTransaction draft, Assignment old, NodeId? keeper)
     {
         var history = old.History;
@@ -46,7 +52,8 @@ public static class DataHistories
             return history.WithoutFormerStandby() with { StandbyTerm = history.FormerStandbyTerm };
         }
 
-        // During a handover the node that is replaced has no complete copy, so the one before it stays the fallback.
+        // Record the outgoing standby as the fallback, unless an earlier handover is unfinished. In that case the outgoing
+        // standby is incomplete, so the existing fallback is retained.
         if (history.FormerStandby is null && LostHome.StandbyNodeOf(draft.State, old) is { } former)
         {
             history = history with { FormerStandby = former.Id, FormerStandbyTerm = history.StandbyTerm };
@@ -58,7 +65,9 @@ public static class DataHistories
         };
     }
 
-    /// <summary>The history after the home has moved. The node of the home keeps no standby.</summary>
+    /// <summary>
+    /// Returns the data history after the instance's home has moved. A standby on the target node is removed from the history.
+    /// </summary>
     internal static DataHistory AfterMove(Assignment old, NodeId target)
     {
         if (target == old.Standby)
@@ -77,14 +86,14 @@ public static class DataHistories
             return left;
         }
 
-        // No round completes after the removal, so an unfinished handover is undone.
+        // Undo an unfinished standby handover, because a standby is no longer refreshed after its instance is removed.
         var former = old.History.FormerStandby is { } id ? draft.State.Nodes.Find(id) : null;
         var keeper = former is { IsRemoved: false } ? former.Id : old.Standby;
         var history = AfterStandbyChange(draft, old, keeper).WithoutFormerStandby() with { UsedMs = draft.TimeMs };
         return left with { Standby = keeper, History = history };
     }
 
-    /// <summary>Gives an instance that is placed again its history and its standby back.</summary>
+    /// <summary>Restores the data history and the standby node of a previously removed instance that is placed again.</summary>
     internal static Assignment Resume(StateTransaction draft, Assignment placed)
     {
         var state = draft.State;
@@ -104,7 +113,8 @@ public static class DataHistories
             resumed = resumed with { Standby = null, History = resumed.History.WithoutStandby() };
         }
 
-        // The home counts as made on whichever node, so a missing or older folder is lost data and not a new, empty home.
+        // If a copy of the data survives, mark the home as already created, on any node. A missing or outdated folder is then
+        // reported as lost data instead of being treated as a new, empty home.
         return CopyPolicy.HasSurvivingCopy(state, left) ? resumed with { HomeMade = true, HomeFrom = left.From } : resumed;
     }
 }

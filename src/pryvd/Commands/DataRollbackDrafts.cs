@@ -5,10 +5,15 @@ using Component = Pryvd.Model.Components.Component;
 
 namespace Pryvd.Commands;
 
-/// <summary>The changes to <see cref="RollbackData"/> that commands make. The rules are in <see cref="DataRollbacks"/>.</summary>
+/// <summary>
+/// Applies the changes that commands make to <see cref="RollbackData"/>. The rules are in <see cref="DataRollbacks"/>.
+/// </summary>
 internal static class DataRollbackDrafts
 {
-    /// <summary>Records the pre-update copy, so that the new version may start. Returns the error, or null.</summary>
+    /// <summary>
+    /// Records that the instance's data was copied before the update, which allows the new version to start. Returns an error
+    /// message, or null on success.
+    /// </summary>
     public static string? RecordCopy(StateTransaction draft, Decision decision, Component component, Assignment old)
     {
         if (!DataRollbacks.AwaitsCopy(component, old) || old.Standby?.Value != decision.NodeId || decision.CopyMomentMs <= 0)
@@ -24,7 +29,7 @@ internal static class DataRollbackDrafts
             old.RunVersion
         );
 
-        // The deadline of the update starts again, so the copy takes no time from the new version.
+        // Reset the update deadline, so that the time spent copying the data does not count against the new version.
         draft.Change(
             old,
             old with
@@ -38,8 +43,8 @@ internal static class DataRollbackDrafts
     }
 
     /// <summary>
-    /// Records that the data was replaced for a rollback. The assignment keeps its index, because other decisions of the same
-    /// job step refer to it.
+    /// Records that the instance's data was restored for a rollback. The assignment's change index stays the same, because other
+    /// decisions in the same job step refer to that index.
     /// </summary>
     public static string? RecordReturn(StateTransaction draft, Component component, Assignment old)
     {
@@ -55,15 +60,21 @@ internal static class DataRollbackDrafts
         return null;
     }
 
-    /// <summary>The record of an instance that a job moves. Only a failover names the time of the data that it continues with.</summary>
+    /// <summary>
+    /// Returns the rollback state of an instance after a job has moved it. The state changes only for a failover, whose decision
+    /// includes the standby's snapshot time.
+    /// </summary>
     public static RollbackData AfterMove(StateTransaction draft, Decision decision, Component component, Assignment old) =>
         decision.CopyMomentMs == 0
             ? old.Rollback
             : Settled(draft, component, old, DataRollbacks.AfterFailover(component, old.Rollback, decision.CopyMomentMs));
 
-    /// <summary>Marks every instance and left home whose data is newer than the version that comes back.</summary>
+    /// <summary>
+    /// Schedules a data restore for every instance and orphaned home whose data was written by a version newer than the rollback
+    /// target.
+    /// </summary>
     /// <param name="isAutomatic">Whether the planner decided on the rollback.</param>
-    /// <returns>The time of the oldest copy that will come back; null if there is none.</returns>
+    /// <returns>The time of the oldest pre-update copy that will be restored, or null if there is none.</returns>
     public static long? RequireReturn(StateTransaction draft, ComponentVersion target, bool isAutomatic)
     {
         var state = draft.State;
@@ -91,21 +102,24 @@ internal static class DataRollbackDrafts
 
         RollbackData Marked(RollbackData data, long dataVersion, long replacedMs)
         {
-            // If only the checks have failed, the program that wrote the data keeps running.
+            // An automatic rollback needs no data restore if the target version runs the same program and only the checks have
+            // failed.
             var isSameProgram = isAutomatic && DataRollbacks.RunsSame(state, dataVersion, target.Spec);
             if (isSameProgram || !DataRollbacks.IsNewerThan(state, target, dataVersion, data.Copy))
             {
                 return data;
             }
 
-            // A copy that has come back once is from before an earlier update. Data that a person has replaced since the copy
-            // is not overwritten automatically.
+            // A pre-update copy that was already restored belongs to an earlier update and is not reused. An automatic rollback
+            // also never overwrites data that an operator replaced after the copy was made.
             var isUsable = data.Copy is { ReturnedMs: 0 } copy && !(isAutomatic && replacedMs > copy.MomentMs);
             return data with { ReturnTo = target.Version, Copy = isUsable ? data.Copy : null };
         }
     }
 
-    /// <summary>A person has rolled back without the data, so the instances start on the data that they have.</summary>
+    /// <summary>
+    /// Lets instances start on their current data, after an operator has rolled back the component without restoring its data.
+    /// </summary>
     public static void WaiveReturn(StateTransaction draft, Component component)
     {
         foreach (
@@ -122,7 +136,10 @@ internal static class DataRollbackDrafts
         }
     }
 
-    /// <summary>If the instance has the present version, no update follows that would decide whether it may start.</summary>
+    /// <summary>
+    /// Re-evaluates whether the instance may start if it is already on the current component version, because no later update
+    /// will perform that check.
+    /// </summary>
     private static RollbackData Settled(StateTransaction draft, Component component, Assignment assignment, RollbackData data) =>
         data is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version
             ? DataRollbacks.AfterUpdate(draft.State, component, assignment with { Rollback = data })

@@ -4,19 +4,22 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// The rules of <c>rollback: data</c>, shared by commands, the planner and the nodes. A new version starts only after the data
-/// of the stopped previous version has been copied. After a rollback, nothing starts until that copy is back in place.
+/// The rules of <c>rollback: data</c>, shared by commands, the planner and the nodes. An update stops the instance and copies its
+/// data before the new version starts. After a rollback, the instance does not start until this pre-update copy is restored.
 /// </summary>
 public static class DataRollbacks
 {
-    /// <summary>Until 0.6: a cluster with nodes of 0.4 keeps a copy while the instance runs, and records nothing.</summary>
+    /// <summary>
+    /// Whether pre-update copies are recorded in the cluster state. Until 0.6: a cluster with 0.4 nodes copies the data while the
+    /// instance runs, and records nothing.
+    /// </summary>
     public static bool AreRecorded(ClusterState state) => state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
 
-    /// <summary>The run version that last had the data.</summary>
+    /// <summary>Returns the program version (RunVersion) that last used the instance's data.</summary>
     public static long DataVersionOf(Assignment assignment) =>
         assignment.Rollback.DataVersion > 0 ? assignment.Rollback.DataVersion : assignment.RunVersion;
 
-    /// <summary>The record of an instance after it has been given the present version of its component.</summary>
+    /// <summary>Returns the rollback state of an instance after it is updated to the current component version.</summary>
     public static RollbackData AfterUpdate(ClusterState state, Component component, Assignment assignment)
     {
         if (!AreRecorded(state) || !assignment.HomeMade || !Standbys.AreSupported(assignment.Spec))
@@ -27,7 +30,7 @@ public static class DataRollbacks
         return Admit(state, component, assignment.Rollback with { DataVersion = DataVersionOf(assignment) });
     }
 
-    /// <summary>The record of an instance that is placed on the data that it left behind.</summary>
+    /// <summary>Returns the rollback state of a previously removed instance that is placed again on its old data.</summary>
     public static RollbackData AfterPlacement(ClusterState state, Component component, RollbackData left)
     {
         if (left.DataVersion == 0 || !Standbys.AreSupported(component.Spec))
@@ -39,7 +42,7 @@ public static class DataRollbacks
         return needsReturn ? left : Admit(state, component, left with { ReturnTo = 0 });
     }
 
-    /// <summary>The record of an instance that continues with a standby from the given time.</summary>
+    /// <summary>Returns the rollback state of an instance that fails over to a standby with the given snapshot time.</summary>
     public static RollbackData AfterFailover(Component component, RollbackData data, long standbyMs)
     {
         if (data.Copy is not { } copy)
@@ -53,12 +56,15 @@ public static class DataRollbacks
             return hasNewerData ? new RollbackData(0, copy with { ReturnedMs = 0 }, copy.FirstVersion - 1) : data;
         }
 
-        // The standby was the pre-update copy itself. No new version has written to it, and it is the home from now on.
+        // The standby was the pre-update copy, so no new version has written to its data. The standby now becomes the instance's
+        // home.
         var needsCheck = data.BlocksStart || (component.Update.IsTrial && copy.ReturnedMs == 0);
         return needsCheck ? new RollbackData(copy.DataVersion, null, 0) : RollbackData.None;
     }
 
-    /// <summary>Whether data must be replaced by its pre-update copy before an earlier version runs on it.</summary>
+    /// <summary>
+    /// Whether the data is newer than the target version, so that the pre-update copy must be restored before that version runs.
+    /// </summary>
     public static bool IsNewerThan(ClusterState state, ComponentVersion target, long dataVersion, PreUpdateCopy? copy) =>
         (copy is { ReturnedMs: 0 } && copy.FirstVersion > target.Version)
         || (dataVersion > target.Version && !RunsSame(state, dataVersion, target.Spec));
@@ -71,13 +77,16 @@ public static class DataRollbacks
     public static bool AwaitsCopy(Component component, Assignment assignment) =>
         assignment.Rollback is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version;
 
-    /// <summary>Whether the kept copy was made for this version, and the data has not been replaced since.</summary>
+    /// <summary>
+    /// Whether the retained pre-update snapshot was taken for the given version, and the instance's data has not been replaced
+    /// since.
+    /// </summary>
     public static bool IsCopyFor(Assignment assignment, long version, PreUpdateSnapshot? kept) =>
         kept?.Version == version && kept.SnapshotTimeMs >= assignment.History.ReplacedMs;
 
     /// <summary>
-    /// Whether the standby must catch up before the instance stops for an update. The copy after the stop is then short, and
-    /// the standby node is known to work.
+    /// Whether the standby must catch up before the instance stops for an update. Catching up shortens the final copy after the
+    /// stop, and proves that the standby node works.
     /// </summary>
     public static bool AwaitsCatchUp(ClusterState state, Component component, Assignment assignment, StandbyCopy? standby)
     {
@@ -91,12 +100,16 @@ public static class DataRollbacks
             && AfterUpdate(state, component, assignment).BlocksStart;
     }
 
-    /// <summary>Whether the version ran the same program as the spec. False if the history no longer has the version.</summary>
+    /// <summary>
+    /// Whether the given version runs the same program as the spec. False if the version is no longer in the component's history.
+    /// </summary>
     public static bool RunsSame(ClusterState state, long version, ComponentSpec spec) =>
         state.Running.Versions.Find(spec.Name, version) is { } known
         && RuntimeSpec.Fingerprint(known.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true);
 
-    /// <summary>Decides whether the present version may start on the data at once, or needs a new copy first.</summary>
+    /// <summary>
+    /// Decides whether the current version may start on the data immediately, or needs a new pre-update copy first.
+    /// </summary>
     private static RollbackData Admit(ClusterState state, Component component, RollbackData data)
     {
         if (
@@ -108,7 +121,8 @@ public static class DataRollbacks
             return data with { DataVersion = 0 };
         }
 
-        // A second update follows one that never ran well. A rollback skips both, so it needs the earlier copy.
+        // Reuse the existing pre-update copy if the previous update never ran successfully, because a rollback would undo both
+        // updates.
         if (
             data.Copy is { ReturnedMs: 0 } copy
             && copy.LastRunVersion == data.DataVersion

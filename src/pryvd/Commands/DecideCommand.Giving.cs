@@ -14,8 +14,8 @@ namespace Pryvd.Commands;
 internal static partial class DecideCommand
 {
     /// <summary>
-    /// Transfers a home to another node, which no other entry does (invariant 11). All data must be on the target node and the
-    /// instance must be stopped.
+    /// Transfers a home to another node. This is the only decision that does so (invariant 11). All data must be on the target
+    /// node and the instance must be stopped.
     /// </summary>
     private static string? Move(StateTransaction transaction, Decision decision, Component component, Assignment old, long job)
     {
@@ -57,13 +57,17 @@ internal static partial class DecideCommand
             Standby = old.Standby == id ? null : old.Standby,
             History = DataHistories.AfterMove(old, id),
         };
-        // An instance without data has no home to transfer. A home left behind by an earlier spec does not belong to this job.
+        // A stateless instance has no home to transfer. If an earlier spec left a home on the target node, that home retains its
+        // original job id.
         next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(transaction, decision, old).Job };
         transaction.Change(old, WithReason(next, decision), "instance.moved");
         return null;
     }
 
-    /// <summary>A failover goes to the node with the standby even if that node is cordoned or being drained.</summary>
+    /// <summary>
+    /// Returns why the node cannot accept the home, or null. The standby's node accepts a failover even while cordoned or being
+    /// drained.
+    /// </summary>
     private static string? NotTakingHome(StateTransaction transaction, Assignment old, NodeId id, long decidedFrom)
     {
         var isKeeper =
@@ -79,7 +83,8 @@ internal static partial class DecideCommand
     {
         var history = old.History with { Lineage = transaction.Index.Value, ReplacedMs = transaction.TimeMs };
 
-        // Data that a person adopts or forgets is not overwritten by a pending rollback. A restore job reports that itself.
+        // Cancel a pending data rollback when an operator adopts or forgets data, so that the new data is not overwritten. A
+        // restore job updates the rollback state separately.
         var rollback = job == 0 ? old.Rollback with { ReturnTo = 0 } : old.Rollback;
         transaction.Change(
             old,
@@ -139,7 +144,9 @@ internal static partial class DecideCommand
         return null;
     }
 
-    /// <summary>Changes the roles of both copies in one entry, so there are never two primaries, or none.</summary>
+    /// <summary>
+    /// Promotes the follower and demotes the old primary in one log entry, so there is always exactly one primary.
+    /// </summary>
     private static string? MakePrimary(StateTransaction transaction, Decision decision, Component component, Assignment old)
     {
         var primary = transaction.State.Running.Assignments.PrimaryOf(old.Instance);

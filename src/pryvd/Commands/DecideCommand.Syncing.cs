@@ -36,8 +36,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Marks copies as out of sync because their primary or their data may have changed. They must prove again that they have
-    /// caught up.
+    /// Marks replicas as out of sync, because their primary or their data may have changed. Each replica must then prove again
+    /// that it has caught up.
     /// </summary>
     public static void MarkOutOfSync(StateTransaction transaction, IEnumerable<Assignment> copies)
     {
@@ -47,7 +47,10 @@ internal static partial class DecideCommand
         }
     }
 
-    /// <summary>The assignment's change index stays the same, because nothing changes for its node.</summary>
+    /// <summary>
+    /// Records whether a follower is in sync. The assignment's change index stays the same, because the follower's node does not
+    /// need to act.
+    /// </summary>
     private static void SetInSync(StateTransaction transaction, Assignment old, Decision decision, bool isInSync)
     {
         if (old.InSync != isInSync)

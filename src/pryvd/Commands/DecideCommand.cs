@@ -10,8 +10,9 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Applies the leader's decisions. Each is validated separately: a decision whose records have changed since planning is rejected
-/// by its position in the command, and the others are applied (O4). Each decision is recorded as an event with its reason (O5).
+/// Applies the leader's decisions. Each decision is validated separately and is rejected if its records have changed since
+/// planning. The reply lists the positions of rejected decisions; the others are applied (O4). Each decision is recorded as an
+/// event with its reason (O5).
 /// </summary>
 internal static partial class DecideCommand
 {
@@ -66,7 +67,8 @@ internal static partial class DecideCommand
         var component = transaction.State.Running.Components.GetValueOrDefault(decision.Component);
         var old = transaction.State.Running.Assignments.Find(instance);
 
-        // A job may record a replacement right after another decision on the same instance, which was checked itself.
+        // Skip the staleness check if a job records a data replacement right after another decision on the same instance. The
+        // earlier decision has already passed the check.
         var followsOwnChange = job > 0 && decision.Action == JobDecision.Replace && old?.Changed == transaction.Index;
         if (!followsOwnChange && CheckNotStale(decision, component, old) is { } stale)
         {
@@ -237,8 +239,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Returns what is known about the data that the instance has, or left behind, on the target node. This prevents an instance
-    /// that was removed for a while from silently starting on older data.
+    /// Returns the recorded state of the instance's current or orphaned home on the target node. This state prevents a
+    /// temporarily removed instance from silently starting on outdated data.
     /// </summary>
     private static (bool IsMade, long Job, long From) HomeOn(StateTransaction transaction, Decision decision, Assignment? old)
     {
@@ -258,7 +260,10 @@ internal static partial class DecideCommand
         return default;
     }
 
-    /// <summary>The first instance that starts with a new version runs that version's release hook.</summary>
+    /// <summary>
+    /// Returns the version whose 'release' hook this instance must run, or 0. Only the first instance that starts with a new
+    /// version runs the hook.
+    /// </summary>
     private static long Release(StateTransaction transaction, Component component, InstanceId instance) =>
         component.IsReleasePending
         && !transaction
@@ -324,7 +329,7 @@ internal static partial class DecideCommand
                 component.RunVersion == old.RunVersion ? old.VersionAssignedMs : AssignedAtMs(transaction, component),
             Verify = component.RunVersion == old.RunVersion ? old.Verify : 0,
             Release = release,
-            // A new run version also satisfies a pending restart.
+            // A change of RunVersion restarts the instance, so any pending restart counts as done.
             Restart = component.RunVersion == old.RunVersion ? old.Restart : Math.Max(old.Restart, component.RestartFrom),
             RestartsChanged =
                 old.RestartsChanged && (component.RunVersion == old.RunVersion || old.Restart >= component.RestartFrom),
@@ -332,7 +337,7 @@ internal static partial class DecideCommand
         };
         if (next.Rollback.BlocksStart)
         {
-            // All parts stop, so that the pre-update copy has every write of the previous version.
+            // Stop all parts, so that the pre-update copy contains every write of the previous version.
             next = next with { Wanted = false, Unchanged = Assignment.NoParts };
         }
 
@@ -397,7 +402,9 @@ internal static partial class DecideCommand
         return null;
     }
 
-    /// <summary>Also restarts the instance, in case it has already started, so that it listens on the new ports.</summary>
+    /// <summary>
+    /// Assigns new ports and restarts the instance, so that an instance that is already running listens on the new ports.
+    /// </summary>
     private static string? ReassignPorts(StateTransaction transaction, Decision decision, Component component, Assignment old)
     {
         if (
@@ -502,7 +509,9 @@ internal static partial class DecideCommand
             ? null
             : $"component {component.Name} has {component.Spec.Count} instances{(component.Spec.IsReplicated ? $" with {component.Spec.Replicas} copies each" : "")}, so there is no {instance}";
 
-    /// <summary>Two copies on one node would be lost together.</summary>
+    /// <summary>
+    /// Rejects a node that already hosts another replica of the instance, because a node failure would destroy both replicas.
+    /// </summary>
     private static string? CheckNoOtherCopy(StateTransaction transaction, NodeId node, InstanceId instance) =>
         transaction
             .State.Running.Assignments.CopiesOf(instance)
@@ -534,7 +543,8 @@ internal static partial class DecideCommand
     }
 
     /// <summary>
-    /// Every port of the spec needs a number, a fixed port must get its own number, and no other instance on the node may use it.
+    /// Validates the port assignment. Every port in the spec needs a number, fixed ports must match the spec, and no other
+    /// instance on the node may use the same number.
     /// </summary>
     private static string? CheckPorts(
         StateTransaction transaction,

@@ -6,13 +6,13 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Manages deleted components. Until they expire, their versions stay in the state and their data stays on the nodes, so that a
-/// rollback can restore both. The purge entry is the only cut-off: when a node learns of it, the node deletes all data created
-/// before that entry (<see cref="ComponentTables.EmptyFrom"/>).
+/// Manages deleted components. Their versions and data are retained until they expire, so that a rollback can restore both. Only
+/// a purge entry in the log deletes data: each node then deletes the component's data that predates the entry
+/// (<see cref="ComponentTables.EmptyFrom"/>).
 /// </summary>
 internal static class Deletions
 {
-    /// <summary>While any deleted component is waiting to expire, a command is written at least this often.</summary>
+    /// <summary>Maximum interval between log commands while any deleted component is waiting to expire.</summary>
     public const long WriteIntervalMs = MsPerHour;
 
     private const long MsPerHour = 3_600_000;
@@ -87,8 +87,8 @@ internal static class Deletions
         ChangeExpiries(transaction, endsMs => Math.Max(1, endsMs + byMs));
 
     /// <summary>
-    /// Cancels all expiries. A recovered or restored state may not know that a deleted component was brought back, so its data
-    /// must not be deleted automatically.
+    /// Cancels the expiry of all deleted components. A recovered or restored cluster state may be missing a rollback that
+    /// restored a component, so the data must not be deleted automatically.
     /// </summary>
     public static void CancelExpiries(StateTransaction transaction) => ChangeExpiries(transaction, _ => 0);
 

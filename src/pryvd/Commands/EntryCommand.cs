@@ -27,8 +27,8 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
     }
 
     /// <summary>
-    /// Returns a non-null result if the command needs a newer version, in which case this node must stop applying before it
-    /// (M13).
+    /// Returns null if this node supports the command. Otherwise returns the required version, and the node must stop applying
+    /// the log before this command (M13).
     /// </summary>
     public NewerCommand? CheckVersion()
     {
@@ -38,12 +38,13 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
 }
 
 /// <summary>
-/// A command that this version does not understand. Applying stops before it, and nothing is changed, not even the applied index.
+/// A command that requires a newer version of pryvd. The node stops applying the log before this command and leaves its state and
+/// applied index unchanged.
 /// </summary>
 /// <param name="Needs">The command set version that the command requires.</param>
 public sealed record NewerCommand(LogIndex Index, uint Needs)
 {
-    /// <summary>Explains what happened and which version to install: that of a node that understands the command.</summary>
+    /// <summary>Builds the error message, which recommends installing the version of a node that supports the command.</summary>
     public string Describe(ClusterState state) =>
         $"stopped applying before index {Index}: the command there was written by a newer version (it needs command set {Needs}, this build knows {CommandVersions.Known}). "
         + $"No data was damaged; install {(state.Nodes.Active.FirstOrDefault(node => node.CommandVersion >= Needs) is { } newer ? $"pryvd {newer.Version}, as on {newer.Name}," : "the version that the other nodes run")} and start again.";

@@ -15,8 +15,8 @@ internal static class EventValue
             : Summary(json.Bytes);
 
     /// <summary>
-    /// Reads the old and new values of an event from the variable's history. If a version has been pruned, only its number is
-    /// returned, so events never reveal values that the history no longer has.
+    /// Reads the old and new values of an event from the variable's history. For a pruned version, only the version number is
+    /// returned, so events never reveal pruned values.
     /// </summary>
     /// <param name="key">History key of the version that the event created.</param>
     /// <param name="at">The event's log index.</param>

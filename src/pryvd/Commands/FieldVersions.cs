@@ -12,7 +12,7 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class FieldVersions
 {
-    /// <summary>Keyed by the field number in the envelope. Most commands have no nested fields to inspect.</summary>
+    /// <summary>The version rule of each command, keyed by the command's field number in the envelope.</summary>
     private static readonly Dictionary<int, FieldRule> Commands = CommandEnvelope
         .Descriptor.Oneofs.Single()
         .Fields.ToDictionary(field => field.FieldNumber, RuleOf);

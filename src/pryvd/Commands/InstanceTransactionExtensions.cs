@@ -8,7 +8,7 @@ internal static class InstanceTransactionExtensions
 {
     public static string Subject(InstanceId instance) => $"instance/{instance}";
 
-    /// <summary>Puts a changed assignment and emits its event.</summary>
+    /// <summary>Stores a changed assignment and emits an event for the change.</summary>
     public static Assignment Change(this StateTransaction transaction, Assignment? old, Assignment item, string kind)
     {
         var next = item with { Changed = transaction.Index };

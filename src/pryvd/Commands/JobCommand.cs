@@ -8,12 +8,12 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Starts a job or advances it by one step (R9). The steps of each job kind are decided by the leader, not here. The command
-/// names the version of the job that it is based on, so a deposed leader cannot change anything.
+/// Starts a job or advances it by one step (R9). The leader chooses the steps; this class only records them. Each command
+/// includes the job version that it expects, so a deposed leader cannot change the job.
 /// </summary>
 internal static class JobCommand
 {
-    /// <summary>Far more than the number of jobs in any epoch.</summary>
+    /// <summary>Size of the job id range of each epoch. Far larger than the number of jobs in any epoch.</summary>
     private const long JobIdsPerEpoch = 1_000_000;
 
     public static CommandReply Apply(StateTransaction transaction, IRecords records, PutJob command)
@@ -80,7 +80,7 @@ internal static class JobCommand
         && job.Kind == record.Kind
         && job.Subjects.SequenceEqual(record.Subjects, StringComparer.Ordinal);
 
-    /// <summary>Only one job at a time may work on a subject (O3).</summary>
+    /// <summary>Rejects the job if another open job is working on the same instance, user or node (O3).</summary>
     private static CommandReply? CheckSubjectsFree(StateTransaction transaction, PutJob command)
     {
         if (
@@ -158,8 +158,8 @@ internal static class JobCommand
     }
 
     /// <summary>
-    /// Job ids must only increase, because homes on disk record the id of the job that moved them there. A recovered or restored
-    /// state may not know the latest ids, so each epoch has its own range.
+    /// Returns the next job id. Ids must always increase, because each moved home records the id of its move job on disk. Each
+    /// epoch has its own id range, because a recovered or restored state may be missing the latest ids.
     /// </summary>
     private static long NextId(ClusterState state) =>
         Math.Max(

@@ -110,7 +110,9 @@ public static class JobRecords
             : null;
     }
 
-    /// <summary>A user subject contains the user's name, which allows more characters than a key.</summary>
+    /// <summary>
+    /// Whether the text is a valid job target: either a key or a reference to a user. User names allow more characters than keys.
+    /// </summary>
     private static bool IsSubject(string text) =>
         Names.IsKey(text)
         || (

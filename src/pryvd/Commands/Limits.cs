@@ -9,7 +9,7 @@ public static class Limits
     /// <summary>Maximum size of a serialized command.</summary>
     public const int CommandBytes = 4 << 20;
 
-    /// <summary>Maximum size of a variable's value, in UTF-8 or sealed.</summary>
+    /// <summary>Maximum size of a variable's value in bytes, as UTF-8 or encrypted.</summary>
     public const int ValueBytes = 1 << 20;
 
     public const int JsonDepth = 48;
@@ -64,7 +64,7 @@ public static class Limits
     /// <summary>Maximum number of running jobs, and also of retained finished jobs.</summary>
     public const int Jobs = 100;
 
-    /// <summary>Maximum number of subjects of one job.</summary>
+    /// <summary>Maximum number of instances, users or nodes that one job can lock.</summary>
     public const int JobSubjects = 1_001;
 
     /// <summary>Maximum total length of the values of one job.</summary>

@@ -11,7 +11,7 @@ internal static class MachineCommands
     private const int MaxMachinesPerEvent = 100;
 
     /// <summary>
-    /// Replaces everything known from the source. Changes are summarized in one event per kind, regardless of the number of
+    /// Replaces the stored machine list of a discovery source. Emits one event per kind of change, regardless of the number of
     /// machines.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordSource command)

@@ -5,7 +5,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Changes the member and the certificate of a known node, and dismisses it.</summary>
+/// <summary>Applies the commands that let a known node rejoin, renew its certificate, or remove it from the cluster.</summary>
 internal static class MemberCommands
 {
     public static CommandReply Apply(StateTransaction transaction, RejoinNode command)
@@ -15,7 +15,8 @@ internal static class MemberCommands
             return rejection;
         }
 
-        // An observer has no member id, so it rejoins only to report an older disk.
+        // A new member id is required, except from an observer that rejoins only to report that its disk was restored to an older
+        // state.
         if (
             (
                 !MemberId.TryParse(command.NewMember, out var member)
@@ -97,8 +98,8 @@ internal static class MemberCommands
 
     private static CommandReply Rejoin(StateTransaction transaction, Node node, MemberId member, RejoinNode command)
     {
-        // A node in maintenance or being drained keeps that state. Any other node must catch up before it is ready again. An
-        // observer that becomes a candidate also keeps its state, since it already has the cluster's data.
+        // A node that is in maintenance or being drained stays in that state. So does an observer that joins the consensus group,
+        // because it already has the cluster's data. Any other node must catch up before it is ready again.
         var was = node.IsUnresponsive ? node.StateOnReturn : node.State;
         var keepsState = was is NodeState.Maintenance or NodeState.Draining or NodeState.Decommissioning;
         var state = node.State;
@@ -109,7 +110,8 @@ internal static class MemberCommands
 
         if ((!node.Member.IsNone || command.DiskMs > 0) && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth)
         {
-            // The node's disk may be an older copy. Mark its replicas as out of sync, so that promoting one cannot lose writes.
+            // The node's disk may have been restored to an older state. Mark the node's replicas as out of sync, so that a
+            // promotion cannot lose writes.
             DecideCommand.MarkOutOfSync(transaction, transaction.State.Running.Assignments.On(node.Id));
         }
 

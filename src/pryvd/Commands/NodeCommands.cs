@@ -4,7 +4,9 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Changes the settings, the state and the tags of nodes, and records what they report.</summary>
+/// <summary>
+/// Changes the settings, state and tags of nodes, and records the information that nodes report about themselves.
+/// </summary>
 internal static class NodeCommands
 {
     public static CommandReply Apply(StateTransaction transaction, CommissionNode command)

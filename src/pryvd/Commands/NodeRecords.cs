@@ -12,7 +12,7 @@ public static class NodeRecords
     private const int MaxSerial = 64;
 
     /// <summary>
-    /// Converts a node to a record with its effective tags: the reported ones merged with those set in the cluster.
+    /// Converts a node to a record. The record contains the tags that the node reported, merged with the tags set in the cluster.
     /// </summary>
     public static NodeRecord ToProto(Node node)
     {

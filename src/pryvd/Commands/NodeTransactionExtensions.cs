@@ -75,8 +75,8 @@ internal static class NodeTransactionExtensions
     public static string Subject(string name) => "node/" + name;
 
     /// <summary>
-    /// Prunes expired certificates when the revocation list is full. <see cref="MayBePrunedRevocation"/> ensures that they are still
-    /// rejected.
+    /// Removes expired certificates from the revocation list when the list is full. <see cref="MayBePrunedRevocation"/> ensures
+    /// that these certificates are still rejected.
     /// </summary>
     private static void PruneExpiredRevocations(StateTransaction transaction)
     {

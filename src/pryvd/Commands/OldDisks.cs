@@ -8,13 +8,16 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Handles a node that rejoins with an older copy of its disk (M14). If newer data may exist elsewhere, the instance does not
-/// start on the older data: another copy takes over, or an operator decides. Instances with no newer copy continue with the data
-/// they have.
+/// Handles a node whose disk was restored to an older state (M14). If newer data may exist on another node, an instance does not
+/// start on the old data: a replica or standby takes over, or an operator decides. Other instances continue with their local
+/// data.
 /// </summary>
 internal static class OldDisks
 {
-    /// <summary>The homes of a node are older than their standbys, but its log gives no reason for a new member.</summary>
+    /// <summary>
+    /// Records that a node's instance data is older than the standbys of those instances. Used when the node's Raft log does not
+    /// require it to rejoin as a new member.
+    /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordOldDisk command)
     {
         if (transaction.FindActive(command.NodeId, out var node) is { } refusal)
@@ -33,8 +36,9 @@ internal static class OldDisks
         return Reply.Ok(transaction.Change(node, next, "node.old_disk"));
     }
 
-    /// <param name="node">The node, with the disk that it rejoined with.</param>
-    /// <param name="standbys">Snapshot times of the standbys of its instances, as far as the leader knows.</param>
+    /// <summary>Marks the node's homes as outdated if newer data may exist on another node.</summary>
+    /// <param name="node">The node, including the record of its restored disk.</param>
+    /// <param name="standbys">Snapshot times of the standbys of the node's instances, as known to the leader.</param>
     public static void MarkOutdatedHomes(StateTransaction transaction, Node node, MapField<string, long> standbys)
     {
         var state = transaction.State;
@@ -48,7 +52,7 @@ internal static class OldDisks
                 .ToList()
         )
         {
-            // The last reported status described the newer data.
+            // Discard the last reported status, because it describes the data from before the disk was restored.
             transaction.RemoveStatus(assignment.Instance);
             transaction.Change(
                 assignment,

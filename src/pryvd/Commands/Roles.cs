@@ -4,16 +4,16 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Decides which copy of an instance accepts writes. Every node computes the same answer from the same records (invariant 4).
+/// Decides which replica of an instance is the primary. Every node computes the same result from the same records (invariant 4).
 /// </summary>
 public static class Roles
 {
     /// <summary>
-    /// Returns the role of a copy that is being placed or updated. The first copy is the primary, later ones are followers, and
-    /// an existing copy keeps its role.
+    /// Returns the role of a replica that is being placed or updated. The first replica is the primary and later replicas are
+    /// followers. An existing replica retains its role.
     /// </summary>
-    /// <param name="node">The node that the copy is or will be on.</param>
-    /// <param name="old">The previous assignment, or null for a new copy.</param>
+    /// <param name="node">The node that hosts or will host the replica.</param>
+    /// <param name="old">The previous assignment, or null for a new replica.</param>
     public static InstanceRole For(
         ComponentTables running,
         ComponentSpec spec,
@@ -33,7 +33,9 @@ public static class Roles
             _ => running.Assignments.CopiesOf(instance).Any() ? InstanceRole.Follower : InstanceRole.Primary,
         };
 
-    /// <summary>After an instance was removed, only the home of its last primary is certain to have all data.</summary>
+    /// <summary>
+    /// Finds the data folder of a removed instance's last primary. Only this folder is certain to contain all data.
+    /// </summary>
     private static OrphanedHome? FindOrphanedPrimaryHome(ComponentTables running, InstanceId instance) =>
         Enumerable
             .Range(0, ComponentSpec.MaxReplicas)

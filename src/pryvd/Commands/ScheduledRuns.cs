@@ -4,17 +4,18 @@ using Pryvd.Model.Components;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Maintains the run records of scheduled instances. Between two runs, such an instance has Wanted set to false.
+/// Maintains the execution history of scheduled instances. Between executions, a scheduled instance has Wanted set to false.
 /// </summary>
 internal static class ScheduledRuns
 {
-    /// <summary>Per instance.</summary>
+    /// <summary>Maximum number of past executions that are retained per instance.</summary>
     private const int MaxPastRuns = 10;
 
     private const int MaxFailureLength = 200;
 
     /// <summary>
-    /// A new instance waits for its next scheduled time. A run that the previous node did not finish is repeated.
+    /// Initializes the schedule of a newly placed instance. The instance waits for its next scheduled time, unless an execution
+    /// on the previous node was interrupted and must be repeated.
     /// </summary>
     public static Assignment Placed(StateTransaction transaction, Assignment placed, Assignment? old) =>
         placed.Spec.Schedule is null
@@ -67,8 +68,8 @@ internal static class ScheduledRuns
     }
 
     /// <summary>
-    /// Runs that were due before the schedule was set or changed are skipped. An instance that ran continuously until then is
-    /// stopped.
+    /// Applies a schedule change. Executions that were due before the change are skipped. An instance that previously had no
+    /// schedule is stopped.
     /// </summary>
     public static Assignment Updated(StateTransaction transaction, Assignment old, Assignment next) =>
         next.Spec.Schedule == old.Spec.Schedule
@@ -80,7 +81,9 @@ internal static class ScheduledRuns
                 Runs = next.Spec.Schedule is null ? [] : next.Runs,
             };
 
-    /// <summary>Runs that were due while the component was stopped are skipped.</summary>
+    /// <summary>
+    /// Resumes the schedule of a stopped component. Executions that were due while the component was stopped are skipped.
+    /// </summary>
     public static void Resume(StateTransaction transaction, Component component)
     {
         foreach (

@@ -5,11 +5,12 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Changes to components and instances, whose rows depend on each other. A spec is kept as long as an assignment refers to it.
+/// Changes to the rows of components and instances, which depend on each other. A spec is retained as long as an assignment
+/// refers to it.
 /// </summary>
 internal sealed partial class StateTransaction
 {
-    /// <summary>Puts a component. Its earlier spec stays while an assignment refers to it.</summary>
+    /// <summary>Stores a component. The previous spec is retained while an assignment still refers to that spec.</summary>
     public void Put(Component component)
     {
         var old = State.Running.Components.GetValueOrDefault(component.Name);

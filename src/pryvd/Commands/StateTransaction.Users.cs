@@ -9,8 +9,8 @@ namespace Pryvd.Commands;
 internal sealed partial class StateTransaction
 {
     /// <summary>
-    /// The position of this log entry, stored with a user that the entry creates. Null if the row does not need it (first epoch),
-    /// or if nodes running 0.3 would write a different row.
+    /// The position of this log entry, which is stored with each user that the entry creates. Null in the first epoch, and in
+    /// clusters that may contain 0.3 nodes, which do not store the position.
     /// </summary>
     public string? CreationPosition =>
         State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First
@@ -22,9 +22,10 @@ internal sealed partial class StateTransaction
 
     public void Remove(User user) => _changes.Delete(Tables.Users, UserRow.Key(user.Component, user.Key));
 
-    /// <summary>Records that the instance must no longer hold any data of the user.</summary>
+    /// <summary>Records that the user's data must be deleted from the instance.</summary>
     /// <param name="user">The user's record before the change.</param>
-    /// <param name="isDataPresent">True if the data is known to exist there, so the node deletes it after this entry.</param>
+    /// <param name="isDataPresent">True if the instance is known to contain the data; its node then deletes the data after this
+    /// log entry.</param>
     public void AddTombstone(InstanceId instance, User user, bool isDataPresent = false)
     {
         if (State.Cluster is not { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch })
@@ -48,8 +49,8 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>
-    /// Deletes old tombstones. One anonymous row per instance remains, so that a copy from before that point is still distrusted
-    /// if it is restored later.
+    /// Deletes old tombstones of removed users. One nameless tombstone per instance remains, so that older data that is restored
+    /// later is still known to be suspect.
     /// </summary>
     /// <param name="rows">Keys of the tombstones.</param>
     /// <param name="beforeMs">All of these users were removed before this time.</param>

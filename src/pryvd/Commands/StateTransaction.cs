@@ -110,8 +110,8 @@ internal sealed partial class StateTransaction
     }
 
     /// <summary>
-    /// Records that the subject was backed up now. Over the limit, the oldest entry is dropped, which normally belongs to an
-    /// instance that no longer exists.
+    /// Records the current time as the last backup time of an instance, the cluster or the schedule. If the table is full, the
+    /// oldest entry is dropped; it normally belongs to a removed instance.
     /// </summary>
     public void PutBackup(string subject)
     {

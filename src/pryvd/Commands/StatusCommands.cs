@@ -10,8 +10,8 @@ namespace Pryvd.Commands;
 internal static class StatusCommands
 {
     /// <summary>
-    /// A node may report only on its current assignments. A status for another generation or another node's instance is rejected
-    /// by its position in the command.
+    /// Records the statuses that nodes report for their current assignments. A status for another generation or another node's
+    /// instance is rejected, and the reply lists its position in the command.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordStatuses command)
     {
@@ -95,7 +95,7 @@ internal static class StatusCommands
 
         if (assignment.HomeFrom > 0 && state == InstanceState.Healthy)
         {
-            // The instance is healthy again, so it has been decided which data it continues with.
+            // The instance is healthy again, so clear the mark that flagged its data as outdated.
             transaction.Put(transaction.State.Running.Assignments.Find(instance)! with { HomeFrom = 0 });
         }
 
@@ -105,8 +105,8 @@ internal static class StatusCommands
     }
 
     /// <summary>
-    /// Once an instance is healthy in a version, its release hook has run. Other instances need not run the hook, nor does this
-    /// one after a restart.
+    /// Records that the 'release' hook has completed once the instance is healthy in the new version. No instance runs the hook
+    /// again for that version.
     /// </summary>
     private static void RecordRelease(StateTransaction transaction, InstanceId instance)
     {
@@ -117,7 +117,8 @@ internal static class StatusCommands
         {
             transaction.Change(assignment, assignment with { Release = 0 }, "instance.released");
 
-            // A version that was rolled back to in the meantime needs no hook, and must not appear to need one.
+            // Update the component only if its 'release' hook is still pending. After a rollback, the restored version must not
+            // appear to need the hook.
             if (transaction.State.Running.Components[instance.Component] is { IsReleasePending: true } component)
             {
                 transaction.Put(component with { Released = assignment.RunVersion, Changed = transaction.Index });
@@ -156,7 +157,10 @@ internal static class StatusCommands
         );
     }
 
-    /// <summary>A new version or restart resets the status timestamp, even if no other state was reported in between.</summary>
+    /// <summary>
+    /// Whether the report continues the previous status, so that the status timestamp is retained. A new state, a new version or
+    /// a restart resets the timestamp.
+    /// </summary>
     private static bool IsSameRun(StateTransaction transaction, InstanceStatus old, StatusRecord record, InstanceState state) =>
         old.State == state
         && (

@@ -75,8 +75,8 @@ internal static class TokenCommands
     }
 
     /// <summary>
-    /// Adjusts expiry times when the cluster time is set back. Valid tokens keep their remaining lifetime. A token that expired
-    /// only because of the wrong time becomes valid again only if it was created before the clock went wrong.
+    /// Adjusts token expiry times when the cluster time is set back. Valid tokens retain their remaining lifetime. A token that
+    /// expired because of the wrong time becomes valid again if it was created before the clock error.
     /// </summary>
     public static void SetTimeBack(StateTransaction transaction, long fromMs, long toMs)
     {
@@ -106,8 +106,8 @@ internal static class TokenCommands
     }
 
     /// <summary>
-    /// Used tokens are kept as long as possible, to answer retries from their nodes. At the limit, expired tokens are deleted
-    /// first, then the oldest used or revoked ones.
+    /// Deletes unusable tokens when the limit is reached: expired tokens first, then the oldest used or revoked tokens. Until
+    /// then, used tokens are retained to answer join retries.
     /// </summary>
     private static void PruneIfFull(StateTransaction transaction)
     {

@@ -115,8 +115,8 @@ internal static class UpdateSteps
 
         var restored = ComponentCommands.PutNew(transaction, component, previous.Spec, previous.SpecJson, isRollback: true);
 
-        // A rolled-back version is never on trial, even if it runs the same as the failed one. Otherwise two versions could roll
-        // back to each other forever.
+        // Never roll back a rollback automatically, even if the restored version runs the same program as the failed version.
+        // Otherwise two versions could roll back to each other forever.
         var stage =
             restored.Update.IsTrial && transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth
                 ? UpdateStage.Returning
@@ -136,7 +136,7 @@ internal static class UpdateSteps
         return null;
     }
 
-    /// <summary>A canary that restarts later is treated like any other instance.</summary>
+    /// <summary>Clears the verification marks, so that a canary that restarts later is treated like any other instance.</summary>
     private static void ClearVerification(StateTransaction transaction, Component component)
     {
         foreach (
@@ -151,8 +151,8 @@ internal static class UpdateSteps
     }
 
     /// <summary>
-    /// The event has the reason as its cause and shows only the update state, because the spec is already in the event that
-    /// created the version.
+    /// Stores the new update state and emits an event with the given reason as its cause. The event omits the spec, which an
+    /// earlier event already contains.
     /// </summary>
     private static Component Change(
         StateTransaction transaction,

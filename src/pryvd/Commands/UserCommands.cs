@@ -6,12 +6,14 @@ using Pryvd.Model.Users;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Assigns users to home instances and removes them. One command carries many users, so that a million can be added in minutes.
+/// Assigns users to instances and removes users. Each command contains many users, so that a million users can be added in
+/// minutes.
 /// </summary>
 internal static class UserCommands
 {
     /// <summary>
-    /// The reply lists the ordinal of each user's home. For a user that already existed, it lists -1 minus the ordinal.
+    /// Adds users. The reply lists the number of each user's instance. For a user that already existed, the number n is encoded
+    /// as -1 - n.
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, IRecords records, AddUsers command)
     {
@@ -129,7 +131,9 @@ internal static class UserCommands
         return Reply.Ok();
     }
 
-    /// <summary>Changes a user's home, for a job that has copied the data there (invariant 11).</summary>
+    /// <summary>
+    /// Assigns a user to another instance, after a job has copied the user's data to that instance (invariant 11).
+    /// </summary>
     /// <returns>The reason for rejecting the change, or null on success.</returns>
     public static string? Move(StateTransaction transaction, IRecords records, UserChange change)
     {

@@ -5,7 +5,9 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Commands;
 
-/// <summary>Records which instances keep a read-only copy of a user's data. Their nodes do the copying.</summary>
+/// <summary>
+/// Records which instances store a read-only copy of a user's data. The nodes of those instances copy the data.
+/// </summary>
 internal static class UserReplicaCommand
 {
     public static CommandReply Apply(StateTransaction transaction, IRecords records, ReplicateUser command)
@@ -48,7 +50,8 @@ internal static class UserReplicaCommand
     }
 
     /// <summary>
-    /// Removes the replicas of a removed user, or only the replica on the instance that becomes the user's home.
+    /// Removes all read-only replicas of a user's data, or only the replica on the given instance when the user moves to that
+    /// instance.
     /// </summary>
     public static void RemoveReplicas(StateTransaction transaction, User user, int? onlyAt = null)
     {

@@ -37,7 +37,8 @@ internal static class VersionTransactionExtensions
     }
 
     /// <summary>
-    /// Records that the current version has run successfully, before a restart resets the time for which it has been healthy.
+    /// Records that the current version has run successfully. Must be called before a restart, which resets the measured healthy
+    /// time.
     /// </summary>
     public static void MarkAsRun(this StateTransaction transaction, Component item)
     {
@@ -91,8 +92,8 @@ internal static class VersionTransactionExtensions
     }
 
     /// <summary>
-    /// Whether all instances run the version and at least one has been healthy for long enough. One is sufficient, because the
-    /// others may be failing for unrelated reasons.
+    /// Whether all instances run the version and at least one has been healthy for long enough. One healthy instance is
+    /// sufficient, because the others may be failing for unrelated reasons.
     /// </summary>
     private static bool HasRun(StateTransaction transaction, Component item)
     {
@@ -114,8 +115,8 @@ internal static class VersionTransactionExtensions
     }
 
     /// <summary>
-    /// Whether the component's current version is fully rolled out. If only its checks changed, the instances were healthy under
-    /// the previous checks and must also pass the new ones. Until 0.6: nodes of 0.2 do not check this.
+    /// Whether the component's current version is fully rolled out. If only the health checks changed, the instances must also
+    /// pass the new checks. Until 0.6: nodes of 0.2 skip this test.
     /// </summary>
     private static bool IsSettled(ComponentTables running, Component item) =>
         item.Update.Stage == UpdateStage.None

@@ -15,7 +15,9 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Long enough to watch how the other nodes react to the failure.</summary>
+    /// <summary>
+    /// Delay before an exited daemon is restarted. Long enough to watch how the other nodes react to the failure.
+    /// </summary>
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(10);
 
     public string Folder { get; } = folder;
@@ -29,8 +31,8 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         return new DevCluster(folder, [.. Enumerable.Range(1, nodes).Select(n => DevNode.Start(n, folder))]);
     }
 
-    /// <summary>Removes the data of a previous run, and nothing else in the folder.</summary>
-    /// <exception cref="DevException">A subfolder has the name of a node but holds unrelated data. Nothing was
+    /// <summary>Removes the data of a previous development cluster, and nothing else in the folder.</summary>
+    /// <exception cref="DevException">A subfolder is named like a node but contains unrelated data. Nothing was
     /// removed.</exception>
     public static void Reset(string folder)
     {

@@ -2,9 +2,9 @@ using System.Diagnostics;
 
 namespace Pryvd.Dev;
 
-/// <summary>One of the example components.</summary>
-/// <param name="File">Its component file.</param>
-/// <param name="Missing">Why it cannot run on this machine, and what to do; empty where it can.</param>
+/// <summary>An example component.</summary>
+/// <param name="File">Path of the component file.</param>
+/// <param name="Missing">Why the example cannot run on this machine and how to fix that, or empty if it can run.</param>
 internal sealed record DevExample(string Name, string File, string Missing);
 
 /// <summary>
@@ -79,7 +79,7 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
     private static string[] PathFolders =>
         [.. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':'), "/usr/sbin", "/sbin"];
 
-    /// <summary>A component that already exists is left unchanged.</summary>
+    /// <summary>Applies one example and returns a result message. A component that already exists is left unchanged.</summary>
     private static async Task<string> ApplyAsync(DevNode node, DevExample example, CancellationToken stop)
     {
         string[] apply =

@@ -3,8 +3,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Dev;
 
 /// <summary>
-/// The data folder of a development cluster. Components that run as their own user, which requires root, must be able to reach
-/// their homes in it.
+/// The data folder of a development cluster. When run as root, components may use their own Unix accounts, and those accounts
+/// must be able to reach their data in this folder.
 /// </summary>
 internal static class DevFolder
 {
@@ -12,10 +12,13 @@ internal static class DevFolder
     private const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode Traversable = UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>Returns the default data folder. Root gets one outside its home, which other users cannot enter.</summary>
+    /// <summary>
+    /// Returns the default data folder. For root, the folder is outside root's home directory, because other accounts cannot
+    /// enter that directory.
+    /// </summary>
     /// <param name="state">XDG_STATE_HOME, or null if it is not set.</param>
-    /// <param name="home">The home folder of the current user.</param>
-    /// <exception cref="DevException">The home folder does not exist.</exception>
+    /// <param name="home">The home directory of the current account.</param>
+    /// <exception cref="DevException">The home directory does not exist.</exception>
     public static string Default(string? state, string home, bool isRoot)
     {
         if (!string.IsNullOrEmpty(state))
@@ -40,7 +43,7 @@ internal static class DevFolder
         return inHome;
     }
 
-    /// <summary>An existing folder keeps its permissions.</summary>
+    /// <summary>Creates the folder if it is missing. The permissions of an existing folder are not changed.</summary>
     public static void Create(string folder, bool isRoot)
     {
         if (!Directory.Exists(folder))
@@ -51,8 +54,8 @@ internal static class DevFolder
     }
 
     /// <summary>
-    /// Locks the folder until this process exits. Two processes would take over each other's instances, and a reset would delete
-    /// data that is in use.
+    /// Locks the folder until this process exits. Without the lock, two 'pryvd dev' processes could take over each other's
+    /// instances, or a reset could delete data that is in use.
     /// </summary>
     /// <exception cref="DevException">Another process holds the lock.</exception>
     public static LockFile Acquire(string folder)

@@ -36,8 +36,8 @@ internal sealed class DevNode : IDisposable
     private readonly GrpcChannel _channel;
 
     /// <summary>
-    /// Daemon processes that have exited. Their pipes stay open until the cluster stops, because otherwise their watcher shells
-    /// would stop this node's instances.
+    /// Daemon processes that have exited. Their pipes stay open until the cluster stops, because closing a pipe makes its watcher
+    /// shell stop this node's instances.
     /// </summary>
     private readonly List<Process> _exited = [];
     private Process _process;

@@ -123,7 +123,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         }
         catch (OperationCanceledException)
         {
-            // Ctrl-C; the loop ends.
+            // Ctrl-C was pressed; the caller's loop checks for cancellation and exits.
         }
     }
 }

@@ -4,12 +4,12 @@ using Pryvd.Model;
 namespace Pryvd.Discovery;
 
 /// <summary>
-/// Merges a new listing into what is known from a discovery source. A machine is dropped only some time after the source stops
-/// listing it.
+/// Merges a discovery source's latest machine list into the stored list. A machine that is no longer listed is retained for a
+/// while before it is dropped.
 /// </summary>
 public static class Inventory
 {
-    /// <summary>How long a missing machine that is not a node is retained.</summary>
+    /// <summary>How long a machine that never joined is retained after its source stops listing it.</summary>
     private const long MissingRetentionMs = 7L * 86_400_000;
 
     /// <summary>
@@ -25,7 +25,7 @@ public static class Inventory
     {
         var isEmptied = listing is { Error: "", Machines.Count: 0 } && known.Machines.Values.Any(machine => !machine.IsMissing);
         var error = isEmptied
-            ? "its list is empty, which is treated as an error; delete its variable if the list should be empty"
+            ? "the source returned an empty list, which is treated as an error; if this is intended, delete the source's variable"
             : listing.Error;
         var listed = listing.Machines.ToDictionary(machine => machine.Name, StringComparer.Ordinal);
         var others = known

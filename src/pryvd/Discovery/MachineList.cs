@@ -11,7 +11,7 @@ namespace Pryvd.Discovery;
 /// </summary>
 public static class MachineList
 {
-    /// <summary>Longer lists are truncated.</summary>
+    /// <summary>Maximum size of a machine list in bytes. Longer lists are truncated.</summary>
     public const int MaxBytes = 1 << 20;
 
     private static readonly char[] Blanks = [' ', '\t', '\r'];
@@ -119,7 +119,7 @@ public static class MachineList
             return list.ValueKind == JsonValueKind.Array
                 ? Collect([.. list.EnumerateArray().Select(ReadItem)])
                 : DiscoveryResult.Failed(
-                    """the list is a JSON object; a list such as [{"name": "n4", "address": "10.0.0.4", "tags": {"disk": "ssd"}}] is needed"""
+                    """the list is a JSON object; expected an array such as [{"name": "n4", "address": "10.0.0.4", "tags": {"disk": "ssd"}}]"""
                 );
         }
         catch (JsonException fault)

@@ -89,7 +89,10 @@ public sealed class Sources(RunCommand run) : IDisposable
         return error is null ? MachineList.Read(Encoding.UTF8.GetBytes(output)) : DiscoveryResult.Failed($"{command[0]} {error}");
     }
 
-    /// <summary>A machine is named after the first label of its host name, which is also its daemon's default name.</summary>
+    /// <summary>
+    /// Reads the machines from DNS SRV records. Each machine is named after the first label of its host name, which matches the
+    /// daemon's default node name.
+    /// </summary>
     private async Task<DiscoveryResult> ReadDnsAsync(SourceSetting source, CancellationToken cancel)
     {
         if (source.Server.Length > 0 && !IPEndPoint.TryParse(source.Server, out _))
@@ -108,7 +111,7 @@ public sealed class Sources(RunCommand run) : IDisposable
         }
         catch (DnsResponseException)
         {
-            // The exception message contains the query id, so every failure would look like a new error.
+            // Use a fixed message. The exception message contains the query id, so every failure would look like a new error.
             return DiscoveryResult.Failed("no name server gave an answer");
         }
         catch (ArgumentException)

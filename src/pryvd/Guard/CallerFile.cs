@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Opens a caller's file descriptor through its path in /proc. By the time the guard opens it, the descriptor or the pid may have
-/// been reused. The caller therefore also sends the inode, and any other file is ignored.
+/// Opens a caller's file descriptor through its path in /proc. The descriptor or the pid may have been reused in the meantime, so
+/// the file must also match the inode that the caller sent.
 /// </summary>
 internal static class CallerFile
 {
@@ -27,7 +27,9 @@ internal static class CallerFile
     /// <summary>Returns a path through which the file can be opened while the handle is open.</summary>
     public static string PathOf(SafeFileHandle found) => $"/proc/self/fd/{found.DangerousGetHandle()}";
 
-    /// <summary>Returns the inode that a caller sends for one of its own descriptor paths, or 0 for an ordinary path.</summary>
+    /// <summary>
+    /// Returns the inode of a /proc path that refers to one of this process's file descriptors, or 0 for any other path.
+    /// </summary>
     public static ulong InodeOf(string path)
     {
         if (!path.StartsWith($"/proc/{Environment.ProcessId}/fd/", StringComparison.Ordinal))

@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// A script that runs when the guard dies for any reason. A shell of about 1 MB reads from a pipe that only the guard has open,
-/// and continues its script when the pipe closes.
+/// Runs a cleanup script when the guard dies for any reason. A helper shell (about 1 MB) blocks on a pipe that only the guard
+/// holds open, and runs the script when the pipe closes.
 /// </summary>
 internal sealed class CleanupShell : IDisposable
 {
@@ -50,7 +50,7 @@ internal sealed class CleanupShell : IDisposable
         throw new GuardException($"{Shell} could not be started.");
     }
 
-    /// <summary>Uses a single write, so that the shell never acts on half a line.</summary>
+    /// <summary>Sends a line to the shell in a single write, so that the shell never acts on a partial line.</summary>
     public void Write(string line)
     {
         var bytes = Encoding.ASCII.GetBytes(line + "\n");

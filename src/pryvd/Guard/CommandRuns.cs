@@ -5,8 +5,8 @@ using Pryvd.Guard.Protocol;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Runs short commands for daemons. They run here because the daemon's unit restricts its privileges, and its commands would
-/// inherit that. Used only by the guard's main thread.
+/// Runs short commands on behalf of the daemon. The guard runs them because child processes of the daemon would inherit the
+/// restrictions of its systemd unit. Used only by the guard's main thread.
 /// </summary>
 /// <param name="marker">Identifies this guard.</param>
 internal sealed class CommandRuns(string marker)
@@ -86,7 +86,7 @@ internal sealed class CommandRuns(string marker)
         }
     }
 
-    /// <summary>Kills the commands that an earlier guard had started, because nothing limits their time any more.</summary>
+    /// <summary>Kills the commands that a previous guard started, because their timeouts are no longer enforced.</summary>
     public void KillOrphans() =>
         MarkedCommands.Kill(line => line.StartsWith($"{MarkedCommands.Variable}={marker}.", StringComparison.Ordinal));
 

@@ -15,15 +15,15 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
     private const int MaxCommands = 200;
 
     /// <summary>
-    /// Maximum number of unanswered commands per container. It lets a hook undo an earlier hook that got no answer, but stops
-    /// repeated checks from piling up.
+    /// Maximum number of commands per container that the engine has not answered. The limit is high enough for one hook to undo
+    /// an unanswered hook, but stops repeated health checks from piling up.
     /// </summary>
     internal const int MaxInDoubt = 3;
     private const int StackBytes = 256 << 10;
 
     private readonly List<(GuardCaller Caller, ulong Id, ContainerCommand Command)> _running = [];
 
-    // Commands whose caller has been answered, but which the engine may still have queued.
+    // Commands that were already reported as finished to the caller, but may still be queued in the container engine.
     private readonly List<ContainerCommand> _inDoubt = [];
     private long _startedCount;
 

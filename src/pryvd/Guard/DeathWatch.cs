@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Kills the leased process groups when the guard dies for any reason. A helper shell does this; each line that it reads replaces
-/// its list of groups. PR_SET_PDEATHSIG would reach only the direct child, not its descendants.
+/// Kills the process groups of leased instances when the guard dies for any reason. A helper shell does the killing, and the
+/// guard sends it the full list of groups after each change. PR_SET_PDEATHSIG is not used, because it does not reach descendants.
 /// </summary>
 internal sealed class DeathWatch : IDisposable
 {
@@ -27,7 +27,10 @@ internal sealed class DeathWatch : IDisposable
         SendGroups();
     }
 
-    /// <summary>Must be called before the group's leader is reaped, so that its number cannot refer to another group.</summary>
+    /// <summary>
+    /// Stops watching a process group. Must be called before the group's leader is reaped, because the group id can be reused
+    /// afterwards.
+    /// </summary>
     public void Remove(int group)
     {
         if (_groups.Remove(group))
@@ -61,7 +64,7 @@ internal sealed class DeathWatch : IDisposable
         catch (GuardException failure)
         {
             throw new GuardException(
-                $"{failure.Message} This helper kills leased instances when the guard dies, so none is started without it.",
+                $"{failure.Message} This helper kills leased instances when the guard dies, so no leased instance can be started without it.",
                 failure
             );
         }

@@ -6,8 +6,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Checks an executable before it is started. The wrappers that set limits and users report only a generic failure, and run a
-/// file that the kernel rejects as a shell script.
+/// Checks an executable before it is started, to provide a precise error. The wrapper programs that set limits and users report
+/// only a generic failure, and they treat a file that the kernel rejects as a shell script.
 /// </summary>
 internal static class ExecutableCheck
 {

@@ -36,7 +36,9 @@ internal sealed class Fence : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Watches the group until <see cref="Remove"/>, which must be called before the group's number can be reused.</summary>
+    /// <summary>
+    /// Watches a process group until <see cref="Remove"/> is called. Remove must be called before the group id can be reused.
+    /// </summary>
     public void Add(RunKey run, int group, long? leaseEndBootMs)
     {
         lock (_lock)
@@ -59,7 +61,7 @@ internal sealed class Fence : IDisposable
         }
     }
 
-    /// <summary>Kills the group at this time at the latest.</summary>
+    /// <summary>Sets the deadline at which the process group is killed, unless an earlier deadline is already set.</summary>
     public void LimitGrace(RunKey run, long endBootMs)
     {
         lock (_lock)
@@ -72,7 +74,7 @@ internal sealed class Fence : IDisposable
         }
     }
 
-    /// <summary>Whether the fence has killed the run's group, for either deadline.</summary>
+    /// <summary>Whether the process group was killed because its lease or grace period expired.</summary>
     public bool HasKilled(RunKey run)
     {
         lock (_lock)
@@ -81,7 +83,7 @@ internal sealed class Fence : IDisposable
         }
     }
 
-    /// <summary>Stops watching the run; returns why the fence killed it, if it did.</summary>
+    /// <summary>Stops watching the process group. Returns the reason if the group was killed at a deadline.</summary>
     public FenceCause Remove(RunKey run)
     {
         lock (_lock)
@@ -136,8 +138,8 @@ internal sealed class Fence : IDisposable
 
     private void Kill(RunKey run, Entry entry, long now)
     {
-        // Retry later in case a process cannot be killed yet, for example because it waits for a hung disk. Only the first cause
-        // is recorded.
+        // Schedule another kill in case a process cannot be killed yet, for example because it is blocked on a hung disk. Only
+        // the cause of the first kill is recorded.
         _ = Sys.Kill(-entry.Group, PosixSignals.Kill);
         entry.RetryAt = now + RetryMs;
         if (entry.Killed == FenceCause.None)
@@ -158,7 +160,7 @@ internal sealed class Fence : IDisposable
         SetTimer(next);
     }
 
-    // Zero would disarm the timer.
+    // Arms the timer. The time is at least 1, because zero would disarm the timer.
     private void SetTimer(long atBootMs)
     {
         var at = Math.Max(1, atBootMs);

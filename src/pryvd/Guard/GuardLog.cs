@@ -5,8 +5,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The guard's log file, limited in size, with one rotated file kept. A dedicated thread writes it, because the fence also logs
-/// and a hung disk must not delay its next kill.
+/// The guard's log file, limited in size, with one rotated file retained. A dedicated thread writes the file, so that a hung disk
+/// cannot block the thread that enforces leases.
 /// </summary>
 internal sealed class GuardLog : IDisposable
 {
@@ -47,8 +47,8 @@ internal sealed class GuardLog : IDisposable
     }
 
     /// <summary>
-    /// Runs work whose failure must not end the thread, because the guard is the parent of all instances. A failure is logged and
-    /// followed by a short delay, so that a repeating failure does not flood the log.
+    /// Runs an action and logs any exception instead of crashing, because the guard is the parent of all instances. A short delay
+    /// follows each failure, so that a repeating failure does not flood the log.
     /// </summary>
     public void RunGuarded(string what, Action work)
     {
@@ -117,7 +117,7 @@ internal sealed class GuardLog : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Nothing to do here: the daemon reports a full disk as well.
+            // Ignore the write error. The daemon detects and reports a full disk separately.
         }
     }
 }

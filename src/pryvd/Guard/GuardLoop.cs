@@ -25,7 +25,7 @@ internal sealed class GuardLoop(
 
     private volatile bool _isStopping;
 
-    /// <summary>Stops the runs that must not outlive the guard, then the loop. Callable from any thread.</summary>
+    /// <summary>Stops the processes that must not outlive the guard, then ends the loop. Callable from any thread.</summary>
     public void Stop()
     {
         _isStopping = true;
@@ -39,7 +39,8 @@ internal sealed class GuardLoop(
             PollOnce();
         }
 
-        // Wait for leased units that are still starting, so that they are stopped with the others.
+        // Wait for systemd units with a lease that are still starting, so that they are stopped together with the other leased
+        // processes.
         for (
             var end = BootClock.NowMs() + (long)StopMargin.TotalMilliseconds;
             runs.IsStartingLeasedUnit && BootClock.NowMs() < end;
@@ -68,20 +69,21 @@ internal sealed class GuardLoop(
     }
 
     /// <summary>
-    /// Returns the runs that stop with this guard: all of them if the machine is shutting down, otherwise the leased ones.
+    /// Returns the processes to stop when the guard exits: all processes if the machine is shutting down, otherwise only
+    /// processes with a lease.
     /// </summary>
     private List<Run> RunsToStop()
     {
         var isShuttingDown = MachineState.IsShuttingDown();
         if (isShuttingDown)
         {
-            log.Log("the machine is shutting down: stopping all runs");
+            log.Log("the machine is shutting down: stopping all instances");
         }
 
         return [.. runs.Alive.Where(run => run.Process is not null && (run.IsLeased || isShuttingDown))];
     }
 
-    // -1 means no timeout, and is the largest value when compared as unsigned.
+    // The shorter of the two timeouts. They are compared as unsigned values, so that -1 (no timeout) counts as the longest.
     private int PollTimeoutMs => (int)Math.Min((uint)runs.NextTimeoutMs, (uint)commands.NextTimeoutMs);
 
     private void PollOnce()
@@ -103,9 +105,9 @@ internal sealed class GuardLoop(
         }
 
         log.RunGuarded("killing timed-out commands", commands.KillTimedOut);
-        log.RunGuarded("handling the remaining processes of runs", runs.ProcessStops);
+        log.RunGuarded("handling the remaining processes of instances", runs.ProcessStops);
         log.RunGuarded("killing stray processes", runs.KillStrays);
-        log.RunGuarded("recording runs", runs.SaveUnsaved);
+        log.RunGuarded("saving process records", runs.SaveUnsaved);
     }
 
     private void Collect()

@@ -13,8 +13,8 @@ public sealed record GuardOptions(string DataDir, string? Socket, bool Detach)
     public const string DefaultDataDir = "/var/lib/pryvd";
 
     /// <summary>
-    /// Parses a plain guard command line without the CLI's parser, which would account for a third of the guard's memory. Returns
-    /// null for any other command line, which the CLI then handles.
+    /// Parses a normal guard command line without the CLI's parser, which would use a third of the guard's memory. Returns null
+    /// for any other command line; the CLI then handles it.
     /// </summary>
     public static GuardOptions? Read(IReadOnlyList<string> arguments)
     {

@@ -90,7 +90,8 @@ public static class GuardProcess
         {
             CancelAll(commands, containerCommands, holds, null);
 
-            // Leased runs remain only if the guard itself failed, for example because it could not restart the death watch.
+            // Kill any leased processes that remain. Some remain only if the guard failed, for example because it could not
+            // restart its cleanup shell.
             runs.KillLeased();
         }
 
@@ -98,8 +99,8 @@ public static class GuardProcess
     }
 
     /// <summary>
-    /// An unhandled exception ends only its thread, not the parent of all instances. The fence's thread is an exception, because
-    /// leases cannot be enforced without it.
+    /// Logs an unhandled exception and returns whether the guard can continue. Normally only the failed thread ends. If the
+    /// thread that enforces leases fails, the guard must exit.
     /// </summary>
     private static bool CanSurvive(GuardLog log, Exception failure)
     {
@@ -122,8 +123,8 @@ public static class GuardProcess
         containerCommands.CancelAll(caller);
     }
 
-    // Retries briefly, because an exiting guard closes its connections before it releases the lock, and the daemon starts the
-    // next guard at once.
+    // Acquires the guard's lock file, retrying briefly. An exiting guard closes its connections before releasing the lock, so the
+    // daemon may start the next guard while the lock is still held.
     private static LockFile AcquireLock(GuardFolder folder)
     {
         var deadline = BootClock.NowMs() + LockTimeoutMs;

@@ -3,8 +3,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The two named pipes for the output of a run. The run also holds them open for reading, so they do not break when the guard
-/// dies (no SIGPIPE), and their content is kept for the next guard.
+/// The two named pipes for the stdout and stderr of an instance's process. The process also opens the pipes for reading, so it
+/// gets no SIGPIPE when the guard dies, and unread output is preserved for the next guard.
 /// </summary>
 internal sealed class OutputPipes : IDisposable
 {
@@ -14,12 +14,15 @@ internal sealed class OutputPipes : IDisposable
 
     private OutputPipes(string path) => _path = path;
 
-    /// <summary>The guard's ends, which never block. They are open for writing as well, so that they never reach an end of file.</summary>
+    /// <summary>
+    /// The guard's non-blocking descriptors for the pipes. They are also open for writing, so that reads never return end of
+    /// file.
+    /// </summary>
     public int Output { get; private set; } = -1;
 
     public int Error { get; private set; } = -1;
 
-    /// <summary>The run's ends; -1 once they have been passed to the run.</summary>
+    /// <summary>The child process's descriptors for the pipes; -1 after they have been passed to the process.</summary>
     public int OutputEnd { get; private set; } = -1;
 
     public int ErrorEnd { get; private set; } = -1;
@@ -44,7 +47,7 @@ internal sealed class OutputPipes : IDisposable
         }
     }
 
-    /// <summary>Opens the pipes of a run that another guard started; null when they are missing.</summary>
+    /// <summary>Opens the pipes of a process that a previous guard started. Returns null if the pipes are missing.</summary>
     public static OutputPipes? Reopen(string path) =>
         File.Exists(path + ".out") && File.Exists(path + ".err")
             ? new OutputPipes(path)

@@ -5,7 +5,10 @@ using Pryvd.Guard.Output;
 
 namespace Pryvd.Guard;
 
-/// <summary>A run that the guard tracks: one that it started or adopted, or one that has ended.</summary>
+/// <summary>
+/// One execution of an instance's program, tracked by the guard. The guard may have started or adopted the process, and the
+/// process may have exited.
+/// </summary>
 internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
 {
     private const int DefaultGraceMs = 10_000;
@@ -16,10 +19,10 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
 
     public RunFile File => file;
 
-    /// <summary>The main process, or null after it has exited. A unit's exit status may still be unknown then.</summary>
+    /// <summary>The main process, or null after it has exited. For a systemd unit, the exit status may arrive later.</summary>
     public ProcessHandle? Process { get; set; }
 
-    /// <summary>Null after the run has ended, or if its pipes were lost.</summary>
+    /// <summary>The output pipes. Null after the program has ended, or if the pipes were lost.</summary>
     public OutputPipes? Pipes { get; set; }
 
     /// <summary>Whether this guard started the process, and will therefore get its exit code.</summary>
@@ -28,43 +31,48 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     /// <summary>The last stop signal that this guard sent, or 0.</summary>
     public int SentSignal { get; set; }
 
-    /// <summary>Whether the run's record still has to be written to disk.</summary>
+    /// <summary>Whether the record has changes that are not yet written to disk.</summary>
     public bool IsUnsaved { get; set; }
 
     public bool IsAlive => Record.Run.End is null;
 
     /// <summary>
-    /// Whether the run is a systemd unit. systemd is then the parent of its processes and receives their output.
+    /// Whether the program runs as a systemd unit. systemd is then the parent of its processes and receives their output.
     /// </summary>
     public bool IsUnit => Record.Run.Unit.Length > 0;
 
     /// <summary>Whether the unit has its own systemd settings for starting and stopping.</summary>
     public bool HasSettings => Record.KillMode.Length > 0;
 
-    /// <summary>Whether a stop ends only the main process and leaves its children running. Never true for a leased run.</summary>
+    /// <summary>
+    /// Whether stopping ends only the main process and leaves its children running. Always false if the instance has a lease.
+    /// </summary>
     public bool LeavesOthers => Record.KillMode is "process" or "none" && !IsLeased;
 
     /// <summary>The process group of the main process.</summary>
     public int Group => Record.Group > 0 ? Record.Group : Record.Run.Pid;
 
     /// <summary>
-    /// Whether the run is a container. The engine is then the parent of its processes and receives their output.
+    /// Whether the program runs in a container. The container engine is then the parent of its processes and receives their
+    /// output.
     /// </summary>
     public bool IsContainer => Record.Run.Container.Length > 0;
 
-    /// <summary>Supervises the container. Null for other kinds of run.</summary>
+    /// <summary>Supervises the container. Null if the program does not run in a container.</summary>
     public ContainerSupervisor? Supervisor { get; set; }
 
-    /// <summary>Why the fence killed the container's main process.</summary>
+    /// <summary>The deadline (lease or grace period) at which the container's main process was killed, if any.</summary>
     public FenceCause Killed { get; set; }
 
-    /// <summary>When the main process exited, or 0 while it runs. The run itself may not be over yet.</summary>
+    /// <summary>
+    /// When the main process exited, or 0 while it is running. Other processes of the instance may still be running.
+    /// </summary>
     public long EndedBootMs { get; set; }
 
     /// <summary>The processes that the guard waits for after the main process has exited.</summary>
     public IReadOnlyList<ProcessHandle> Remaining { get; private set; } = [];
 
-    /// <summary>Descriptors that become readable when a process of the run exits.</summary>
+    /// <summary>Descriptors that become readable when one of the monitored processes exits.</summary>
     public IEnumerable<int> Awaited
     {
         get
@@ -80,13 +88,13 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
 
     public bool IsLeased => Record.Run.HasLeaseEndBootMs;
 
-    /// <summary>The stop signal and the grace period of the run.</summary>
+    /// <summary>The signal and the grace period used to stop the program.</summary>
     public (int Signal, int GraceMs) StopPolicy =>
         Record.Run is { StopSignal: > 0 and <= PosixSignals.Highest } run
             ? (run.StopSignal, run.StopGraceMs)
             : (PosixSignals.Terminate, DefaultGraceMs);
 
-    /// <summary>Whether the run may continue: no stop was requested and its lease has not expired.</summary>
+    /// <summary>Whether the program may keep running: no stop was requested and its lease has not expired.</summary>
     public bool IsWanted => !Record.StopAsked && !HasLostLease;
 
     public bool HasLostLease => IsLeased && Record.Run.LeaseEndBootMs <= BootClock.NowMs();

@@ -4,9 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Adopts the runs that a previous guard left behind. Leased runs are killed; the others continue and are monitored again. A
-/// process belongs to a run if its start time matches or, if the guard died during the start, if it has the run's marker
-/// variable.
+/// Adopts the processes that a previous guard left behind. Processes with a lease are killed; the others are monitored again. A
+/// process is recognized by its start time, or by its marker environment variable if the guard died before recording the start.
 /// </summary>
 internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
 {
@@ -86,7 +85,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
             return;
         }
 
-        // The group may have outlived its leader. If the pid belongs to another process by now, the group was gone before.
+        // Processes in the group may have outlived the main process. If the main process's pid has been reused, the whole group
+        // has already exited.
         if (IsOfThisBoot(run.Record) && ProcessTable.Find(run.Record.Run.Pid) is null)
         {
             if (!run.IsLeased)
@@ -102,7 +102,7 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         runs.End(run, RunEnds.Lost(BootClock.NowMs()));
     }
 
-    // It is unknown whether the run was leased, so none of its processes may keep running.
+    // Handles a damaged process record by killing all matching processes, because it is unknown whether they had a lease.
     private void AdoptDamaged(RunKey key, RunFile file)
     {
         log.Log($"the record of {key} is damaged: its remaining processes are killed");
@@ -121,8 +121,8 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         runs.End(run, RunEnds.Lost(BootClock.NowMs()));
     }
 
-    // Handles a guard that died after starting the process but before recording it. The session leader is found by its marker
-    // variable.
+    // Recovers the pid if the previous guard died after starting a process but before recording it. The session leader is found
+    // by its marker environment variable.
     private void FindProcess(RunKey key, GuardRecord record)
     {
         if (record.StartTicks != 0 || !IsOfThisBoot(record) || record.Run.End is not null || IsStartingUnit(record))
@@ -152,7 +152,9 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
         return handle;
     }
 
-    /// <summary>Whether the run is a systemd unit that is still starting. Only systemd knows its progress.</summary>
+    /// <summary>
+    /// Whether the record describes a systemd unit that is still starting. The start's progress must be queried from systemd.
+    /// </summary>
     private static bool IsStartingUnit(GuardRecord record) =>
         record is { KillMode.Length: > 0, Run: { Pid: 0, End: null } } && IsOfThisBoot(record);
 

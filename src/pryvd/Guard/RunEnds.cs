@@ -2,7 +2,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Guard;
 
-/// <summary>Classifies and describes how a run ended.</summary>
+/// <summary>Classifies and describes how an instance's program ended.</summary>
 internal static class RunEnds
 {
     /// <param name="exit">Null if unknown, because the process is not the guard's child or the unit no longer exists.</param>

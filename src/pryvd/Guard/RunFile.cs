@@ -6,8 +6,8 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The file that holds the guard's record of one run. It has a fixed size and is overwritten in place, so a full disk cannot lose
-/// an exit code. It is not flushed, because a power failure ends the processes too.
+/// The file that stores the guard's record of one process start. The file has a fixed size and is overwritten in place, so a full
+/// disk cannot cause an exit code to be lost. The file is not flushed, because a power failure also ends the processes.
 /// </summary>
 internal sealed class RunFile
 {
@@ -78,7 +78,7 @@ internal sealed class RunFile
         var body = record.ToByteArray();
         if (body.Length > Bytes - HeaderBytes)
         {
-            throw new IOException($"its record would have {body.Length} bytes, but the limit is {Bytes - HeaderBytes}.");
+            throw new IOException($"the process record would be {body.Length} bytes, but the limit is {Bytes - HeaderBytes}.");
         }
 
         var page = new byte[Bytes];

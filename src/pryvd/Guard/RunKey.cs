@@ -11,10 +11,12 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
 {
     private const int MaxNameLength = 64;
 
-    // This character cannot occur in a name.
+    // Separates the part name in file names. This character cannot occur in component or part names.
     private const char PartSeparator = '@';
 
-    /// <summary>The name of the run's files, also used in the environment marker of all its processes.</summary>
+    /// <summary>
+    /// The file name for the records of this process start. Also used in the marker environment variable of its processes.
+    /// </summary>
     public string FileName =>
         string.Create(
             CultureInfo.InvariantCulture,

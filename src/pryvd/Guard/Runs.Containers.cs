@@ -6,12 +6,15 @@ using Pryvd.Model;
 
 namespace Pryvd.Guard;
 
-/// <summary>Runs that are containers. Their supervisors talk to the engine and report to the main thread.</summary>
+/// <summary>
+/// Manages instances that run in containers. Each container's supervisor talks to the container engine and reports to the main
+/// thread.
+/// </summary>
 internal sealed partial class Runs
 {
     private const int SweepIntervalMs = 50;
 
-    // A run's record is limited to 4 KiB.
+    // Maximum length of an error reason, because a process record is limited to 4 KiB.
     private const int MaxReasonLength = 500;
 
     /// <summary>Receives reports from the container supervisors.</summary>
@@ -20,19 +23,23 @@ internal sealed partial class Runs
     /// <summary>Called when a container starts running or its error changes.</summary>
     public Action<GuardRun> Changed { get; set; } = _ => { };
 
-    // Their processes may appear at any time, before the engine or systemd reports them.
+    // Containers and systemd units that are still starting. Their processes may appear before the container engine or systemd
+    // reports them.
     private IEnumerable<Run> Starting =>
         _runs.Values.Where(run => run is { IsAlive: true, Record.Run.Pid: 0 } && (run.IsContainer || run.IsUnit));
 
-    // Runs that must no longer run and may have processes outside the main process group. A unit that is asked to stop is stopped
-    // by its own settings.
+    // Units whose lease has expired, and starting containers that are no longer wanted. Their processes may be outside the main
+    // process group. A normal stop of a unit follows the unit's own settings instead.
     private IEnumerable<Run> Unwanted =>
         _runs.Values.Where(run =>
             run.IsAlive && (run.IsUnit ? run.HasLostLease : run is { IsContainer: true, Record.Run.Pid: 0, IsWanted: false })
         );
 
-    /// <summary>Starts a run as a container, or returns the one that exists. The container itself starts later, or fails.</summary>
-    /// <exception cref="GuardException">The run cannot be started.</exception>
+    /// <summary>
+    /// Starts an instance in a container, or returns the existing record for a repeated request. The container starts
+    /// asynchronously and may still fail.
+    /// </summary>
+    /// <exception cref="GuardException">The start request was rejected.</exception>
     public GuardRun StartContainer(GuardContainerOrder request) => Start(request.Order, isOnHost: false, run =>
         {
             (run.Record.Run.Container, run.Record.Run.Engine) = (
@@ -108,8 +115,8 @@ internal sealed partial class Runs
         End(run, RunEnds.Create(run, state?.Exit, run.Killed, run.EndedBootMs, state?.IsOutOfMemory == true));
     }
 
-    /// <summary>Returns the container of a run, for running commands in it.</summary>
-    /// <exception cref="GuardException">The run is not a running container.</exception>
+    /// <summary>Returns the instance's container, for running commands in it.</summary>
+    /// <exception cref="GuardException">The instance has no running container.</exception>
     public Container ContainerOf(RunKey key) =>
         Find(key) switch
         {
@@ -168,7 +175,8 @@ internal sealed partial class Runs
         }
     }
 
-    // Only the engine, as the parent of the process, knows its exit status.
+    // Handles the exit of a container's main process. The exit status arrives later from the container engine, which is the
+    // parent of the process.
     private void ContainerProcessExited(Run run)
     {
         if (run.EndedBootMs == 0)

@@ -3,20 +3,22 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard;
 
-/// <summary>Starts runs: checks whether a run may start, writes its record, starts its process, and sets up everything that watches it.</summary>
+/// <summary>
+/// Starts an instance's program: validates the request, writes the record, starts the process and sets up monitoring.
+/// </summary>
 internal sealed partial class Runs
 {
     private GuardRun Start(GuardOrder request, bool isOnHost, Func<Run, int> start) =>
         Find(request) is { } known ? known.Record.Run : StartNew(request, RequireNew(request, isOnHost), start).Record.Run;
 
-    /// <summary>Returns the run that an earlier identical request started, or null.</summary>
+    /// <summary>Returns the process start that an earlier identical request created, or null.</summary>
     public Run? Find(GuardOrder request) => Find(KeyOf(request));
 
     private static RunKey KeyOf(GuardOrder request) => new(request.Component, request.Ordinal, request.Run, request.Part);
 
-    /// <param name="request">A request for a run that does not exist yet.</param>
+    /// <summary>Validates a new start request and returns its key.</summary>
     /// <param name="isOnHost">Whether the executable runs on the host, not in a container.</param>
-    /// <exception cref="GuardException">The run cannot be started now.</exception>
+    /// <exception cref="GuardException">The program cannot be started now.</exception>
     private RunKey RequireNew(GuardOrder request, bool isOnHost)
     {
         if (

@@ -3,28 +3,31 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Stops runs. Every process of a run is signalled and gets the full grace period, even if the main process exits first, as a
-/// start script does. An exited child stays a zombie until then, so that its pid, by which the fence kills the group, cannot be
-/// reused.
+/// Stops instances. Every process of an instance is signalled and gets the full grace period, even if the main process (such as a
+/// start script) exits first. The main process is not reaped until then, so that its pid, which is also the process group id,
+/// cannot be reused.
 /// </summary>
 internal sealed partial class Runs
 {
-    /// <summary>Per run. Any further processes are found by another scan after these have exited.</summary>
+    /// <summary>
+    /// Maximum number of remaining processes to monitor per instance. Another scan finds any further processes after these have
+    /// exited.
+    /// </summary>
     private const int MaxAwaited = 64;
 
-    /// <summary>Runs whose process group was signalled. Processes that left the group still need the signal.</summary>
+    /// <summary>Instances whose process group was signalled. Processes that left the group still need the signal.</summary>
     private readonly HashSet<Run> _signalled = [];
 
     /// <summary>
-    /// Runs whose main process has exited. Units and containers are excluded, because their parents clean up the remaining
-    /// processes.
+    /// Instances whose main process has exited. Units and containers are excluded, because systemd or the container engine cleans
+    /// up their remaining processes.
     /// </summary>
     private IEnumerable<Run> Exiting =>
         _runs.Values.Where(run => run is { IsAlive: true, EndedBootMs: > 0, IsUnit: false, IsContainer: false });
 
     /// <summary>
-    /// Finds the remaining processes of runs, and ends the runs that have none or whose grace period has expired. A single scan
-    /// of the process table covers all runs.
+    /// Finds the remaining processes of stopping instances in a single scan of the process table. An instance counts as ended
+    /// when no process remains or its grace period has expired.
     /// </summary>
     public void ProcessStops()
     {
@@ -47,7 +50,7 @@ internal sealed partial class Runs
         }
     }
 
-    /// <summary>Adopts a run whose main process exited while no guard was running.</summary>
+    /// <summary>Adopts the remaining processes of an instance whose main process exited while no guard was running.</summary>
     public void AdoptRemaining(Run run)
     {
         run.EndedBootMs = BootClock.NowMs();
@@ -99,7 +102,9 @@ internal sealed partial class Runs
         }
     }
 
-    /// <summary>Returns the live processes of each run: those in its session and those that have its marker.</summary>
+    /// <summary>
+    /// Returns the live processes of each instance: those in its session and those with its marker environment variable.
+    /// </summary>
     private ILookup<Run, (int Pid, int Group)> ProcessesOf(HashSet<Run> wanted)
     {
         var sessions = Alive

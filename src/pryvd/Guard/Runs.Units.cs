@@ -6,7 +6,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Guard;
 
-/// <content>Runs that are units of systemd.</content>
+/// <summary>Manages instances that run as systemd units.</summary>
 internal sealed partial class Runs
 {
     private const int StackBytes = 256 << 10;
@@ -14,7 +14,8 @@ internal sealed partial class Runs
     private readonly Systemd _systemd = new(folder);
     private UnitWatch? _watch;
 
-    // Markers by unit name, for units that systemd may have started without confirming it.
+    // Units that systemd may have started without confirming the start. Maps each unit name to the marker environment variable of
+    // its processes.
     private readonly Dictionary<string, string> _inDoubt = [];
 
     /// <summary>Sends the answer to a request.</summary>
@@ -31,8 +32,8 @@ internal sealed partial class Runs
             log
         );
 
-    /// <summary>Starts a run as a unit. systemd may be slow, so the reply is sent later.</summary>
-    /// <exception cref="GuardException">The run cannot be started.</exception>
+    /// <summary>Starts an instance as a systemd unit. The reply is sent asynchronously, because systemd may be slow.</summary>
+    /// <exception cref="GuardException">The start request was rejected.</exception>
     public void StartUnit(GuardUnitOrder request, GuardCaller caller, ulong id)
     {
         var key = RequireNew(request.Order, isOnHost: true);
@@ -77,7 +78,7 @@ internal sealed partial class Runs
         }
         catch (Exception failure)
         {
-            // Without a reply, the run would stay pending forever and block later runs of the instance.
+            // Always send a reply. Otherwise the start would stay pending forever and block later starts of the instance.
             log.Log($"{run.Key} could not be started: {failure}");
             return (0, new GuardException($"{run.Key} could not be started (see guard.log for details): {failure.Message}"));
         }
@@ -99,7 +100,7 @@ internal sealed partial class Runs
     }
 
     /// <summary>
-    /// Removes a run that failed to start. None of its processes may survive, even while systemd is unresponsive.
+    /// Removes the record of a unit that failed to start. No process of the unit may survive, even while systemd is unresponsive.
     /// </summary>
     private GuardReply OnStartFailed(Run run, GuardException rejection, ulong id)
     {
@@ -113,7 +114,7 @@ internal sealed partial class Runs
         return new GuardReply { Id = id, Refusal = GuardRejections.ToProto(rejection) };
     }
 
-    /// <summary>Returns the markers of units that must not run but that systemd has not stopped yet.</summary>
+    /// <summary>Returns the process markers of units that must be stopped but that systemd has not stopped yet.</summary>
     private HashSet<string> PendingUnitMarkers()
     {
         _inDoubt.Keys.Where(unit => !Watch.IsInDoubt(unit)).ToList().ForEach(unit => _inDoubt.Remove(unit));
@@ -160,8 +161,9 @@ internal sealed partial class Runs
         );
 
     /// <summary>
-    /// If the unit has stop commands, systemd runs them. During a machine shutdown it would not start them until the guard has
-    /// exited, so in that case, and for units without stop commands, the processes are signalled according to KillMode.
+    /// Stops a unit according to its own settings. If the unit has stop commands, systemd runs them; otherwise the processes are
+    /// signalled according to KillMode. Signals are also used during a machine shutdown, when systemd would delay the stop
+    /// commands until the guard has exited.
     /// </summary>
     private void StopBySettings(Run run, int signal) => RunOnThread(run, () =>
         {
@@ -187,7 +189,8 @@ internal sealed partial class Runs
     private static void SignalMainProcess(Run run, int signal) =>
         _ = run.Process is null ? 0 : Sys.Kill(run.Record.Run.Pid, signal);
 
-    // systemd has reaped the process, so its pid may belong to another one by now. systemd itself kills what is left of the unit.
+    // Handles the exit of a unit's main process. No signal is sent, because systemd has reaped the process and its pid may have
+    // been reused. systemd kills the unit's remaining processes.
     private void UnitEnded(Run run)
     {
         var killed = fence.Remove(run.Key);

@@ -6,13 +6,17 @@ using Pryvd.Guard.Units;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Manages all runs. Used only by the guard's main thread; the fence and the output pump have their own threads.
+/// Manages the processes of all instances on this node. Used only by the guard's main thread; lease enforcement and output
+/// copying have their own threads.
 /// </summary>
 internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch deathWatch, OutputPump output, GuardLog log)
 {
     private const int SaveRetryIntervalMs = 1_000;
 
-    /// <summary>The environment variable that identifies all processes of a run, even those that leave its session.</summary>
+    /// <summary>
+    /// The environment variable that identifies all processes from one start of an instance, even processes that leave the
+    /// session.
+    /// </summary>
     public const string MarkerVariable = "PRYVD_RUN";
 
     private const int MaxAlive = 2_000;
@@ -26,7 +30,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
     public IEnumerable<Run> Alive => _runs.Values.Where(r => r.IsAlive);
 
-    /// <summary>Called whenever a run ends.</summary>
+    /// <summary>Called whenever an instance's program has ended.</summary>
     public Action<GuardRun> Ended { get; set; } = _ => { };
 
     /// <summary>Milliseconds until periodic work is due, or -1 if there is none.</summary>
@@ -45,8 +49,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
     public string MarkerOf(RunKey run) => $"{MarkerVariable}={_marker}.{run.FileName}";
 
-    /// <summary>Starts a run, or returns the one that exists.</summary>
-    /// <exception cref="GuardException">The run could not be started, and nothing of it is left.</exception>
+    /// <summary>Starts an instance's program, or returns the existing record for a repeated request.</summary>
+    /// <exception cref="GuardException">The program could not be started; no process or record remains.</exception>
     public GuardRun Start(GuardOrder request) => Start(request, isOnHost: true, run => Spawn(run, request));
 
     public void Stop(RunKey key, int signal, int graceMs)
@@ -69,7 +73,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
             return;
         }
 
-        // The agent repeats its request, and many programs take a second signal as "stop at once".
+        // Send each signal only once. The agent repeats its stop request, and many programs treat a second signal as "stop
+        // immediately".
         if (run.SentSignal != signal)
         {
             run.SentSignal = signal;
@@ -79,7 +84,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
             }
             else
             {
-                // Container images expect only their main process to be signalled, as the engines do.
+                // For a container, signal only the main process, as container engines do. Otherwise signal the whole process
+                // group.
                 _ = Sys.Kill(run.IsContainer ? run.Record.Run.Pid : -run.Record.Run.Pid, signal);
                 if (!run.IsContainer)
                 {
@@ -111,7 +117,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         fence.SetLease(key, run.Record.Run.LeaseEndBootMs);
     }
 
-    /// <summary>Sets how this guard stops the run if it has to.</summary>
+    /// <summary>Sets the signal and grace period that the guard uses if it has to stop the program.</summary>
     public void SetStopPolicy(RunKey key, int signal, int graceMs)
     {
         if (Find(key) is { IsAlive: true } run)
@@ -121,7 +127,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Finds the process that has listened on the port since before the run began.</summary>
+    /// <summary>Finds a process that listens on the port and was started before the instance's program.</summary>
     public GuardStranger FindPortOwner(RunKey key, int port) =>
         Find(key) is { IsAlive: true, Record.StartTicks: > 0 and var ticks }
         && Listeners.FindOlderListener(port, ticks) is { } pid
@@ -141,7 +147,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Kills the runs that may only exist under a guard.</summary>
+    /// <summary>Kills all processes that have a lease, because leases cannot be enforced without the guard.</summary>
     public void KillLeased()
     {
         foreach (var run in Alive.Where(run => run is { IsLeased: true, Process: not null }))
@@ -150,7 +156,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Adopts a run that a previous guard left behind.</summary>
+    /// <summary>Adopts a process record that a previous guard left behind.</summary>
     public void Adopt(Run run)
     {
         _runs[run.Key] = run;
@@ -174,7 +180,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Handles the exit of a run's main process, or of another process that the guard was waiting for.</summary>
+    /// <summary>Handles the exit of an instance's main process, or of another process that the guard was waiting for.</summary>
     public void ProcessEnded(Run run)
     {
         if (run.IsUnit)
@@ -195,13 +201,13 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Records how the run ended and cleans up after it.</summary>
+    /// <summary>Records how the program ended and cleans up its resources.</summary>
     /// <param name="mayHaveMore">Whether processes may remain that must be killed.</param>
     public void End(Run run, GuardEnd end, bool mayHaveMore = true)
     {
         if (run.Record.BootId != ProcessTable.BootId)
         {
-            // The run ended with a previous boot, before the current clock started.
+            // The program ended before the last reboot, so its end time is set to the start of the current boot clock.
             end.EndedBootMs = 0;
         }
 
@@ -228,7 +234,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         Ended(run.Record.Run);
     }
 
-    /// <summary>Kills leftover processes of runs that have ended.</summary>
+    /// <summary>Kills leftover processes of programs that have ended.</summary>
     public void KillStrays() =>
         _strays.Kill(Unwanted.Where(run => run.IsContainer).Select(run => MarkerOf(run.Key)), PendingUnitMarkers());
 

@@ -20,8 +20,8 @@ internal static class Spawner
     private const string SystemdRunPath = "/usr/bin/systemd-run";
     private static readonly string[] _setprivPaths = ["/usr/bin/setpriv", "/bin/setpriv"];
 
-    /// <summary>The pid of the new process, which leads a session and a group of its own.</summary>
-    /// <exception cref="GuardException">The program could not be started, and nothing of it is left.</exception>
+    /// <summary>Starts an instance's program in a new session and process group, and returns its pid.</summary>
+    /// <exception cref="GuardException">The program could not be started; no process remains.</exception>
     public static int Spawn(GuardOrder request, IEnumerable<string> environment, OutputPipes pipes)
     {
         if (UserOf(request.User) is not { } user)
@@ -88,8 +88,8 @@ internal static class Spawner
     }
 
     /// <summary>
-    /// systemd-run puts its own process into a scope with these limits and then execs the command. Without systemd-run, no limits
-    /// apply.
+    /// Returns the systemd-run command prefix that applies the resource limits in a systemd scope. Empty if systemd-run is not
+    /// installed, in which case no limits apply.
     /// </summary>
     private static IEnumerable<string> ScopeOf(GuardLimits limits) =>
         !File.Exists(SystemdRunPath)
@@ -122,7 +122,7 @@ internal static class Spawner
             throw new GuardException($"The output of the command cannot be written to {path}: {Sys.LastError()}.");
         }
 
-        // Lets the program open /dev/stdout again.
+        // Change the file's owner, so that the program can reopen it as /dev/stdout.
         if (user is not null && path != NullDevice.Path)
         {
             _ = Sys.ChangeOwner(file, user.Uid, user.Gid);
@@ -190,7 +190,9 @@ internal static class Spawner
             $"{executable} could not be started: {(error == TooLong ? "its arguments and environment are too long" : Marshal.GetPInvokeErrorMessage(error))}."
         );
 
-    /// <summary>Null for the guard's own user.</summary>
+    /// <summary>
+    /// Looks up the Unix account to switch to. Returns null if the name is empty or is the guard's own account.
+    /// </summary>
     private static SystemUser? UserOf(string name)
     {
         if (name.Length == 0)
@@ -213,8 +215,8 @@ internal static class Spawner
         return user;
     }
 
-    // posix_spawn reports only that the first wrapper started. To know that the last wrapper has executed the program, poll the
-    // executable of the process.
+    // Waits until the wrapper programs have executed the real program, by polling the process's executable. posix_spawn reports
+    // only that the first wrapper has started.
     private static void WaitForExec(int pid, IEnumerable<string> tools, GuardOrder request, OutputPipes pipes)
     {
         using var process = ProcessHandle.Open(pid)
@@ -251,7 +253,7 @@ internal static class Spawner
         }
     }
 
-    // setpriv writes to standard error, and so into the log. Its first line gives the reason.
+    // Returns the error message that setpriv wrote to the instance's stderr pipe, or null if there is none.
     private static string? ReadSetprivError(OutputPipes pipes)
     {
         const string prefix = "setpriv: ";

@@ -3,8 +3,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Kills leftover processes of runs that must no longer run. They are found by the marker in their environment, even if they left
-/// the run's session.
+/// Kills leftover processes of instances that must no longer run. The processes are found by a marker environment variable, even
+/// if they left the instance's session.
 /// </summary>
 internal sealed class Strays(GuardLog log)
 {
@@ -14,13 +14,13 @@ internal sealed class Strays(GuardLog log)
     private readonly Dictionary<string, long> _nextBootMs = [];
     private readonly HashSet<int> _killed = [];
 
-    /// <summary>Adds the marker of a run that has ended.</summary>
+    /// <summary>Adds the marker of a program that has ended, so that the next scan kills its leftover processes.</summary>
     public void Add(string marker) => _markers.Add(marker);
 
-    /// <summary>Kills the processes of all markers in a single scan of the process table.</summary>
+    /// <summary>Kills all marked processes in a single scan of the process table.</summary>
     /// <param name="starting">Markers whose processes may appear at any time.</param>
-    /// <param name="lasting">Markers of units that only systemd can stop permanently, which may take long. They are scanned for
-    /// once a second.</param>
+    /// <param name="lasting">Markers of units that systemd has not stopped yet. Stopping may be slow, so these markers are
+    /// checked only once a second.</param>
     public void Kill(IEnumerable<string> starting, IReadOnlySet<string> lasting)
     {
         var now = BootClock.NowMs();
@@ -42,13 +42,14 @@ internal sealed class Strays(GuardLog log)
         {
             if (!_killed.Contains(pid))
             {
-                log.Log($"process {pid} is left over from a run that has ended and is killed ({line})");
+                log.Log($"killing process {pid}, which is left over from a program that has ended ({line})");
             }
 
             _ = Sys.Kill(pid, PosixSignals.Kill);
         }
 
-        // Remember the pids to log each only once: a process that waits for a disk dies only when the disk responds.
+        // Remember the killed pids, so that each is logged only once. A process that is blocked on disk I/O survives until the
+        // disk responds.
         _killed.Clear();
         _killed.UnionWith(found.Select(process => process.Pid));
         _markers.Clear();

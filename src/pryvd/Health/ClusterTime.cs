@@ -1,17 +1,16 @@
 namespace Pryvd.Health;
 
 /// <summary>
-/// The cluster time. Commands are stamped with it, and it determines when tokens expire, events are pruned and certificates are
-/// renewed. It follows the nodes' clocks, but accepts a large jump only after it has persisted, because a time server may be
-/// wrong for a while.
+/// The cluster time, which is used for command timestamps, token expiry, event pruning and certificate renewal. It follows the
+/// nodes' clocks, but accepts a large jump only after the jump has persisted, because a time server may be wrong temporarily.
 /// </summary>
 /// <param name="AtMs">Milliseconds since 1970-01-01 UTC at <paramref name="Passed"/>.</param>
 /// <param name="Passed">The same instant on the monotonic clock.</param>
-/// <param name="IsAhead">Whether this time is ahead of the clocks. It then runs at half speed until they catch up, because
-/// command timestamps never go back automatically.</param>
-/// <param name="ApartSince">Since when the clocks have differed by more than <see cref="Leap"/>, or null.</param>
-/// <param name="BackToMs">The time of the clocks, once they have been far behind for long enough. The cluster time should be set
-/// back to it.</param>
+/// <param name="IsAhead">Whether the cluster time is ahead of the nodes' clocks. It then runs at half speed until the clocks
+/// catch up, because command timestamps never go back automatically.</param>
+/// <param name="ApartSince">When the clocks began to differ by more than <see cref="Leap"/>, or null.</param>
+/// <param name="BackToMs">The time to which the cluster time should be set back. Set once the nodes' clocks have been far behind
+/// for long enough.</param>
 public sealed record ClusterTime(
     long AtMs,
     TimeSpan Passed,
@@ -21,15 +20,15 @@ public sealed record ClusterTime(
 )
 {
     /// <summary>
-    /// The largest difference that is accepted immediately. A cluster that was off over a long weekend gets the right time at
-    /// once.
+    /// The largest clock jump that is accepted immediately. It is large enough for a cluster that was powered off over a long
+    /// weekend.
     /// </summary>
     public static readonly TimeSpan Leap = TimeSpan.FromDays(3);
 
     public static readonly TimeSpan LeapConfirmationTime = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// No cluster is older than this. A machine without a clock battery boots with a much earlier time, which is discarded
+    /// The earliest plausible cluster time. An earlier time, as on a machine that boots without a clock battery, is replaced
     /// immediately.
     /// </summary>
     private static readonly long _firstMs = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();

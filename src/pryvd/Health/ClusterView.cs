@@ -21,11 +21,11 @@ public sealed record ClusterView
 
     public static ClusterView Create(TimeSpan now) => new(now);
 
-    /// <summary>Records a report. A report that is older than the known one is ignored.</summary>
+    /// <summary>Records a node's report, unless a newer report is already known.</summary>
     /// <param name="now">When the report arrived.</param>
     /// <param name="applied">The leader's applied index.</param>
-    /// <param name="reportInterval">Reports normally arrive at least this often. After a longer gap, the previous report says nothing about
-    /// how far the node should be by now.</param>
+    /// <param name="reportInterval">The normal maximum time between reports. After a longer gap, the previous report is not used
+    /// to estimate the node's expected log index.</param>
     public ClusterView Observe(
         NodeReport report,
         TimeSpan now,
@@ -47,7 +47,8 @@ public sealed record ClusterView
             };
 
     /// <summary>
-    /// Excludes a period in which the leader itself was paused, so that it does not count as silence of any node.
+    /// Shifts all timestamps by the time for which the leader process was paused, so that nodes do not appear overdue because of
+    /// the pause.
     /// </summary>
     public ClusterView ExcludePause(TimeSpan pause) =>
         this with
@@ -75,7 +76,7 @@ public sealed record ClusterView
     public TimeSpan SilenceOf(NodeId node, TimeSpan now) =>
         now - (Find(node) is { } known && known.ReceivedAt > ListeningSince ? known.ReceivedAt : ListeningSince);
 
-    /// <summary>The part of the silence during which the node was expected to report.</summary>
+    /// <summary>Time since the node's last report, counting only the period in which the node was expected to report.</summary>
     public TimeSpan OverdueOf(NodeId node, TimeSpan now)
     {
         var silence = SilenceOf(node, now);
@@ -83,8 +84,8 @@ public sealed record ClusterView
     }
 
     /// <summary>
-    /// Whether the node confirms that an instance it was told to stop has stopped: it has applied the assignment and the last
-    /// status, reports no differing state, and claims no lease for the instance.
+    /// Whether the node has confirmed that the instance stopped as requested. The node must have applied the assignment and the
+    /// latest status, report no different state, and claim no lease for the instance.
     /// </summary>
     public bool IsStopped(Assignment assignment, InstanceStatus? status) =>
         !assignment.Wanted

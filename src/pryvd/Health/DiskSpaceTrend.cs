@@ -8,10 +8,12 @@ public sealed record DiskSpaceTrend
 {
     private const long Mebibyte = 1 << 20;
 
-    /// <summary>Caps the 10 % threshold, which would be too much on a large disk.</summary>
+    /// <summary>
+    /// Upper limit for the low-space threshold, because 10 % of a large disk would trigger the warning too early.
+    /// </summary>
     private const long MaxFillingThreshold = 10_240 * Mebibyte;
 
-    /// <summary>The space that the agent leaves free when it writes artifacts and copies.</summary>
+    /// <summary>The space that the agent leaves free when it writes artifacts and copies of instance data.</summary>
     private const long MaxFullThreshold = 64 * Mebibyte;
 
     /// <summary>
@@ -24,8 +26,7 @@ public sealed record DiskSpaceTrend
     private static readonly TimeSpan MinHistory = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// A fill rate that lasts this long is trusted. A warning is raised if it would fill the disk soon enough that an operator
-    /// must act.
+    /// How long the disk must be observed before its fill rate is trusted for predicting that the disk will soon be full.
     /// </summary>
     private static readonly TimeSpan SteadyAfter = TimeSpan.FromMinutes(50);
     private static readonly TimeSpan Soon = TimeSpan.FromHours(12);

@@ -72,7 +72,10 @@ public static class FailureDetector
     /// <summary>Whether so many nodes are unresponsive that a network failure is more likely than node failures.</summary>
     public static bool AreMany(int unresponsive, int watched) => unresponsive > Math.Max(FewNodes, watched / ManyDivisor);
 
-    /// <summary>Nodes in maintenance may be off, and nodes that join for the first time are handled elsewhere.</summary>
+    /// <summary>
+    /// Whether the node is monitored for failure. Excludes nodes in maintenance, which may be powered off, and nodes that are
+    /// joining for the first time.
+    /// </summary>
     private static bool IsWatched(Node node) =>
         node.State
             is NodeState.Ready
@@ -83,7 +86,8 @@ public static class FailureDetector
         || node is { State: NodeState.Commissioning, Transitions: > 1 };
 
     /// <summary>
-    /// During a planned stop, a node's grace period is subtracted from its silence until it reports that it is running again.
+    /// Returns how long the node's report is overdue. During a planned stop, the grace period is subtracted until the node
+    /// reports that it is running again.
     /// </summary>
     private static TimeSpan SilenceOf(Node node, ClusterState state, ClusterView view, TimeSpan now) =>
         view.Find(node.Id) is { Stopping: false }
@@ -98,7 +102,7 @@ public static class FailureDetector
         && HasCaughtUp(known, applied);
 
     /// <summary>
-    /// Whether the node reported that its machine is shutting down. This applies even while verdicts are paused.
+    /// Whether the node reported that its machine is shutting down. This is checked even while failure detection is paused.
     /// </summary>
     private static bool IsShuttingDown(Node node, ClusterView view) =>
         node.State != NodeState.Dead && view.Find(node.Id) is { MachineEnds: true };
@@ -128,7 +132,7 @@ public static class FailureDetector
 
         if (view.Find(self) is null || view.SilenceOf(self, now) >= timing.Suspect)
         {
-            return "this leader gets no reports from its own node, so it marks no node as unresponsive; check its log for agent errors";
+            return "this leader receives no reports from its own node, so it marks no node as unresponsive; check the leader's log for agent errors";
         }
 
         return AreMany(unresponsive.Count, watched)
@@ -154,8 +158,8 @@ public static class FailureDetector
 /// <summary>A node's next state, and why.</summary>
 public sealed record StateVerdict(Node Node, NodeState To, string Cause);
 
-/// <summary>All verdicts of one evaluation.</summary>
-/// <param name="Paused">Why no node is currently marked unresponsive, or null if verdicts are not paused.</param>
+/// <summary>The node state changes that result from one run of failure detection.</summary>
+/// <param name="Paused">Why failure detection is paused, or null if it is not paused.</param>
 public sealed record Judgement(IReadOnlyList<StateVerdict> Verdicts, string? Paused);
 
 /// <summary>The leader's assessment of a node, by the time since its last report.</summary>
@@ -163,7 +167,7 @@ public enum Liveness
 {
     Alive,
 
-    /// <summary>Known to this leader only; nothing is recorded.</summary>
+    /// <summary>The node has missed reports. This state exists only on the leader and is not replicated.</summary>
     Suspect,
     Unreachable,
     Dead,

@@ -17,7 +17,8 @@ public sealed record HealthTiming
     private HealthTiming(TimeSpan dead, TimeSpan previous) => (Configured, Dead) = (dead, previous > dead ? previous : dead);
 
     /// <summary>
-    /// Time without reports after which a node is dead: the setting, or a longer previous value that still applies.
+    /// Time without reports after which a node is declared dead. This is the configured timeout, or a longer previous timeout
+    /// that still applies.
     /// </summary>
     public TimeSpan Dead { get; }
 
@@ -25,7 +26,8 @@ public sealed record HealthTiming
     private TimeSpan Configured { get; }
 
     /// <summary>
-    /// Time without reports, equal to two missed ones, after which the leader suspects a node. This is not recorded.
+    /// Time without reports after which the leader suspects a node, equal to two report intervals. The suspicion is not
+    /// replicated.
     /// </summary>
     public TimeSpan Suspect => 0.4 * Dead;
 
@@ -35,7 +37,7 @@ public sealed record HealthTiming
     /// <summary>How often a node reports.</summary>
     public TimeSpan ReportInterval => Configured / 5;
 
-    /// <summary>How long the holder of a lease may run, on its own clock, from when it sent the report.</summary>
+    /// <summary>Duration of a lease, measured on the holder's clock from the moment the holder sent its report.</summary>
     public TimeSpan LeaseTtl => LeaseShareOf(Configured);
 
     /// <summary>The longest lease that can be valid, whichever leader granted it.</summary>
@@ -54,8 +56,8 @@ public sealed record HealthTiming
     private static TimeSpan LeaseShareOf(TimeSpan dead) => 0.8 * dead;
 
     /// <summary>
-    /// How long a fast clock must wait to be sure that a slow clock has measured the span. For a lease this equals the dead
-    /// timeout, so a node is declared dead when its lease expires.
+    /// Extends a duration by the maximum clock drift, so that the duration has certainly elapsed on a slower clock too. For a
+    /// lease the result equals the dead timeout, so a node is declared dead when its lease expires.
     /// </summary>
     public static TimeSpan WaitFor(TimeSpan ttl) => ttl * ((1 + Drift) / (1 - Drift));
 }

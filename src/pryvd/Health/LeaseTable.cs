@@ -39,8 +39,8 @@ public sealed record LeaseTable
     }
 
     /// <summary>
-    /// Shortens leases to the remaining time that their holders report after a planned stop. Only a later report from the same
-    /// run of the daemon counts, and only one that was sent after the last grant arrived.
+    /// Shortens leases to the remaining time that the node reports after a planned stop. The report must come from the daemon
+    /// process that received the lease, and must have been sent after the last grant arrived.
     /// </summary>
     public LeaseTable Shorten(NodeReport report, TimeSpan receivedAt)
     {
@@ -67,8 +67,8 @@ public sealed record LeaseTable
     }
 
     /// <summary>
-    /// Ends leases that their holders no longer claim, because they were told to stop the instance or because their machine shuts down. Only a later
-    /// report of the same run of the daemon counts.
+    /// Releases the leases that a node no longer claims, after a requested stop or during a machine shutdown. The report must be
+    /// newer than the grant and come from the daemon process that received the lease.
     /// </summary>
     public LeaseTable Release(NodeReport report, AssignmentTable assignments)
     {
@@ -85,8 +85,9 @@ public sealed record LeaseTable
         return this with { Leases = Leases.RemoveRange(released.Select(assignment => assignment.Instance)) };
     }
 
-    /// <summary>Whether no node can still run the instance under a lease.</summary>
-    /// <param name="grace">The grace period of the instance's node. A previous leader may have extended the lease by it.</param>
+    /// <summary>Whether every lease for the instance has certainly expired.</summary>
+    /// <param name="grace">The grace period of the instance's node, by which a previous leader may have extended the
+    /// lease.</param>
     /// <param name="freshAsOf">The state used for the decision includes everything that was committed before this time.</param>
     public bool HasExpired(InstanceId instance, HealthTiming timing, TimeSpan grace, TimeSpan freshAsOf) =>
         freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace)
@@ -101,9 +102,9 @@ public sealed record LeaseTable
 }
 
 /// <summary>A lease that this leader has granted.</summary>
-/// <param name="Run">The run of the daemon to which it was last granted.</param>
-/// <param name="Sequence">The report for which it was last granted.</param>
-/// <param name="Until">When the leader considers it expired, on its own clock.</param>
+/// <param name="Run">Id of the daemon process that last received the lease.</param>
+/// <param name="Sequence">Sequence number of the report that last renewed the lease.</param>
+/// <param name="Until">Expiry time on the leader's clock.</param>
 public sealed record Lease(long Generation, string Run, long Sequence, TimeSpan Until);
 
 /// <summary>A node's claim that it runs a leased instance, or wants to start it.</summary>

@@ -24,7 +24,7 @@ public sealed record NodeReport
     /// <summary>Tags that plugins reported (O7).</summary>
     public TagSet Tags { get; init; } = TagSet.Empty;
 
-    /// <summary>Instances whose state differs from the recorded one, as far as the node knows.</summary>
+    /// <summary>Instances whose actual state on the node differs from the state recorded in the cluster.</summary>
     public IReadOnlyList<InstanceId> Differing { get; init; } = [];
 
     /// <summary>Whether the list of differing instances may be incomplete.</summary>
@@ -43,13 +43,13 @@ public sealed record NodeReport
     /// <summary>Progress of the work that jobs have assigned to the node.</summary>
     public IReadOnlyList<WorkResult> Work { get; init; } = [];
 
-    /// <summary>Replication positions of the instance copies that report one.</summary>
+    /// <summary>Replication positions of the replicas on this node, if they report a position.</summary>
     public ImmutableDictionary<InstanceId, ReplicaPosition> Positions { get; init; } =
         ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;
 
     public ImmutableDictionary<InstanceId, Restarts> Restarts { get; init; } = ImmutableDictionary<InstanceId, Restarts>.Empty;
 
-    /// <summary>The standbys that the node keeps.</summary>
+    /// <summary>The standbys stored on the node.</summary>
     public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } =
         ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 

@@ -5,7 +5,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Health;
 
-/// <summary>One node according to its last report.</summary>
+/// <summary>The leader's view of a node, based on the node's last report.</summary>
 public sealed record NodeView
 {
     private static readonly TimeSpan OldAfter = TimeSpan.FromSeconds(30);
@@ -29,7 +29,9 @@ public sealed record NodeView
 
     public required ImmutableHashSet<InstanceId> Claimed { get; init; }
 
-    /// <summary>The longest time that any claimed instance can still run, from when the report was sent; null when the node cannot tell.</summary>
+    /// <summary>
+    /// The longest remaining lease time of the node's instances, measured from when the report was sent. Null if unknown.
+    /// </summary>
     public required TimeSpan? LeaseRemaining { get; init; }
 
     public required HomeList Homes { get; init; }
@@ -39,7 +41,9 @@ public sealed record NodeView
     /// <summary>The leader's applied index when this report arrived.</summary>
     public long LeaderApplied { get; init; } = long.MaxValue;
 
-    /// <summary>The leader's applied index when the previous report arrived. The node cannot be expected to have more.</summary>
+    /// <summary>
+    /// The log index that the node is expected to have applied: the leader's applied index when the previous report arrived.
+    /// </summary>
     public long Due { get; init; } = long.MaxValue;
 
     public required bool Stopping { get; init; }
@@ -57,8 +61,8 @@ public sealed record NodeView
         ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
     /// <summary>
-    /// The positions in the previous report. A copy's current position is compared with another copy's previous one, so that the
-    /// order of reports does not matter.
+    /// The replication positions in the previous report. A replica's current position is compared with another replica's previous
+    /// position, so that the order of reports does not matter.
     /// </summary>
     public ImmutableDictionary<InstanceId, ReplicaPosition> PreviousPositions { get; init; } =
         ImmutableDictionary<InstanceId, ReplicaPosition>.Empty;

@@ -11,8 +11,8 @@ namespace Pryvd.Health;
 public static class Retirement
 {
     /// <summary>
-    /// However long a node has been dead by the cluster time, this leader must itself have missed it for this long, because
-    /// clocks jump when all machines of a site were suspended.
+    /// The minimum time without reports that this leader must observe before retiring a node. The cluster time alone is not
+    /// reliable, because clocks jump after all machines of a site were suspended.
     /// </summary>
     private static readonly TimeSpan MinObservedSilence = TimeSpan.FromMinutes(10);
 
@@ -28,13 +28,13 @@ public static class Retirement
     }
 
     /// <summary>Returns why the dead node cannot be retired, or null if it can.</summary>
-    /// <param name="votes">Whether its member is still a voter, because no other node could replace it.</param>
+    /// <param name="votes">Whether the node is still a Raft voter because no other node could replace it.</param>
     public static string? Obstacle(ClusterState state, Node node, bool votes)
     {
         var watched = FailureDetector.Watched(state).ToList();
         if (FailureDetector.AreMany(watched.Count(other => other.IsUnresponsive), watched.Count))
         {
-            return "too many nodes are unresponsive, which may be a network failure. Decommission those that are gone";
+            return "too many nodes are unresponsive, which may indicate a network failure. Decommission the nodes that are permanently lost";
         }
 
         if (votes)

@@ -8,9 +8,8 @@ using Serilog.Parsing;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Writes the log in batches on its own thread, so that a busy node does not pay a wake-up and a system call for each audited
-/// write. Callers never wait for the output. If the output cannot keep up, entries are dropped, audit and security entries last,
-/// and the number of dropped entries is logged in their place.
+/// Writes the log in batches on a dedicated thread, which avoids a system call per entry. Callers never wait for the output. If
+/// the output cannot keep up, entries are dropped and their count is logged. Audit and security entries are dropped last.
 /// </summary>
 internal sealed class BackgroundSink : ILogEventSink, IDisposable
 {
@@ -140,7 +139,10 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         }
     }
 
-    /// <summary>The notice goes at the end, because entries were dropped only after the buffer had filled.</summary>
+    /// <summary>
+    /// Appends a warning with the number of dropped entries. It belongs at the end, because entries are dropped only after the
+    /// buffer is full.
+    /// </summary>
     private void AddDroppedNotice()
     {
         if (_dropped > 0)

@@ -1,8 +1,6 @@
 namespace Pryvd.Hosting;
 
-/// <summary>
-/// Reads user-supplied files with a size limit, because a path may name something unexpectedly large or endless.
-/// </summary>
+/// <summary>Reads user-supplied files with a size limit, because a path may point to a huge file or an endless device.</summary>
 internal static class BoundedFile
 {
     /// <returns>Null if the file is larger than the limit.</returns>

@@ -11,7 +11,8 @@ namespace Pryvd.Hosting;
 /// </summary>
 internal sealed class ConfigFile
 {
-    // Far more than any real configuration. It also limits nesting, for which the parser takes quadratic time.
+    // Maximum file length, far above any real configuration. It also limits the nesting depth, because parsing deep nesting takes
+    // quadratic time.
     public const int MaxLength = 16 * 1024;
 
     private readonly string _name;

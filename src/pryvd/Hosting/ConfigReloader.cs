@@ -42,7 +42,8 @@ internal sealed class ConfigReloader : IDisposable
     }
 
     /// <summary>
-    /// The node's status, followed by what the last reload left pending. That note must persist when the node's role changes.
+    /// Returns the node's status for systemd, followed by a note on changes that the last reload could not apply. The note
+    /// persists when the node's role changes.
     /// </summary>
     public string Status() => _status() + _statusSuffix;
 

@@ -12,7 +12,7 @@ public sealed record DaemonOptions
     public const int DefaultDnsPort = 7453;
     public const int DefaultStatsdPort = 8125;
 
-    /// <summary>The group of a node for which none is configured.</summary>
+    /// <summary>The default node group, used if no group is configured.</summary>
     public const string DefaultGroup = "default";
     public const string DefaultConfigFile = "/etc/pryvd/pryvd.yaml";
     public const string DefaultSocket = "/run/pryvd/pryvd.sock";

@@ -10,8 +10,8 @@ namespace Pryvd.Hosting;
 internal static class DataFolderCheck
 {
     /// <summary>
-    /// Execute permission is allowed, so that components that run as their own users can reach their homes without seeing
-    /// anything else.
+    /// The permissions that the data folder must not grant. Execute permission is allowed, so that components running as other
+    /// Unix users can reach their own data folders.
     /// </summary>
     private const UnixFileMode OthersReadWrite =
         UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;

@@ -30,7 +30,7 @@ internal static class DataVersion
         if (format > Format)
         {
             throw new StartupException(
-                $"{folder} was last used by pryvd {last}, whose data has format {format}; this is pryvd {release}, which knows formats up to {Format}. Nothing was changed. "
+                $"{folder} was last used by pryvd {last} and has data format {format}; this is pryvd {release}, which supports formats up to {Format}. Nothing was changed. "
                     + $"Install pryvd {last} or a newer one. To go back to {release} instead, where the other nodes run it: {ResyncAdvice.HowTo(folder)}"
             );
         }

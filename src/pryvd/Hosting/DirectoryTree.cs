@@ -11,7 +11,7 @@ namespace Pryvd.Hosting;
 [SupportedOSPlatform("linux")]
 internal static class DirectoryTree
 {
-    /// <summary>The tools may print an error for every file.</summary>
+    /// <summary>Maximum length of an error message, because the tools may print an error for every file.</summary>
     private const int MaxErrorLength = 500;
 
     /// <summary>The block size that 'find' reports in.</summary>

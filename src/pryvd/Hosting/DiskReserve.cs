@@ -4,9 +4,8 @@ using System.Runtime.Versioning;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Disk space in the data folder that the daemon reserves as small files. When a write fails because the disk is full, one file
-/// is deleted and the write is retried immediately. Each file also frees an inode. The daemon needs little space, so it keeps
-/// running for a long time on a disk that others have filled.
+/// Reserves disk space in the data folder as small files, so that the daemon can keep running on a full disk. When a write fails
+/// for lack of space, one file is deleted and the write is retried immediately. Deleting a file also frees an inode.
 /// </summary>
 internal sealed class DiskReserve
 {
@@ -16,10 +15,10 @@ internal sealed class DiskReserve
         /// <summary>The node must persist the data before it can act.</summary>
         Now,
 
-        /// <summary>The write can be done later, so it may not use the last chunks.</summary>
+        /// <summary>The write can be postponed, so it must not use the chunks reserved for urgent writes.</summary>
         CanWait,
 
-        /// <summary>A copy, which simply fails when there is no space.</summary>
+        /// <summary>The write never uses the reserve and fails if the disk is full. Used for copying data.</summary>
         None,
     }
 
@@ -29,7 +28,7 @@ internal sealed class DiskReserve
     /// <summary>Number of chunks that only urgent writes may use.</summary>
     public const int UrgentChunks = 24;
 
-    /// <summary>A chunk is created only if more than this stays free for others.</summary>
+    /// <summary>A reserve chunk is created only if more than this many bytes remain free afterwards.</summary>
     private const long MinFreeBytes = 32 << 20;
 
     /// <summary>ENOSPC.</summary>
@@ -50,7 +49,7 @@ internal sealed class DiskReserve
             : [];
     }
 
-    /// <summary>The reserve of this process's data folder, or null in a process without one.</summary>
+    /// <summary>The disk reserve of this process, or null if the process has no data folder.</summary>
     public static DiskReserve? Current { get; set; }
 
     public int RemainingChunks

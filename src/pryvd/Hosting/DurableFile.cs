@@ -58,7 +58,7 @@ public static class DurableFile
         using var handle = Libc.Open(folder, Libc.CloseOnExec);
         if (handle.IsInvalid || Libc.FlushAll(handle) != 0)
         {
-            throw new IOException($"What was written to {folder} could not be flushed: {Libc.LastError()}.");
+            throw new IOException($"The data written to {folder} could not be flushed: {Libc.LastError()}.");
         }
     }
 
@@ -67,7 +67,7 @@ public static class DurableFile
     {
         if (!OperatingSystem.IsLinux())
         {
-            // Only the client runs on other systems. It saves only files, and not every system can flush a folder.
+            // Only the CLI runs on other operating systems. Flush only files there, because not every system can flush a folder.
             if (File.Exists(path))
             {
                 using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write);

@@ -50,13 +50,15 @@ internal static class FileSystem
     /// <summary>Returns an explanation if the path is on a noexec mount, otherwise null.</summary>
     public static string? WhyNotExecutable(string path) =>
         MountOf(path) is { IsNoExec: true } mount
-            ? $"{mount.Point} is mounted with noexec. Mount it without that option ('mount -o remount,exec {mount.Point}' and /etc/fstab), or give pryvd a data folder elsewhere"
+            ? $"{mount.Point} is mounted with noexec. Mount it without that option ('mount -o remount,exec {mount.Point}' and /etc/fstab), or use a data folder on another file system"
             : null;
 
     private static Mount? MountOf(string path) =>
         File.Exists(Mounts) ? Find(File.ReadLines(Mounts), Path.GetFullPath(path)) : null;
 
-    /// <param name="lines">As in /proc/self/mountinfo. If several mounts have the same mount point, the last one applies.</param>
+    /// <summary>Finds the mount that contains the path.</summary>
+    /// <param name="lines">The lines of /proc/self/mountinfo. If several mounts have the same mount point, the last one
+    /// applies.</param>
     /// <param name="path">An absolute path.</param>
     internal static Mount? Find(IEnumerable<string> lines, string path)
     {
@@ -69,8 +71,8 @@ internal static class FileSystem
                 && point.Length >= (found?.Point.Length ?? 0)
             )
             {
-                // The first list has the options of this mount. The last has those of the whole file system, which the kernel may
-                // turn read-only.
+                // Combine the per-mount options with the file system's options in the last field, because the kernel may switch
+                // the whole file system to read-only.
                 string[] options = [.. fields[OptionsField].Split(','), .. fields[^1].Split(',')];
                 found = new Mount(point, options.Contains("ro") || options.Contains("emergency_ro"), options.Contains("noexec"));
             }

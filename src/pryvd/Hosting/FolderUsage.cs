@@ -4,8 +4,8 @@ using System.Runtime.Versioning;
 
 namespace Pryvd.Hosting;
 
-/// <summary>The disk space of a folder and the time of its last write, without other file systems that are mounted in it.</summary>
-/// <param name="LastWriteMs">The newest modification time of a file. 0 if there is no file.</param>
+/// <summary>The disk usage and last write time of a folder, excluding file systems mounted inside the folder.</summary>
+/// <param name="LastWriteMs">The newest modification time of any file, or 0 if there are no files.</param>
 [SupportedOSPlatform("linux")]
 internal sealed record FolderUsage(long Bytes, long LastWriteMs)
 {
@@ -41,7 +41,7 @@ internal sealed record FolderUsage(long Bytes, long LastWriteMs)
         var linked = new HashSet<string>(StringComparer.Ordinal);
         while (await find.StandardOutput.ReadLineAsync(CancellationToken.None) is { } line && !cancel.IsCancellationRequested)
         {
-            // A file with several names counts once.
+            // A file with several hard links is counted once.
             if (
                 line.Split(' ') is not [var type, var blocks, var seconds, var links, var inode]
                 || (type == "f" && links != "1" && !linked.Add(inode))

@@ -1,10 +1,12 @@
 namespace Pryvd.Hosting;
 
-/// <summary>Cancels a copy before it uses the last free space on its disk, which would make all other writers fail too.</summary>
+/// <summary>
+/// Cancels a copy operation before it fills the disk, because a full disk would make all other writers fail too.
+/// </summary>
 internal sealed class FreeSpaceGuard : IDisposable
 {
     /// <summary>
-    /// The space that copies, downloads and extractions leave free on each disk for the instances and the daemon.
+    /// The disk space that copy, download and extract operations must leave free for the instances and the daemon.
     /// </summary>
     public const long MinFreeBytes = 64L << 20;
 
@@ -23,7 +25,7 @@ internal sealed class FreeSpaceGuard : IDisposable
         _timer = new Timer(_ => Check(), null, CheckInterval, CheckInterval);
     }
 
-    /// <summary>The token that the copy must observe.</summary>
+    /// <summary>The cancellation token for the copy operation.</summary>
     public CancellationToken Token => _cancellation.Token;
 
     /// <summary>Why the copy was cancelled, or null while there is enough space.</summary>
@@ -53,8 +55,8 @@ internal sealed class FreeSpaceGuard : IDisposable
     }
 
     /// <summary>
-    /// Returns null if the folder is gone or the disk cannot be queried. The copy will hit that error itself, and an exception in
-    /// a timer callback would crash the daemon.
+    /// Returns the free bytes, or null if the disk cannot be queried. Errors are ignored because an exception in a timer callback
+    /// would crash the daemon, and the copy operation will hit the same error.
     /// </summary>
     private long? Free()
     {

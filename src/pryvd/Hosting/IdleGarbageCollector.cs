@@ -6,12 +6,15 @@ namespace Pryvd.Hosting;
 /// </summary>
 internal sealed class IdleGarbageCollector : IDisposable
 {
-    /// <summary>Heartbeats and reports allocate less than this between two checks.</summary>
+    /// <summary>
+    /// The daemon counts as idle if it allocates at most this many bytes between two checks. Heartbeats and reports stay below
+    /// this limit.
+    /// </summary>
     public const long MaxIdleBytes = 4 << 20;
 
     /// <summary>
-    /// A collection pauses all threads for about 0.1 s with a full state, so it runs only after this much was allocated since the
-    /// last one.
+    /// The minimum number of bytes allocated between two forced collections. A collection pauses all threads for about 0.1 s when
+    /// the cluster state is large.
     /// </summary>
     public const long MinBusyBytes = 32 << 20;
 

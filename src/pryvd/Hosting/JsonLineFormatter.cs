@@ -68,7 +68,9 @@ internal sealed class JsonLineFormatter(bool isTerse = false) : ITextFormatter
         output.Write(separator == "," ? "}" : null);
     }
 
-    /// <summary>The source context is redundant too, because it is always pryvd.</summary>
+    /// <summary>
+    /// Whether a property can be omitted: it already appears in the message, or it is the source context, which is always pryvd.
+    /// </summary>
     private static bool IsRedundant(string name, MessageTemplate template) =>
         name == Constants.SourceContextPropertyName
         || template.Tokens.Any(token => token is PropertyToken property && property.PropertyName == name);

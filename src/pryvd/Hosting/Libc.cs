@@ -11,7 +11,7 @@ namespace Pryvd.Hosting;
 [SupportedOSPlatform("linux")]
 internal static class Libc
 {
-    /// <summary>errno of a lock that another process holds.</summary>
+    /// <summary>The errno returned when another process holds the lock.</summary>
     public const int WouldBlock = 11;
 
     // Flags of open, the same numbers on every Linux architecture that .NET runs on.
@@ -80,7 +80,8 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "openat", SetLastError = true)]
     public static extern SafeFileHandle OpenIn(SafeFileHandle folder, byte[] name, int flags);
 
-    /// <param name="flags"><see cref="SymlinkNoFollow"/>.</param>
+    /// <summary>Changes the owner of a file relative to an open folder.</summary>
+    /// <param name="flags">For example <see cref="SymlinkNoFollow"/>.</param>
     [DllImport(Library, EntryPoint = "fchownat", SetLastError = true)]
     public static extern int ChangeOwnerIn(SafeFileHandle folder, byte[] name, uint user, uint group, int flags);
 
@@ -91,7 +92,7 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "geteuid")]
     public static extern uint EffectiveUser();
 
-    /// <summary>struct statx has the same layout on every architecture.</summary>
+    /// <summary>Reads file metadata into a struct statx, which has the same layout on every architecture.</summary>
     [DllImport(Library, EntryPoint = "statx", SetLastError = true)]
     public static extern int Statx(
         int folder,

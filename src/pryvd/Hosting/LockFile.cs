@@ -48,7 +48,8 @@ internal sealed class LockFile : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    // Through libc, because .NET takes a shared lock on whatever it opens; close-on-exec, so that no child keeps the lock.
+    // Opens the file through libc, because .NET acquires a shared lock on every file that it opens. Close-on-exec prevents child
+    // processes from inheriting the lock.
     private static FileStream Open(string path)
     {
         var handle = Libc.OpenOrCreate(path, Libc.ReadWrite | Libc.CreateIfMissing | Libc.CloseOnExec, OwnerWritesGroupReads);
@@ -67,7 +68,7 @@ internal sealed class LockFile : IDisposable
 
     private static LockFile WithPid(FileStream file)
     {
-        // Overwrite first and truncate afterwards, because an emptied file would get no space back on a full disk.
+        // Overwrite first and truncate afterwards. On a full disk, writing to a file that was truncated first could fail.
         var pid = Encoding.ASCII.GetBytes($"{Environment.ProcessId}\n");
         DiskReserve.RetryIfFull(() =>
         {

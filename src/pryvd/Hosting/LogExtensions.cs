@@ -6,7 +6,7 @@ namespace Pryvd.Hosting;
 /// <summary>Logs entries with a specific category.</summary>
 public static class LogExtensions
 {
-    /// <summary>Logs a rejected request or an apparent attempt at something that is not allowed.</summary>
+    /// <summary>Logs a security warning, such as a rejected request or a suspected unauthorized action.</summary>
     [MessageTemplateFormatMethod("template")]
     public static void Security(this ILogger log, string template, params object?[] values) =>
         log.ForContext(LogCategory.Property, LogCategory.Security).Warning(template, values);

@@ -3,19 +3,22 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Hosting;
 
-/// <summary>The mount points that this process sees. Unlike a comparison of devices, this also finds bind mounts.</summary>
+/// <summary>
+/// The mount points visible to this process. Reading the mount table also finds bind mounts, which comparing device numbers would
+/// miss.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed partial class MountTable
 {
     private const string MountInfo = "/proc/self/mountinfo";
     private const int MountPointField = 4;
 
-    /// <summary>The kernel's own limit for the links in one path.</summary>
+    /// <summary>The kernel's limit on the number of symbolic links in one path.</summary>
     private const int MaxLinks = 40;
 
     private readonly string[] _points;
 
-    /// <summary>A scan asks about thousands of folders that have the same few parents.</summary>
+    /// <summary>Caches parent folders, because a scan checks thousands of folders that share a few parents.</summary>
     private readonly Dictionary<string, Parent> _parents = new(StringComparer.Ordinal);
 
     /// <param name="lines">In the format of /proc/self/mountinfo.</param>
@@ -59,7 +62,7 @@ internal sealed partial class MountTable
         return parent;
     }
 
-    /// <summary>The table has paths without links, but the data folder may be reached through one.</summary>
+    /// <summary>Resolves symbolic links in a path, because the mount table contains only resolved paths.</summary>
     private static string Resolve(string path, ref int linksLeft)
     {
         var resolved = "/";

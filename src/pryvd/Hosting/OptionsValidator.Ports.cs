@@ -6,7 +6,9 @@ namespace Pryvd.Hosting;
 /// <summary>Validates the optional listeners and exporters besides the peer port. All are off by default.</summary>
 internal sealed partial class OptionsValidator
 {
-    /// <summary>The HTTP port has no authentication unless tokens are configured, and tokens require TLS.</summary>
+    /// <summary>
+    /// Validates the HTTP settings. A non-loopback address requires tokens for authentication, and tokens require TLS.
+    /// </summary>
     private IPEndPoint? Http()
     {
         var endPoint = Loopback("http", DaemonOptions.DefaultHttpPort);

@@ -43,9 +43,10 @@ internal sealed partial class OptionsValidator
         _errors = [.. errors];
     }
 
-    /// <param name="settings">At most one for each key.</param>
+    /// <summary>Validates the settings and returns the options or all errors.</summary>
+    /// <param name="settings">At most one setting per key.</param>
     /// <param name="known">Errors that were found while reading the settings.</param>
-    /// <param name="hostName">Its first label is the default node name.</param>
+    /// <param name="hostName">The host name, whose first label is the default node name.</param>
     public static ConfigResult Validate(
         IReadOnlyDictionary<string, Setting> settings,
         IReadOnlyList<ConfigError> known,

@@ -4,8 +4,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Safely opens files in other users' folders, where a path may lead to a pipe that blocks forever, a device, or a file that
-/// would exhaust memory. Only regular files are opened, and readers must set a size limit.
+/// Safely opens files in other users' folders. Only regular files are opened, because a pipe or device could block forever.
+/// Callers must limit how much they read, because a huge file could exhaust memory.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class RegularFile

@@ -1,8 +1,8 @@
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Instructions for fetching a node's state again from its peers. The data folder also holds the homes of instances, which exist
-/// nowhere else, so the advice must never be to delete or move the whole folder.
+/// Instructions for fetching a node's state again from its peers. They must never suggest deleting or moving the whole data
+/// folder, because it also contains instance data that exists nowhere else.
 /// </summary>
 internal static class ResyncAdvice
 {
@@ -10,7 +10,7 @@ internal static class ResyncAdvice
     public static string HowTo(string folder)
     {
         var observer = Path.Combine(folder, "observer");
-        return $"stop pryvd, move {(File.Exists(observer) ? observer : Path.Combine(folder, "log"))}, {folder}/CURRENT and {folder}/state-*.db* away, leave everything else there "
+        return $"stop pryvd, move {(File.Exists(observer) ? observer : Path.Combine(folder, "log"))}, {folder}/CURRENT and {folder}/state-*.db* to another folder, leave everything else in place "
             + "(homes/ has the data of instances), and start pryvd: it rejoins and gets its state from its peers.";
     }
 }

@@ -7,8 +7,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Changes the owner of individual files below a folder. A user who can write there could replace a folder with a symbolic link,
-/// or add a hard link to another user's file. Neither can make this class change a file outside the folder.
+/// Changes the owner of files in a folder without ever affecting files outside it. This holds even if a user replaces a subfolder
+/// with a symbolic link, or adds a hard link to another user's file.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class SafeChown
@@ -26,7 +26,7 @@ internal sealed class SafeChown
         _folder = folder;
         var names = new Dictionary<ulong, (uint Seen, uint All)>();
 
-        // Scan the folder last, because a copy can be deleted in the meantime.
+        // Scan the main folder last, because the other folders with hard links to its files may be deleted during the scan.
         foreach (
             var line in copies
                 .Append(folder)

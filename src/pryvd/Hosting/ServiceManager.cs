@@ -16,7 +16,9 @@ public sealed class ServiceManager
     private const string SocketVariable = "NOTIFY_SOCKET";
     private const long MicrosecondsPerSecond = 1_000_000;
 
-    /// <summary>systemd drops a message of more than 4096 bytes entirely, including READY.</summary>
+    /// <summary>
+    /// Maximum size of the status text. systemd discards any message over 4096 bytes, even if it contains READY.
+    /// </summary>
     private const int MaxStatusBytes = 2048;
 
     private readonly SystemdNotifier _notifier = new();

@@ -12,17 +12,17 @@ public sealed record SettingKey(string Key, SettingKind Kind, string Help, strin
         new("data_dir", SettingKind.Path, "folder of this node's state (default /var/lib/pryvd)"),
         new("identity_dir", SettingKind.Path, "folder of keys and certificates (default identity/ in the data folder)"),
         new("socket", SettingKind.Path, "the local socket (default /run/pryvd/pryvd.sock)"),
-        new("socket_group", SettingKind.Text, "group that may use the socket (default pryvd where it exists)"),
+        new("socket_group", SettingKind.Text, "group that may use the socket (default pryvd, if that group exists)"),
         new("listen", SettingKind.Text, "IP:PORT of the peer port (default 0.0.0.0:7411)"),
         new("advertise", SettingKind.Text, "HOST[:PORT] at which peers reach this node (default detected)"),
         new("name", SettingKind.Text, "name of this node (default the host name)"),
         new("datacenter", SettingKind.Text, "datacenter of this node (default 'default')"),
         new("group", SettingKind.Text, "host-group of this node (default 'default')"),
-        new("tags", SettingKind.Map, "tags that components may ask for", "tag"),
+        new("tags", SettingKind.Map, "tags of this node, which components can require for placement", "tag"),
         new("duties", SettingKind.List, "any of manager, worker, router and logs (default manager and worker)", "duty"),
         new("log_level", SettingKind.Text, "trace, debug, info, warning or error (default info)"),
         new("log_format", SettingKind.Text, "auto, text or json (default auto: text on a terminal)"),
-        new("peers", SettingKind.List, "HOST[:PORT] of members to join automatically", "peer"),
+        new("peers", SettingKind.List, "HOST[:PORT] of cluster nodes to contact for an automatic join", "peer"),
         new("token_file", SettingKind.Path, "file with the token for the automatic join"),
         new("tag_plugins", SettingKind.Path, "folder of executables that print tags of this node (default /etc/pryvd/tags.d)"),
         new(
@@ -32,7 +32,7 @@ public sealed record SettingKey(string Key, SettingKind Kind, string Help, strin
         ),
         new("http_certificate", SettingKind.Path, "PEM file with certificate and key, required to serve http to other machines"),
         new("http_token_file", SettingKind.Path, "file with a name, a role and a token on each line, for access over http"),
-        new("dns", SettingKind.Text, "answers host names of routes over DNS: on (127.0.0.1:7453), off or IP:PORT (default off)"),
+        new("dns", SettingKind.Text, "DNS server for the host names of routes: on (127.0.0.1:7453), off or IP:PORT (default off)"),
         new(
             "statsd",
             SettingKind.Text,
@@ -65,9 +65,9 @@ public enum SettingKind
     /// <summary>One value that names a file or folder; on the command line it may be relative.</summary>
     Path,
 
-    /// <summary>A list of values; a flag that may be repeated; commas in the environment.</summary>
+    /// <summary>A list of values. Set by repeating the flag, or as a comma-separated environment variable.</summary>
     List,
 
-    /// <summary>Names with values; NAME=VALUE in a flag that may be repeated; commas in the environment.</summary>
+    /// <summary>NAME=VALUE pairs. Set by repeating the flag, or as a comma-separated environment variable.</summary>
     Map,
 }

@@ -7,7 +7,7 @@ namespace Pryvd.Hosting;
 [SupportedOSPlatform("linux")]
 internal static class SocketGroup
 {
-    /// <summary>Used when it exists and no other is configured.</summary>
+    /// <summary>The socket's group if none is configured and this group exists.</summary>
     public const string Default = "pryvd";
 
     private static readonly Lock OneAtATime = new();

@@ -4,7 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>The SHA-256 hash of an authority's certificate. It lets a joining node verify the cluster on first contact.</summary>
+/// <summary>
+/// The SHA-256 hash of the cluster's CA certificate. A joining node uses it to verify the cluster on first contact.
+/// </summary>
 public sealed class AuthorityFingerprint : IEquatable<AuthorityFingerprint>
 {
     private const int Length = 32;

@@ -5,7 +5,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Identity;
 
-/// <summary>Reads and writes the public files of the identity: PEM certificates, readable by all users.</summary>
+/// <summary>Reads and writes the node's PEM certificate files, which all users can read.</summary>
 internal static class CertificateFile
 {
     public const UnixFileMode Public =

@@ -12,9 +12,9 @@ internal static class CertificateProfile
 
     private const string EcPublicKey = "1.2.840.10045.2.1";
 
-    // A private extension that embeds the authority's certificate in every node certificate (an OID under 2.25 is derived from a
-    // UUID and needs no registration). .NET omits a self-signed root from the handshake, so a joining node that knows only the
-    // root's fingerprint could not otherwise verify the signature.
+    // OID of a private extension that embeds the CA certificate in every node certificate. .NET omits a self-signed root from the
+    // TLS handshake, but a joining node knows only the root's fingerprint and needs the certificate to verify the signature. OIDs
+    // under 2.25 are derived from a UUID and need no registration.
     private const string CarriedAuthority = "2.25.247413640178713098114236874226530942573";
 
     private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);
@@ -70,7 +70,7 @@ internal static class CertificateProfile
             .Extensions.OfType<X509EnhancedKeyUsageExtension>()
             .Any(extension => extension.EnhancedKeyUsages.Cast<Oid>().Any(oid => oid.Value == use));
 
-    /// <summary>The encoded authority that a node's certificate carries; null when it carries none.</summary>
+    /// <summary>Returns the DER-encoded CA certificate embedded in a node certificate, or null if there is none.</summary>
     public static byte[]? CarriedAuthorityOf(X509Certificate2 certificate) =>
         certificate.Extensions.FirstOrDefault(extension => extension.Oid?.Value == CarriedAuthority)?.RawData;
 

@@ -31,7 +31,7 @@ public sealed record CertifiedName
     /// <summary>The form in the certificate's subject alternative name: pryvd://CLUSTER_ID/node/NODE_ID.</summary>
     public string Uri => $"{Scheme}{ClusterId}{NodePart}{NodeId}";
 
-    /// <summary>The URI that an authority's own certificate carries: pryvd://CLUSTER_ID/authority.</summary>
+    /// <summary>Returns the URI in the CA certificate: pryvd://CLUSTER_ID/authority.</summary>
     public static string AuthorityUri(string clusterId) => Scheme + clusterId + AuthorityPart;
 
     /// <summary>Reads <see cref="Uri"/>; null when the text is anything else.</summary>
@@ -43,7 +43,7 @@ public sealed record CertifiedName
             : null;
     }
 
-    /// <summary>Reads the URI of an authority's certificate; null when the text is anything else.</summary>
+    /// <summary>Returns the cluster id from the URI of a CA certificate, or null if the URI has another format.</summary>
     public static string? ParseAuthority(string uri)
     {
         var framed = uri.StartsWith(Scheme, StringComparison.Ordinal) && uri.EndsWith(AuthorityPart, StringComparison.Ordinal);

@@ -9,15 +9,15 @@ namespace Pryvd.Identity;
 /// </summary>
 public sealed class ClusterAuthority : IDisposable
 {
-    /// <summary>How long a node's certificate is valid unless the cluster says otherwise.</summary>
+    /// <summary>The default validity period of a node certificate.</summary>
     public static readonly TimeSpan DefaultValidity = TimeSpan.FromDays(30);
 
     private const int ValidYears = 20;
     private const int SerialBytes = 16;
     private const int MaxClusterNameLength = 50;
 
-    // Until 0.6: to a clock that is behind the issuer's, a certificate that was just issued must not look like one from the future,
-    // because nodes of 0.1 refuse those.
+    // Until 0.6: certificates are backdated, because nodes of release 0.1 reject a certificate that is not yet valid, and a
+    // node's clock may be behind the issuer's.
     private static readonly TimeSpan Backdating = TimeSpan.FromDays(15);
 
     private readonly ECDsa _key;
@@ -42,7 +42,7 @@ public sealed class ClusterAuthority : IDisposable
         if (clusterName.Length is 0 or > MaxClusterNameLength || !CertifiedName.IsId(clusterId))
         {
             throw new ArgumentException(
-                $"A cluster's name has 1 to {MaxClusterNameLength} characters and its id is lower-case letters, digits and hyphens."
+                $"A cluster name must have 1 to {MaxClusterNameLength} characters, and a cluster id may contain only lower-case letters, digits and hyphens."
             );
         }
 
@@ -55,11 +55,11 @@ public sealed class ClusterAuthority : IDisposable
     public static ClusterAuthority Load(byte[] certificateDer, ReadOnlySpan<byte> privateKey)
     {
         var certificate = LoadCertificate(certificateDer);
-        var key = PrivateKeys.ReadSigning(privateKey, "the authority's key");
+        var key = PrivateKeys.ReadSigning(privateKey, "the CA key");
         if (!PrivateKeys.Match(key, certificate))
         {
             throw new IdentityException(
-                "The authority's key does not match its certificate; restore identity/custody/ from another voter."
+                "The CA key does not match the CA certificate; restore identity/custody/ from another voter."
             );
         }
 
@@ -71,7 +71,7 @@ public sealed class ClusterAuthority : IDisposable
     public static string ClusterIdOf(X509Certificate2 certificate) =>
         CertificateProfile.Uris(certificate) is [var uri] && CertifiedName.ParseAuthority(uri) is { } clusterId
             ? clusterId
-            : throw new IdentityException($"The certificate {certificate.Subject} is not that of a pryvd cluster's authority.");
+            : throw new IdentityException($"The certificate {certificate.Subject} is not the CA certificate of a pryvd cluster.");
 
     /// <summary>Issues a node certificate for the key in the request.</summary>
     /// <exception cref="IdentityException">The request is malformed, forged or has an unsupported key type.</exception>
@@ -108,7 +108,7 @@ public sealed class ClusterAuthority : IDisposable
         }
         catch (CryptographicException e)
         {
-            throw new IdentityException("The authority's certificate is malformed; restore it from another node.", e);
+            throw new IdentityException("The CA certificate is malformed; restore it from another node.", e);
         }
     }
 
@@ -131,8 +131,8 @@ public sealed class ClusterAuthority : IDisposable
         var request = new CertificateRequest(subject.Build(), publicKey, HashAlgorithmName.SHA256);
         CertificateProfile.AddForNode(request, name, Certificate);
 
-        // The authority's own validity period is deliberately not applied: it is permanently wrong if the cluster was created
-        // with a wrong clock.
+        // The validity is deliberately not limited to that of the CA certificate, whose dates are permanently wrong if the
+        // cluster was created with a wrong clock.
         return request.Create(
             Certificate.SubjectName,
             X509SignatureGenerator.CreateForECDsa(_key),
@@ -146,7 +146,7 @@ public sealed class ClusterAuthority : IDisposable
     {
         if (name.ClusterId != ClusterId)
         {
-            throw new ArgumentException($"The authority of cluster {ClusterId} does not certify {name}.");
+            throw new ArgumentException($"The CA of cluster {ClusterId} cannot issue a certificate for {name}.");
         }
     }
 

@@ -5,7 +5,7 @@ namespace Pryvd.Identity;
 
 /// <summary>
 /// The file cluster.json, with the ids and names of this node and its cluster. It is written last, so its presence means that the
-/// identity is complete.
+/// node's keys and certificates are complete.
 /// </summary>
 public sealed record ClusterFile(
     [property: JsonRequired] string ClusterId,
@@ -36,12 +36,14 @@ public sealed record ClusterFile(
         }
 
         throw new IdentityException(
-            $"{path} names no cluster and node; restore it from a backup, or join again with a new token."
+            $"{path} contains no valid cluster id and node id; restore it from a backup, or join again with a new token."
         );
     }
 }
 
-/// <summary>Source-generated, because reflection would take longer than everything else that is done with the file.</summary>
+/// <summary>
+/// JSON serialization for cluster.json. Source-generated, because reflection would dominate the time to load the file.
+/// </summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, WriteIndented = true)]
 [JsonSerializable(typeof(ClusterFile))]
 internal sealed partial class ClusterFileFormat : JsonSerializerContext;

@@ -2,10 +2,12 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Identity;
 
-/// <summary>Stores the authority's key and the cluster's sealing key in identity/custody/. Only voters have them.</summary>
+/// <summary>
+/// Stores the CA key and the cluster's encryption key (sealing key) in identity/custody/. Only voters store these keys.
+/// </summary>
 public sealed class ClusterKeyStore(string path)
 {
-    // Written last, so its presence implies that the other file exists too.
+    // This file is written last, so its presence implies that ca.key exists too.
     private readonly string _sealingPath = Path.Combine(path, "cluster-sealing.key");
     private readonly string _authorityPath = Path.Combine(path, "ca.key");
 

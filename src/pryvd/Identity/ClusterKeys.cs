@@ -5,8 +5,8 @@ using Pryv.Internal.V1;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The two secrets of a cluster that voters keep: the authority's private key (PKCS#8) and the cluster's sealing key.
-/// Log, state and snapshots hold them only in the wrapped form.
+/// The two cluster secrets that voters store: the CA private key (PKCS#8) and the key that encrypts secrets (sealing key). The
+/// log, state and snapshots contain these keys only in encrypted form.
 /// </summary>
 public sealed class ClusterKeys(byte[] authorityKey, byte[] sealingKey) : IDisposable
 {

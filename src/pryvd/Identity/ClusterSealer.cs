@@ -3,14 +3,14 @@ using System.Security.Cryptography;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Seals secrets under the cluster's sealing key, before they are proposed to the log. Envelope: version ‖ kind ‖ key id (8)
-/// ‖ salt (24) ‖ ciphertext ‖ tag. The context is the variable's scope and key.
+/// Encrypts secrets with the cluster's sealing key before they are written to the Raft log. Format: version ‖ kind ‖ key id (8) ‖
+/// salt (24) ‖ ciphertext ‖ tag. Each ciphertext is bound to the variable's scope and key.
 /// </summary>
 public sealed class ClusterSealer : IDisposable
 {
     public const int KeyBytes = 32;
 
-    /// <summary>The size that sealing adds to a value.</summary>
+    /// <summary>The number of bytes that encryption adds to a value.</summary>
     public const int OverheadBytes = HeaderBytes + SealBox.TagBytes;
 
     private const byte Kind = 2;
@@ -57,7 +57,7 @@ public sealed class ClusterSealer : IDisposable
         {
             throw new SealException(
                 SealFault.OtherKey,
-                $"The value was sealed under key {Convert.ToHexStringLower(envelope[2..SaltOffset])}, this node holds {Convert.ToHexStringLower(_keyId)}; restore identity/custody/ from another voter."
+                $"The value was encrypted with key {Convert.ToHexStringLower(envelope[2..SaltOffset])}, but this node has key {Convert.ToHexStringLower(_keyId)}; restore identity/custody/ from another voter."
             );
         }
 

@@ -2,7 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>Checks that the files of an identity belong together.</summary>
+/// <summary>Checks that ca.crt, node.crt and cluster.json match each other.</summary>
 internal static class IdentityChecks
 {
     /// <exception cref="IdentityException">The files do not match.</exception>

@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The folder identity/, with this node's keys, certificates and names. Every file is replaced atomically, in an order such that
-/// a crash leaves either a complete identity or none yet, in which case the join is repeated with the same key.
+/// The folder identity/, with this node's keys, certificates and names. Files are replaced atomically and in a fixed order. After
+/// a crash the node has therefore either joined completely, or repeats the join with the same key.
 /// </summary>
 public sealed class IdentityFolder(string path)
 {
@@ -30,12 +30,12 @@ public sealed class IdentityFolder(string path)
     private string SealingKeyPath => In("sealing.key");
 
     /// <summary>
-    /// Returns the key for the next certificate request. It stays the same until that certificate is installed, because a token
-    /// is bound to the key of its first use. A join that crashed can therefore be repeated.
+    /// Returns the private key for the next certificate request. The key is reused until the certificate is installed, so that a
+    /// join can be repeated after a crash: a join token works only with the key that first used it.
     /// </summary>
     public ECDsa NextKey() => PrivateKeys.ReadSigning(ReadOrCreate(NextKeyPath, CreateSigningKey), NextKeyPath);
 
-    /// <summary>Returns the key that secrets for this node are sealed to. It is created on first use.</summary>
+    /// <summary>Returns the private key that decrypts secrets sent to this node. The key is created on first use.</summary>
     public ECDiffieHellman SealingKey() =>
         PrivateKeys.ReadAgreement(ReadOrCreate(SealingKeyPath, CreateAgreementKey), SealingKeyPath);
 
@@ -56,8 +56,9 @@ public sealed class IdentityFolder(string path)
         ActivateNextKey();
     }
 
-    /// <summary>Reads everything and checks that it belongs together.</summary>
-    /// <exception cref="IdentityException">A file is missing, damaged, open to others, or of another cluster or node.</exception>
+    /// <summary>Loads the node's keys and certificates and checks that they match.</summary>
+    /// <exception cref="IdentityException">A file is missing, damaged, accessible to other users, or belongs to another cluster
+    /// or node.</exception>
     public NodeIdentity Load()
     {
         var cluster = ClusterFile.Read(CertificateFile.ReadBytes(ClusterPath), ClusterPath);
@@ -70,10 +71,10 @@ public sealed class IdentityFolder(string path)
     }
 
     /// <summary>
-    /// Deletes this node's identity. The optional copy excludes the cluster keys, because a node that has left must not keep the
-    /// authority's key.
+    /// Deletes this node's keys and certificates, optionally after saving a backup. The backup excludes the cluster keys, because
+    /// a node that has left must not retain the CA key.
     /// </summary>
-    /// <exception cref="IdentityException">The destination of the copy already exists.</exception>
+    /// <exception cref="IdentityException">The backup folder already exists.</exception>
     public void Wipe(string? keepCopyTo)
     {
         if (!Directory.Exists(Path))
@@ -86,7 +87,7 @@ public sealed class IdentityFolder(string path)
             CopyTo(keepCopyTo);
         }
 
-        // Delete cluster.json first: without it, whatever a crash leaves behind is not an identity.
+        // Delete cluster.json first, so that after a crash the node no longer counts as joined.
         DurableFile.Delete(ClusterPath);
         KeyStore.Drop();
         foreach (var file in Directory.GetFiles(Path))
@@ -144,7 +145,7 @@ public sealed class IdentityFolder(string path)
         if (Directory.Exists(target))
         {
             throw new IdentityException(
-                $"The identity cannot be kept in {target}: that folder already exists. Move it away first."
+                $"The node's keys and certificates cannot be saved to {target}: the folder already exists. Move it first."
             );
         }
 

@@ -106,7 +106,7 @@ public sealed class JoinToken
 
     private static string PrefixError(string prefix) =>
         prefix.StartsWith("pryvd", StringComparison.Ordinal)
-            ? $"The join token is of the kind '{Bounded(prefix)}', this build reads '{Prefix}'; run the same version as the cluster."
+            ? $"The join token has the prefix '{Bounded(prefix)}', but this build supports only '{Prefix}'; run the same version as the cluster."
             : $"This is not a join token: a token begins with '{Prefix}.'.";
 
     private static string Bounded(string text) => text.Length <= ShownLength ? text : text[..ShownLength] + "…";

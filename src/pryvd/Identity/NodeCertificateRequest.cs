@@ -6,7 +6,7 @@ namespace Pryvd.Identity;
 /// <summary>A certificate signing request (PKCS#10), created by a node and read by the authority.</summary>
 public sealed class NodeCertificateRequest
 {
-    // A P-256 request is about 200 bytes; a large one is not parsed at all.
+    // Size limit for a certificate request. A P-256 request is about 200 bytes.
     private const int MaxBytes = 4096;
 
     private NodeCertificateRequest(PublicKey publicKey) => PublicKey = publicKey;

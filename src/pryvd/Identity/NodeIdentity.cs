@@ -17,7 +17,7 @@ public sealed record NodeIdentity(
 {
     public CertifiedName Name => Cluster.Name;
 
-    /// <summary>SubjectPublicKeyInfo that secrets for this node are sealed to.</summary>
+    /// <summary>The public key (SubjectPublicKeyInfo) with which secrets for this node are encrypted.</summary>
     public byte[] SealingPublicKey => SealingKey.ExportSubjectPublicKeyInfo();
 
     /// <summary>Renewal starts when a third of the validity period remains, which allows many retries.</summary>
@@ -27,7 +27,10 @@ public sealed record NodeIdentity(
 
     private DateTimeOffset To => Certificate.NotAfter.ToUniversalTime();
 
-    /// <summary>Also true for a certificate that is not yet valid, which a clock that was ahead may have issued.</summary>
+    /// <summary>
+    /// Whether the certificate should be renewed. Also true if it is not yet valid, which can happen if the issuer's clock was
+    /// ahead.
+    /// </summary>
     public bool IsRenewalDue(DateTimeOffset now) => now < From || now >= RenewAt;
 
     public override string ToString() => $"{Cluster.NodeName} ({Name})";

@@ -3,9 +3,9 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Validates peers' certificates: issued by this cluster's authority, valid for this use, naming a node of this cluster, and not
-/// revoked. It never uses the network, the system's trust store or the clock. A wrong clock would split the cluster, and an
-/// expired certificate could renew itself anyway.
+/// Validates peer certificates. A certificate must be issued by this cluster's CA, allow the intended use, name a node of this
+/// cluster, and not be revoked. Validation uses neither the network nor the system's trust store. Expiry is not checked, because
+/// a wrong clock would split the cluster, and a node can renew an expired certificate anyway.
 /// </summary>
 /// <param name="isRevoked">Called with the lower-case hexadecimal serial, on any thread.</param>
 public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bool> isRevoked)
@@ -35,7 +35,7 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
                 PeerVerdict.UntrustedAuthority,
                 certificate,
                 null,
-                $"was not issued by the authority of cluster {_clusterId}; the peer belongs to another cluster or was reinstalled"
+                $"was not issued by the CA of cluster {_clusterId}; the peer belongs to another cluster or was reinstalled"
             );
         }
 
@@ -47,12 +47,12 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
     private PeerCheck? CheckName(X509Certificate2 certificate, string? expectedNode) =>
         NameOf(certificate) switch
         {
-            null => Reject(PeerVerdict.Nameless, certificate, null, "names no node"),
+            null => Reject(PeerVerdict.Nameless, certificate, null, "contains no node id"),
             var name when name.ClusterId != _clusterId => Reject(
                 PeerVerdict.WrongCluster,
                 certificate,
                 name,
-                $"names cluster {name.ClusterId}, this is cluster {_clusterId}"
+                $"is for cluster {name.ClusterId}, but this is cluster {_clusterId}"
             ),
             var name when expectedNode is not null && name.NodeId != expectedNode => Reject(
                 PeerVerdict.WrongNode,
@@ -123,7 +123,7 @@ public enum PeerVerdict
     /// <summary>The certificate belongs to a node of this cluster and is not revoked.</summary>
     Accepted,
 
-    /// <summary>The certificate has expired. Only a joining node checks this, because it cannot know about revocations.</summary>
+    /// <summary>The certificate has expired. Only a joining node checks expiry, because it has no revocation list.</summary>
     Expired,
 
     /// <summary>The peer presented no certificate, which is normal for a joining node.</summary>

@@ -93,7 +93,7 @@ public static class PeerTls
         return false;
     }
 
-    // Offline, or building the context would look for issuers on the network.
+    // Creates the certificate context in offline mode, so that .NET does not search the network for issuer certificates.
     private static SslStreamCertificateContext ContextOf(X509Certificate2 own) =>
         SslStreamCertificateContext.Create(own, additionalCertificates: null, offline: true);
 }

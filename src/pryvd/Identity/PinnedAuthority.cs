@@ -4,9 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Lets a joining node, which has only a token, verify the node that it calls. That node's certificate embeds the authority's,
-/// whose fingerprint must match the token; the usual peer validation follows. The certificate must also be unexpired: a joining
-/// node does not know about revocations, so a removed node could otherwise steal tokens forever.
+/// Verifies the server for a joining node, which has only a token. The server's certificate embeds the CA certificate, whose
+/// fingerprint must match the token. Normal peer validation follows. The certificate must also be unexpired: a joining node has
+/// no revocation list, so a removed node could otherwise steal tokens forever.
 /// </summary>
 public static class PinnedAuthority
 {
@@ -18,7 +18,7 @@ public static class PinnedAuthority
                 PeerVerdict.Missing,
                 null,
                 null,
-                "The peer showed no certificate; is this the peer port of a pryvd node?"
+                "The peer presented no certificate; is this the peer port of a pryvd node?"
             );
         }
 
@@ -61,7 +61,7 @@ public static class PinnedAuthority
         }
         catch (CryptographicException)
         {
-            // The hash matches the token but the data is not a certificate, so the token was created from something else.
+            // The embedded data matches the token's fingerprint but is not a certificate, so the token is invalid.
             return null;
         }
     }

@@ -53,7 +53,8 @@ public static class PublicKeySealer
         }
     }
 
-    // Both public points go into the salt, so that the derived key belongs to this pair alone.
+    // Derives the encryption key. The salt contains both public keys, which binds the result to the ephemeral key and the
+    // receiver's key.
     private static KeyDerivation Derive(byte[] shared, ReadOnlySpan<byte> header, ECDiffieHellman receiver)
     {
         byte[] salt = [.. header[2..], .. PointOf(receiver)];

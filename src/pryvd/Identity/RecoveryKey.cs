@@ -15,7 +15,7 @@ public sealed class RecoveryKey : IDisposable
 
     private RecoveryKey(ECDiffieHellman key) => _key = key;
 
-    /// <summary>The SubjectPublicKeyInfo, which is all that the cluster stores of this key.</summary>
+    /// <summary>The public key (SubjectPublicKeyInfo). The cluster never stores the private key.</summary>
     public byte[] PublicKey => _key.ExportSubjectPublicKeyInfo();
 
     public static RecoveryKey Create() => new(ECDiffieHellman.Create(ECCurve.NamedCurves.nistP256));
@@ -27,7 +27,7 @@ public sealed class RecoveryKey : IDisposable
         if (text.Length > MaxTextLength || !PemEncoding.TryFind(text, out var found) || text[found.Label] != Label)
         {
             throw new IdentityException(
-                "This is not a recovery key: a block from '-----BEGIN PRIVATE KEY-----' to '-----END PRIVATE KEY-----' is expected, as init wrote it."
+                "This is not a valid recovery key; expected the block from '-----BEGIN PRIVATE KEY-----' to '-----END PRIVATE KEY-----' that init wrote."
             );
         }
 

@@ -86,7 +86,7 @@ internal static class SealBox
     public static SealException Tampered(Exception cause) =>
         new(
             SealFault.Tampered,
-            "The sealed value cannot be decrypted: it was modified, moved to another place, or sealed for another key.",
+            "The value cannot be decrypted: it was modified, or was encrypted for another purpose or with another key.",
             cause
         );
 
@@ -96,7 +96,7 @@ internal static class SealBox
         {
             throw new SealException(
                 SealFault.TooLarge,
-                $"The value has {length} bytes; at most {bound} can be sealed or opened."
+                $"The value has {length} bytes; at most {bound} can be encrypted or decrypted."
             );
         }
     }
@@ -120,7 +120,7 @@ public enum SealFault
     /// <summary>The value exceeds the size limit.</summary>
     TooLarge,
 
-    /// <summary>The public key to seal for is not a P-256 key.</summary>
+    /// <summary>The recipient's public key is not a P-256 key.</summary>
     BadKey,
 }
 

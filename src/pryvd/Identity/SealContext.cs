@@ -4,8 +4,8 @@ using System.Text;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The purpose of a sealed value. It is authenticated but not stored, so a value can be opened only in the context in which it
-/// was sealed. Each field is prefixed by its length, so ("a", "bc") and ("ab", "c") are different contexts.
+/// Associated data that binds an encrypted value to its purpose. The context is authenticated but not stored, so decryption
+/// requires the same context. Each field is prefixed by its length, so ("a", "bc") and ("ab", "c") are different contexts.
 /// </summary>
 public sealed class SealContext
 {
@@ -15,13 +15,15 @@ public sealed class SealContext
 
     internal ReadOnlySpan<byte> Bytes => _bytes;
 
-    /// <summary>The context of a variable's value, which prevents moving it to another key or scope.</summary>
+    /// <summary>
+    /// Returns the encryption context for a variable, so that its value cannot be decrypted under another key or scope.
+    /// </summary>
     public static SealContext Variable(string scope, string key) => new("variable", scope, key);
 
     /// <summary>The context of a secret that is sent to one node for one purpose.</summary>
     public static SealContext ForNode(CertifiedName node, string purpose) => new("node", node.Uri, purpose);
 
-    /// <summary>The context of the cluster keys when they are wrapped for the recovery key.</summary>
+    /// <summary>Returns the context for encrypting the cluster keys with the recovery key.</summary>
     public static SealContext ForClusterKeys(string clusterId) => new("custody", clusterId);
 
     private static byte[] Encode(string part)

@@ -4,8 +4,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// A certificate for programs of a component that talk to each other over TLS. All of them share the certificate and its key and
-/// trust nothing else, so it needs no authority and no renewal.
+/// A self-signed certificate for TLS between the programs of a component. All these programs share the certificate and its key
+/// and trust no other certificate, so no CA and no renewal are needed.
 /// </summary>
 internal static class SharedCertificate
 {

@@ -66,7 +66,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
 
         if (record.Group == DaemonOptions.DefaultGroup && state.Commissioned.ContainsKey(record.Name))
         {
-            // A node without a configured group reports the default one, so the group stored for its name applies (M4).
+            // A node without a configured group reports the default group. In that case, use the group that the cluster has
+            // stored for the node's name (M4).
             record.Group = state.Commissioned[record.Name].Group is { Length: > 0 } remembered ? remembered : record.Group;
         }
 
@@ -155,7 +156,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         return new RenewReply { Certificate = ByteString.CopyFrom(issued.Der) };
     }
 
-    /// <summary>Gives the node a new member id and returns it. Empty for an observer.</summary>
+    /// <summary>Assigns the node a new Raft member id and returns it. Returns an empty string for an observer.</summary>
     private async Task<string> ReadmitAsync(
         MemberSession session,
         Node node,
@@ -197,7 +198,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>
-    /// Returns the snapshot times of the standbys of a node's instances, as far as the standby nodes have reported them.
+    /// Returns the snapshot time of each instance's standby, for the instances on the given node. Standbys that have not been
+    /// reported are omitted.
     /// </summary>
     private Dictionary<string, long> StandbysOf(MemberSession session, NodeId node) =>
         (
@@ -217,7 +219,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         );
 
     /// <summary>
-    /// A node that joins as an observer is never a member, and one that joins as a voter or witness always is. Others become
+    /// Whether a joining node becomes a Raft member. Observers never do, and voters and witnesses always do. Other nodes become
     /// members while there is a free slot.
     /// </summary>
     private static bool IsMember(MemberSession session, ClusterState state, NodeRole role, string node) =>
@@ -252,7 +254,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         }
         catch (RpcException busy) when (busy.StatusCode == StatusCode.FailedPrecondition)
         {
-            // Other membership changes used up the time. The node is already registered and will retry.
+            // The request timed out waiting for other membership changes. The node is already registered and will retry.
             throw new RpcException(new Status(StatusCode.DeadlineExceeded, busy.Status.Detail));
         }
     }
@@ -321,7 +323,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>
-    /// An early check that avoids the cost of signing. The authoritative check happens when the command is applied.
+    /// Rejects an unusable token early, to avoid the cost of signing a certificate. The authoritative check happens when the
+    /// command is applied.
     /// </summary>
     private static void RequireUsable(ClusterState state, JoinToken token, NodeCertificateRequest request, long nowMs)
     {
@@ -350,8 +353,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>
-    /// A member id that is in use is accepted only from a retry with the same key. A node with an empty log must not vote under
-    /// the id of a lost one.
+    /// Rejects a member id that is already in use, unless the request is a retry with the same key. A node with an empty log must
+    /// not vote under the id of a member whose log was lost.
     /// </summary>
     private static void RequireNewMember(MemberSession session, Node? known, NodeCertificateRequest request, string member)
     {
@@ -359,11 +362,11 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
             known is not null && known.MemberText == member && known.Certificate.KeyHash.Span.SequenceEqual(request.KeyHash);
         if (MemberId.TryParse(member, out var id) && session.Configuration.Find(id) is not null && !isRepeat)
         {
-            throw Errors.Conflict($"Member id {member} is in use; a node takes a new one each time its log is new.");
+            throw Errors.Conflict($"Member id {member} is in use; a node with a new log must use a new member id.");
         }
     }
 
-    /// <summary>A node name can be taken over only if its current node is unresponsive.</summary>
+    /// <summary>Rejects the join if a responsive node already uses the name.</summary>
     private void RequireNameFree(MemberSession session, Node? known, NodeCertificateRequest request)
     {
         if (known is null || known.Certificate.KeyHash.Span.SequenceEqual(request.KeyHash))

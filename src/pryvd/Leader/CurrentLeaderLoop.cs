@@ -25,7 +25,7 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
     public bool HasCaughtUp(NodeId node) =>
         RecentView(node) is { } known && FailureDetector.HasCaughtUp(known, host.RequireSession().Store.Applied.Value);
 
-    /// <summary>Time since the node's last report, or null while failure verdicts are paused.</summary>
+    /// <summary>Time since the node's last report, or null while failure detection is paused.</summary>
     public TimeSpan? SilenceOf(NodeId node) =>
         Paused is null && _runner?.Input is { } input ? input.View.SilenceOf(node, input.Now) : null;
 
@@ -35,7 +35,7 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
     /// <summary>The input for the next plan, or null while this leader has no view yet.</summary>
     public PlanInput? Input => _runner?.Input;
 
-    /// <summary>Why no node is currently marked unresponsive, or null.</summary>
+    /// <summary>Why failure detection is paused, or null if it is not paused.</summary>
     public string? Paused => _runner?.Paused;
 
     public void Register(LeaderCalls leader)

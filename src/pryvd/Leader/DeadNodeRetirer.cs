@@ -48,7 +48,8 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
     }
 
     /// <summary>
-    /// Reads the node's history from disk only if the node has been unresponsive to this leader for long enough.
+    /// Whether the node has been dead for long enough to be retired. The time since the last report is checked first, to avoid
+    /// reading the node's history from disk.
     /// </summary>
     private bool IsDue(ClusterState state, Node node) =>
         unresponsiveFor(node.Id) is { } unresponsive

@@ -106,7 +106,7 @@ internal sealed class DiscoveryPoller(MemberSession session, RunCommand run)
         }
     }
 
-    /// <summary>Returns the machines that a rule commissions. Names that are already commissioned are left unchanged.</summary>
+    /// <summary>Returns the discovered machines that match a commissioning rule and are not commissioned yet.</summary>
     private IEnumerable<(Machine Machine, CommissionRule Rule)> MatchingRules(SourceSetting source, MachineSource found) =>
         from machine in found.Machines.Values
         where !machine.IsMissing && !session.Store.Read().State.Commissioned.ContainsKey(machine.Name)

@@ -9,7 +9,7 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Every write waits for the leader's disk, so a leader whose disk is full or slow transfers leadership to a healthy voter (M14).
+/// Transfers leadership to a healthy voter when the leader's disk is full or slow, because every write waits for that disk (M14).
 /// </summary>
 internal sealed class DiskTroubleHandover(NodeHost host, MemberSession session)
 {

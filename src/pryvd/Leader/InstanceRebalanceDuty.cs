@@ -19,7 +19,7 @@ namespace Pryvd.Leader;
 /// slowly.</param>
 internal sealed class InstanceRebalanceDuty(MemberSession session, Func<PlanInput?> input, TimeSpan pressureDuration)
 {
-    /// <summary>Finding a destination scans all nodes, so it is rate-limited.</summary>
+    /// <summary>Minimum time between checks, because finding a destination scans all nodes.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     private readonly PressureTracker _pressure = new(pressureDuration);

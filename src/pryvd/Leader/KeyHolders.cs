@@ -5,10 +5,9 @@ using Pryv.Consensus.Membership;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Tracks which members hold the cluster keys, as far as this leader knows: those that it sent the keys to and that have not
-/// stopped voting since.
+/// Tracks which members store the cluster keys. A member counts from when this leader sends it the keys until it stops voting.
 /// </summary>
-/// <param name="self">The leader, which always holds the keys.</param>
+/// <param name="self">The leader, which always stores the keys.</param>
 internal sealed class KeyHolders(MemberId self)
 {
     private ImmutableHashSet<MemberId> _voters = [];
@@ -17,10 +16,10 @@ internal sealed class KeyHolders(MemberId self)
     public ImmutableHashSet<MemberId> Known { get; private set; } = [];
 
     /// <summary>
-    /// Forgets members that stopped voting, because they drop their keys. A new term resets the set, because another leader may
+    /// Removes members that stopped voting, because they delete their keys. A new term resets the set, because another leader may
     /// have changed the voters in between.
     /// </summary>
-    /// <param name="term">The term that this node leads.</param>
+    /// <param name="term">The leader's current term.</param>
     public void Update(Term term, Configuration configuration)
     {
         Known = term == _term ? Known : [];

@@ -32,10 +32,14 @@ internal sealed class LeaderDuties(
     private const int JoinTimeoutTicks = 12_000;
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The interval when nothing is pending and nothing was applied. Purely time-driven duties are not urgent.</summary>
+    /// <summary>
+    /// The interval between rounds when no work is pending and no log entry was applied. Scheduled tasks tolerate this delay.
+    /// </summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>By then all nodes have reported their clocks, so this leader's own clock does not decide alone.</summary>
+    /// <summary>
+    /// How long a new leader waits before adjusting the cluster time, so that all nodes have reported their clocks.
+    /// </summary>
     private static readonly TimeSpan ClocksReportedAfter = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<NodeId, int> _silentTicks = [];
@@ -129,7 +133,7 @@ internal sealed class LeaderDuties(
         if (!wasApart && session.Time.IsSkewed)
         {
             host.Logger.LogWarning(
-                "The nodes' clocks differ by days from the cluster's time, {Time:u}; this node's clock says {Clock:u}. The cluster keeps its own time for an hour, in case the clocks are wrong: check their time servers",
+                "The nodes' clocks differ by days from the cluster time, {Time:u}; this node's clock shows {Clock:u}. The cluster ignores the difference for an hour, in case the clocks are wrong. Check the nodes' time servers",
                 session.Time.Now,
                 host.Clock.GetUtcNow()
             );
@@ -137,7 +141,8 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// New commands are stamped with the corrected time immediately. It takes effect when this command is applied.
+    /// Sets the cluster time back if the nodes' clocks are far behind it. New commands use the corrected time immediately; the
+    /// state changes when the SetTimeBack command is applied.
     /// </summary>
     private async Task SetTimeBackAsync(ClusterState state)
     {
@@ -212,9 +217,8 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Sends the cluster keys to members before they may vote: to voters, and to learners while a voter is missing, unresponsive
-    /// or about to be replaced. A member that does not answer is retried in the next round. A member that stopped voting has
-    /// dropped its keys.
+    /// Sends the cluster keys to members, which need them before they may vote. Voters always receive the keys. Learners receive
+    /// them while a voter is missing, unresponsive or about to be replaced. Failed sends are retried in the next round.
     /// </summary>
     private async Task SendKeysAsync(ClusterState state)
     {
@@ -256,7 +260,7 @@ internal sealed class LeaderDuties(
         }
         catch (RpcException failure)
         {
-            host.Logger.LogDebug("Member {Member} did not take the keys: {Reason}", member.Id, failure.Status.Detail);
+            host.Logger.LogDebug("Could not send the cluster keys to member {Member}: {Reason}", member.Id, failure.Status.Detail);
             return null;
         }
     }
@@ -286,8 +290,8 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Marks a joining node as ready once it has caught up. The leader loop, not this duty, decides whether an unresponsive node
-    /// has recovered.
+    /// Marks a joining node as ready once it has caught up with the log. Recovery of unresponsive nodes is handled by the leader
+    /// loop instead.
     /// </summary>
     private async Task ReadyNodesAsync(ClusterState state)
     {
@@ -395,8 +399,9 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Purges expired deleted components. One that was restored in the meantime has a new version and is left alone. After a gap,
-    /// the time is written first, because that shifts the expiry times.
+    /// Purges deleted components whose retention period has expired. A component that was restored in the meantime has a new
+    /// version and is skipped. After a long time without commands, the current time is recorded first, because that shifts the
+    /// expiry times.
     /// </summary>
     private async Task PurgeAsync(ClusterState state)
     {

@@ -9,16 +9,19 @@ using Pryvd.Planning;
 
 namespace Pryvd.Leader;
 
-/// <summary>Drives jobs. Each advances one step at a time, based only on its record (R9).</summary>
+/// <summary>Runs jobs. Each job advances one step at a time, based only on its stored record (R9).</summary>
 public sealed partial class LeaderLoop
 {
-    /// <summary>Maps each job change in flight to its job id.</summary>
+    /// <summary>Maps the id of each pending proposal to the id of the job that it changes.</summary>
     private readonly Dictionary<long, long> _steps = [];
 
     /// <summary>When this leader first saw the current version of each job.</summary>
     private readonly Dictionary<long, (LogIndex Changed, TimeSpan Since)> _jobs = [];
 
-    /// <summary>After this many attempts, a node that is the only possible leader runs the job step on itself.</summary>
+    /// <summary>
+    /// Maximum attempts to transfer leadership before a job step that affects the leader's own node. After these attempts, the
+    /// leader runs the step anyway.
+    /// </summary>
     private const int MaxHandOvers = 3;
 
     private static readonly TimeSpan HandOverInterval = TimeSpan.FromSeconds(2);
@@ -57,7 +60,10 @@ public sealed partial class LeaderLoop
         }
     }
 
-    /// <summary>Switchovers of primaries start first, because a follower can then move without making any client wait.</summary>
+    /// <summary>
+    /// Starts the automatic jobs that are due. Switchovers of primaries start first, because the former primary can then move as
+    /// a follower without making clients wait.
+    /// </summary>
     private void StartAutomaticJobs()
     {
         if (_now - _lastAutoStart < AutoStartInterval || _steps.ContainsValue(0))
@@ -88,7 +94,9 @@ public sealed partial class LeaderLoop
         }
     }
 
-    /// <summary>Returns whether the failover can start now. If a job is in its way, ends that job first.</summary>
+    /// <summary>
+    /// Returns whether the failover can start now. If another job blocks the failover, ends that job and returns false.
+    /// </summary>
     private bool ClearForFailover(Assignment assignment)
     {
         if (JobPreemption.BlockingJob(_state, assignment) is not { } blocking)
@@ -118,8 +126,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// A lease's expiry is judged as of a time that a quorum has confirmed, so a job that waits for one requests such a
-    /// confirmation.
+    /// Whether the instance's lease has expired. If not, requests a quorum confirmation, because expiry is checked against the
+    /// time of the last confirmation.
     /// </summary>
     private bool HasLeaseEnded(PlanInput input, Assignment assignment)
     {

@@ -4,13 +4,15 @@ using Pryvd.Model;
 
 namespace Pryvd.Leader;
 
-/// <summary>Handles node health verdicts, reported instance statuses and planned stops.</summary>
+/// <summary>Handles node health changes, reported instance statuses and planned stops.</summary>
 public sealed partial class LeaderLoop
 {
     /// <summary>Maximum number of node state changes that are proposed but not yet answered.</summary>
     private const int MaxPendingVerdicts = 256;
 
-    /// <summary>A status takes at most about 2 KB, so this many keep a command well below its size limit.</summary>
+    /// <summary>
+    /// Limits the size of a command. Each status is at most about 2 KB, so a command stays well below its size limit.
+    /// </summary>
     private const int MaxStatusesPerCommand = 1_000;
 
     private readonly Dictionary<long, NodeId> _verdicts = [];
@@ -47,8 +49,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Starts the report timeout for nodes that have just become expected to report. They get as long for their first report as
-    /// other nodes get for their next one.
+    /// Starts the report timeout for nodes that were just added to monitoring, so that they get the full timeout for their first
+    /// report.
     /// </summary>
     private void AwaitReports() => _view = _view.Await(FailureDetector.Watched(_state).Select(node => node.Id), _now);
 
@@ -87,12 +89,15 @@ public sealed partial class LeaderLoop
         }
     }
 
-    /// <summary>A grace period that is being revoked does not count, because it must not extend any more leases.</summary>
+    /// <summary>
+    /// Whether the node has an active grace period. A grace period that is being revoked does not count, because it must not
+    /// extend any more leases.
+    /// </summary>
     private bool HasGrace(NodeId node) => _state.Running.Graces.ContainsKey(node) && !_graceProposals.ContainsValue(node);
 
     /// <summary>
-    /// Requests a grace period for every waiting report of a stopping node. The grace period of the node's previous stop may just
-    /// have been revoked.
+    /// Requests a grace period for each stopping node whose report is waiting for a reply. This is repeated because the grace
+    /// period from an earlier stop may just have been revoked.
     /// </summary>
     private void RequestGraces()
     {
@@ -110,9 +115,7 @@ public sealed partial class LeaderLoop
         }
     }
 
-    /// <summary>
-    /// Revokes each grace period once no lease that it extended can still be valid, under this leader or a later one.
-    /// </summary>
+    /// <summary>Revokes a grace period once all leases that it extended have certainly expired.</summary>
     private void EndGraces()
     {
         foreach (var (node, (since, applied)) in _graces)
@@ -127,8 +130,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Records when this leader learned that the dead timeout used to be longer. The expiry of leases of that length is counted
-    /// from this time.
+    /// Records when this leader learned that the dead timeout was lowered. Leases granted under the previous, longer timeout are
+    /// assumed to start at this time.
     /// </summary>
     private void TrackPreviousDeadTimeout()
     {
@@ -140,8 +143,8 @@ public sealed partial class LeaderLoop
     }
 
     /// <summary>
-    /// Clears the previous dead timeout once the longest lease has expired. By then every node has had several of its old report
-    /// intervals to learn the new value.
+    /// Clears the previous dead timeout once the longest lease has expired. By then every node has had several report intervals
+    /// to learn the new value.
     /// </summary>
     private void SettleDeadTimeout()
     {
@@ -151,23 +154,23 @@ public sealed partial class LeaderLoop
             && _freshAsOf >= previous.Since + HealthTiming.WaitFor(Timing.MaxLease)
         )
         {
-            _settleProposal = Propose("the former dead timeout is over", envelope =>
+            _settleProposal = Propose("the previous dead timeout no longer applies", envelope =>
                 envelope.SettleDeadTimeout = new SettleDeadTimeout { FormerMs = previous.Ms }
             );
         }
     }
 
     /// <summary>
-    /// Returns true if a stop report of the node is waiting for its reply, whose leases will be extended by the grace period.
+    /// Returns true if the node's report of a planned stop still awaits a reply. That reply will extend the node's leases by the
+    /// grace period.
     /// </summary>
     private bool HasPendingStop(NodeId node) =>
         _waiting.GetValueOrDefault(node) is { Report.Stopping: true }
         || _inRound.GetValueOrDefault(node) is { Report.Stopping: true };
 
     /// <summary>
-    /// Returns true if the node's restarted daemon has applied the grace period, claims all of its leased instances, and reports
-    /// that none of them can run for longer than a normal lease. A report from before the stop cannot have reached that log
-    /// index.
+    /// Returns true if the node has restarted after a planned stop and no longer needs its grace period. The node must have
+    /// applied the log entry for the grace period, claim all its leased instances, and report no lease longer than normal.
     /// </summary>
     private bool IsBackFromStop(NodeId node, long applied) =>
         _view.Find(node) is { Stopping: false, LeaseRemaining: { } remainingLease } view

@@ -9,8 +9,8 @@ namespace Pryvd.Leader;
 public sealed partial class LeaderLoop
 {
     /// <summary>
-    /// Reports that wait for the next confirmation round, and reports in the current round. Each holds at most one report per
-    /// node.
+    /// Reports that wait for the next leadership confirmation round, and reports in the current round. Each map contains at most
+    /// one report per node.
     /// </summary>
     private readonly Dictionary<NodeId, PendingReport> _waiting = [];
     private readonly Dictionary<NodeId, PendingReport> _inRound = [];
@@ -66,8 +66,8 @@ public sealed partial class LeaderLoop
     {
         _pendingStatuses.Put(report.Node, news);
 
-        // These statuses request a restart or another port, change which instance may take over, or finish a scheduled run. Plan
-        // again as soon as they are recorded.
+        // Plan again as soon as a status that needs a decision is recorded: a restart request, a port conflict, a change of a
+        // follower, or a change of a scheduled instance.
         _waits |= news.Any(status =>
             ReportReader.NoteOf(status) is StatusReason.RestartAwaited or StatusReason.PortTaken
             || _state.Running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal))
@@ -151,7 +151,7 @@ public sealed partial class LeaderLoop
         _effects.Add(new LeaderEffect.Reply(waiting.Ticket, reply));
     }
 
-    /// <summary>Returns true if the claimed instance is assigned to the node and no pending decision may take it away.</summary>
+    /// <summary>Returns true if the claimed instance is assigned to the node and no pending decision could reassign it.</summary>
     private bool IsValid(Claim claim, NodeId node) =>
         _state.Running.Assignments.Find(claim.Instance) is { IsLeased: true } assignment
         && assignment.Node == node

@@ -10,7 +10,7 @@ using Pryvd.Planning;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// The leader's logic for components and nodes. It takes reports and produces health verdicts, leases, plans, proposals and
+/// The leader's logic for components and nodes. It turns node reports into node state changes, leases, plans, proposals and
 /// replies. It is single-threaded and has no I/O or clock, so the simulator can run it unchanged.
 /// </summary>
 /// <param name="self">The local node.</param>
@@ -20,18 +20,18 @@ public sealed partial class LeaderLoop(NodeId self)
     private const int MaxDecisionsPerCommand = 1_000;
 
     /// <summary>
-    /// Enough commands to place the maximum number of instances of a cluster. The rest of a larger plan is left to the next plan.
+    /// Maximum number of commands per plan, enough to place all instances of the largest supported cluster. Further decisions are
+    /// left to the next plan.
     /// </summary>
     private const int MaxCommandsPerPlan = 20;
 
     /// <summary>
-    /// Maximum time between plans while something is waiting, even if nothing seems to have changed, so that the free resources
-    /// of nodes are checked again. It also applies after an instance loses its data or enters a crash loop, because another copy
-    /// may take over.
+    /// Maximum time between plans while an instance is waiting, so that the nodes' free resources are checked again. Also applies
+    /// after an instance loses its data or enters a crash loop, because a failover may be needed.
     /// </summary>
     private static readonly TimeSpan BusyPlanInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Maximum time between plans while nothing is waiting.</summary>
+    /// <summary>Maximum time between plans while no instance is waiting.</summary>
     private static readonly TimeSpan IdlePlanInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>How often expired leases are removed from the lease table.</summary>
@@ -39,7 +39,7 @@ public sealed partial class LeaderLoop(NodeId self)
 
     private readonly List<LeaderEffect> _effects = [];
 
-    /// <summary>Instances that a pending decision may take from their nodes. No lease is granted for them.</summary>
+    /// <summary>Instances that a pending decision may remove from their nodes. No lease is granted for these instances.</summary>
     private readonly HashSet<InstanceId> _undecided = [];
     private ClusterState _state = ClusterState.Empty;
     private LogIndex _applied = LogIndex.Zero;
@@ -62,15 +62,15 @@ public sealed partial class LeaderLoop(NodeId self)
     private bool _waits;
     private bool _waitsForTime;
 
-    /// <summary>Cluster time at which the next scheduled run is due.</summary>
+    /// <summary>Cluster time at which the next scheduled component is due to start.</summary>
     private long? _dueMs;
     private TimeSpan _prunedAt;
     private string? _paused;
     private string _lastPlanErrors = "";
 
     /// <summary>
-    /// Looks up the instance of a user by component and key. There may be a million users, so they are not in the in-memory
-    /// state.
+    /// Looks up the instance that stores a user's data, by component and user key. Users are not in the in-memory state, because
+    /// there may be a million of them.
     /// </summary>
     public Func<string, string, InstanceId?> HomeOf { get; init; } = (_, _) => null;
 
@@ -208,8 +208,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// A change of instance statuses triggers a new plan only while something is waiting. Other changes to nodes, settings or
-    /// assignments always do.
+    /// Whether a state change requires a new plan. Changes to nodes, settings or assignments always do. Changes to instance
+    /// statuses do only while the last plan is waiting for something.
     /// </summary>
     private bool AffectsPlan(ClusterState before, ClusterState now) =>
         !ReferenceEquals(before.Nodes, now.Nodes)
@@ -217,8 +217,8 @@ public sealed partial class LeaderLoop(NodeId self)
         || (!ReferenceEquals(before.Running, now.Running) && (_waits || !before.Running.HasSameDesiredState(now.Running)));
 
     /// <summary>
-    /// Returns true if an instance has lost its data or entered a crash loop since the last plan, so that another copy may have
-    /// to take over.
+    /// Returns true if an instance has lost its data or entered a crash loop since the last plan, so that a failover may be
+    /// needed.
     /// </summary>
     private bool HasNewFailure()
     {
@@ -264,7 +264,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Planning waits for pending verdicts, so that nodes that became unresponsive together are handled in one plan.
+    /// Whether a new plan may be computed. Planning waits for pending node state changes, so that nodes that failed together are
+    /// handled in one plan.
     /// </summary>
     private bool MayDecide() => _decidedAt is null && _deciding.Count == 0 && _verdicts.Count == 0 && HaveAllNodesReported();
 
@@ -277,8 +278,9 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// A new leader waits for every node's first report, for at most two report intervals. Otherwise the first node to report
-    /// would get all instances. Dead nodes are waited for too, because a site that boots after a shutdown has many of them.
+    /// Whether all nodes have reported to this leader, or two report intervals have passed. Planning earlier would place all
+    /// instances on the first node to report. Dead nodes are included, because many nodes are marked dead when a whole site boots
+    /// after a shutdown.
     /// </summary>
     private bool HaveAllNodesReported() =>
         _now - _leases.LedSince >= 2 * Timing.ReportInterval
@@ -353,8 +355,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Runs work that depends on user input and reports any exception as a fault, so that the input cannot crash this leader and
-    /// then each of its successors.
+    /// Runs an action and reports any exception as a fault. This prevents bad user input from crashing this leader and then each
+    /// of its successors.
     /// </summary>
     private void TryDo(string work, Action action)
     {
@@ -403,8 +405,8 @@ public sealed partial class LeaderLoop(NodeId self)
     }
 
     /// <summary>
-    /// Decisions are pending until all their outcomes are in the state. A decision with an unknown outcome may still be applied,
-    /// so its instances stay undecided until a decision later in the log has been applied.
+    /// Marks the proposed decisions as finished once all their outcomes are in the state. A decision with an unknown outcome may
+    /// still be applied, so its instances get no leases until a later decision has been applied.
     /// </summary>
     private void SettleDecide()
     {

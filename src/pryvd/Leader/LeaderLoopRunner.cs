@@ -22,8 +22,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Ticks are spaced at least this many times their own duration apart, which limits the share of time spent planning in a
-    /// cluster of any size.
+    /// The time between ticks is at least this factor times the duration of a tick. This limits the share of time spent planning
+    /// in a large cluster.
     /// </summary>
     private const int IdleFactor = 5;
 
@@ -124,8 +124,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     private long _lastStepTicks;
 
     /// <summary>
-    /// Tracks leadership changes. Leadership starts with a read-index round, after which all earlier commits are applied. A new
-    /// term counts as a new leader, even on the same node.
+    /// Notifies the leader loop when leadership is gained or lost. A new leader first completes a read-index round, so that all
+    /// earlier commits are applied. A new term counts as new leadership, even on the same node.
     /// </summary>
     private async Task FollowLeadershipAsync()
     {
@@ -258,8 +258,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         };
 
     /// <summary>
-    /// Waits for space in the inbox. Space always becomes available, because there is only one result per pending proposal or
-    /// round. After the session has ended, the event is dropped.
+    /// Adds an event to the inbox, waiting for space if necessary. The wait is bounded, because each pending proposal or round
+    /// produces only one event. The event is dropped if the session has ended.
     /// </summary>
     private async Task EnqueueAsync(LeaderEvent loopEvent)
     {

@@ -25,7 +25,8 @@ internal sealed class Members(NodeHost host)
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Instances that have not stopped by then are stopped by the node itself, once it learns that it was removed.
+    /// How long the leader waits for a leaving node's instances to stop. The node stops any remaining instances once it learns
+    /// that it was removed.
     /// </summary>
     private static readonly TimeSpan InstanceStopTimeout = TimeSpan.FromSeconds(5);
 
@@ -82,12 +83,12 @@ internal sealed class Members(NodeHost host)
         }
     }
 
-    /// <summary>Whether a call on this node is currently removing the node.</summary>
+    /// <summary>Whether this leader is currently handling a request to remove the given node.</summary>
     public bool IsLeaving(NodeId node) => _leaving.ContainsKey(node);
 
     /// <summary>
-    /// Waits while the planner stops the instances whose home is on the leaving node. Once the node is removed, they may run
-    /// elsewhere (S7).
+    /// Waits for the planner to stop the instances whose data is on the leaving node. Once the node is removed, these instances
+    /// may run elsewhere (S7).
     /// </summary>
     private static async Task WaitForInstancesToStopAsync(MemberSession session, NodeId node)
     {
@@ -126,7 +127,7 @@ internal sealed class Members(NodeHost host)
         }
     }
 
-    /// <summary>Removes the node's member, then revokes its certificate. Idempotent.</summary>
+    /// <summary>Removes the node from the Raft configuration, then revokes its certificate. Idempotent.</summary>
     public async Task<WriteReply> FinishLeavingAsync(
         MemberSession session,
         Node node,
@@ -152,7 +153,7 @@ internal sealed class Members(NodeHost host)
                 && session.Store.Read().State.Nodes.Find(node.Id) is { IsRemoved: true } removed
             )
         {
-            // The leader's duties finished the same removal first.
+            // The leader's periodic cleanup has already finished this removal.
             return new WriteReply { Index = removed.Changed.Value };
         }
     }
@@ -166,7 +167,7 @@ internal sealed class Members(NodeHost host)
             && node.Member == member.Id
         )
         {
-            // Decommission the node too. Otherwise it would stay ready without a member.
+            // Decommission the node too. Otherwise the node would remain in the ready state without being a Raft member.
             return await DismissAsync(node.Name, "decommissioned", "its member was removed", actor);
         }
 
@@ -197,7 +198,7 @@ internal sealed class Members(NodeHost host)
         )
         {
             throw Errors.Conflict(
-                "This is the only voter that can lead; without it the cluster ends. Add nodes and wait until one votes, or end the cluster with 'pryvd leave --force' on it."
+                "This node is the only voter that can become leader, so the cluster cannot run without it. Add nodes and wait until one becomes a voter, or dissolve the cluster with 'pryvd leave --force' on that node."
             );
         }
     }

@@ -8,8 +8,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// The leader's side of promotion. While fewer members respond than are configured, it asks eligible observers, one at a time, to
-/// become candidates.
+/// Promotes observers to Raft members. While fewer members respond than are configured, the leader asks eligible observers, one
+/// at a time, to become members.
 /// </summary>
 internal sealed class ObserverPromoter(MemberSession session, CurrentLeaderLoop leaderLoop)
 {

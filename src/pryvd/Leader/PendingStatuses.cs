@@ -29,8 +29,8 @@ internal sealed class PendingStatuses
     }
 
     /// <summary>
-    /// Takes the statuses of as many nodes as fit within the limit, or returns null if there are none. If a single node exceeds
-    /// the limit, the rest arrives with its next report.
+    /// Dequeues the statuses of as many nodes as fit within the limit. Returns null if there are none. If a single node exceeds
+    /// the limit, its remaining statuses arrive with its next report.
     /// </summary>
     public RecordStatuses? Take(int max)
     {

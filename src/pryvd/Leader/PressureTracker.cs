@@ -42,12 +42,16 @@ internal sealed class PressureTracker(TimeSpan minDuration)
         _since.TryGetValue(node, out var since) && Stopwatch.GetElapsedTime(since) >= minDuration;
 
     /// <summary>
-    /// Returns true if no rebalancing move is in progress. A user move counts as finished once the user is at the new home.
+    /// Returns true if no rebalancing move is in progress. A user move counts as finished once the user's data is on the
+    /// destination instance.
     /// </summary>
     public static bool HasNoActiveMove(ClusterState state) =>
         !Moves(state).Any(job => job.IsOpen && (UserMoveJob.Read(job) is null || job.Step != UserMoveJob.RetentionStep));
 
-    /// <summary>Counts the replicated jobs, so that the hourly limit survives a change of leader.</summary>
+    /// <summary>
+    /// Counts the rebalancing jobs of this kind that started in the last hour. Jobs are replicated, so the count survives a
+    /// change of leader.
+    /// </summary>
     public static int CountMovesInLastHour(ClusterState state, string kind) =>
         Moves(state).Count(job => job.Kind == kind && state.PastMs(job.StartedMs) > state.TimeMs - HourMs);
 

@@ -16,13 +16,14 @@ internal static class ReportReader
     /// <summary>Maximum number of statuses that a node sends in one report. A report with this many may be incomplete.</summary>
     private const int StatusBatchSize = 500;
 
-    /// <summary>Equals the maximum number of concurrent jobs.</summary>
+    /// <summary>Maximum number of work results per report, equal to the maximum number of concurrent jobs.</summary>
     private const int MaxWorkResults = 100;
 
     private const int MaxTextLength = 500;
 
     /// <summary>
-    /// No lease is longer than this. Larger reported values are clamped, so that they cannot make the leader wait indefinitely.
+    /// Upper limit for the remaining lease time in a report. Larger values are clamped, so that they cannot make the leader wait
+    /// indefinitely.
     /// </summary>
     private const long MaxLeaseRemainingMs = 3_600_000;
 

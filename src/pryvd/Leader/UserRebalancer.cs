@@ -57,7 +57,9 @@ internal sealed class UserRebalancer(MemberSession session, Func<Func<NodeId, in
         }
     }
 
-    /// <summary>Picks a user that no recent job has involved, because a move that failed once would fail again.</summary>
+    /// <summary>
+    /// Picks a user to move. Users involved in a recent job are skipped, because a move that failed once would fail again.
+    /// </summary>
     private User? ChooseUser(ClusterState state, UserRebalance move)
     {
         var touched = state.Jobs.Values.SelectMany(job => job.Subjects).Select(UserEvent.KeyOf).ToHashSet(StringComparer.Ordinal);

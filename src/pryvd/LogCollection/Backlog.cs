@@ -16,8 +16,8 @@ internal sealed class Backlog(string folder, string instance) : IBacklog
     public const int MaxBatchBytes = 256 << 10;
 
     /// <summary>
-    /// Size and modification time of the current file when everything had been sent. A quiet instance costs only one stat call
-    /// per poll.
+    /// Size and modification time of the current log file when it was last sent completely. If both are unchanged, a poll needs
+    /// only one stat call.
     /// </summary>
     private (long Length, DateTime Time)? _lastDrained;
 

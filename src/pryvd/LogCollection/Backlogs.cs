@@ -55,7 +55,7 @@ internal sealed partial class Backlogs
         return [.. _all.Values];
     }
 
-    /// <summary>Saves the positions for the next start.</summary>
+    /// <summary>Saves the send positions, so that sending resumes from them after a daemon restart.</summary>
     public void Save()
     {
         var positions = _all.Where(item => item.Value.Position.Length > 0)
@@ -64,7 +64,7 @@ internal sealed partial class Backlogs
         File.Move(_file + ".tmp", _file, overwrite: true);
     }
 
-    /// <summary>A pseudo folder that stands for the systemd journal.</summary>
+    /// <summary>The key for the systemd journal, in the form of a folder path that does not exist.</summary>
     private string JournalKey => Path.Combine(_data, "units");
 
     private string KeyOf(string folder) => Path.GetRelativePath(_data, folder);

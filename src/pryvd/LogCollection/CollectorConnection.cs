@@ -41,7 +41,7 @@ internal sealed class CollectorConnection(
                 backlogs.Save();
             }
 
-            // After a large round, start the next one as soon as the rate limit allows.
+            // If much data was sent, continue as soon as the rate limit allows instead of waiting for the poll interval.
             var throttleDelay = TimeSpan.FromSeconds((double)sent / BytesPerSecond);
             await Task.Delay(sent < Backlog.MaxBatchBytes / 2 ? PollInterval : throttleDelay, host.Clock, cancel);
         }
@@ -87,7 +87,7 @@ internal sealed class CollectorConnection(
         {
             _lastWarned[name] = now;
             host.Logger.LogWarning(
-                "Log lines of {Name:l} were deleted before they were sent: it writes more than {Most} MiB/s, or its collector was unreachable for too long",
+                "Log lines of {Name:l} were deleted before they were sent: the source writes more than {Most} MiB/s, or the collector was unreachable for too long",
                 name,
                 BytesPerSecond >> 20
             );

@@ -17,7 +17,8 @@ internal sealed class LineMatcher
     private readonly byte[][] _members;
 
     /// <summary>
-    /// At least one of these must occur. There can be two, because an instance also matches the lines of its parts.
+    /// Byte patterns for the instance filter; a line must contain at least one. There can be two, because an instance also
+    /// matches the lines of its parts.
     /// </summary>
     private readonly byte[][] _subjects;
     private readonly byte[] _text;

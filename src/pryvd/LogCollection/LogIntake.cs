@@ -7,10 +7,10 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.LogCollection;
 
-/// <summary>Receives log lines from other nodes that are allowed to send them here.</summary>
+/// <summary>Receives log lines from the nodes that are allowed to use this node as their collector.</summary>
 internal sealed class LogIntake
 {
-    /// <summary>A line can be up to 64 KiB, and a message up to 8 MiB.</summary>
+    /// <summary>Limits the lines per gRPC message, because a line can be up to 64 KiB and a message at most 8 MiB.</summary>
     private const int LinesPerMessage = 100;
 
     private readonly NodeHost _host;
@@ -57,8 +57,7 @@ internal sealed class LogIntake
     }
 
     /// <summary>
-    /// Answers a search. A caller from another datacenter, whose logs are sent here by a setting, sees only the lines of its own
-    /// datacenter.
+    /// Searches the collected logs. A caller from another datacenter sees only the lines from its own datacenter.
     /// </summary>
     public async Task FindAsync(
         NodeId caller,
@@ -86,7 +85,10 @@ internal sealed class LogIntake
         await answer.WriteAsync(new FoundLogs { IsCut = found.IsCut }, context.CancellationToken);
     }
 
-    /// <summary>Enforces that logs stay within their datacenter, regardless of the caller's view of the settings.</summary>
+    /// <summary>
+    /// Returns the calling node if this collector may accept logs from its datacenter, and throws otherwise. The collector checks
+    /// this itself, because the caller's settings may be outdated.
+    /// </summary>
     private Node Authorize(NodeId caller)
     {
         var state = _host.RequireSession().Store.Read().State;

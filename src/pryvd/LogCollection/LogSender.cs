@@ -14,7 +14,7 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, DaemonLog
     /// <summary>How often the node checks whether there is a collector.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a failed collector remains the last choice.</summary>
+    /// <summary>How long other collectors are preferred after sending to a collector has failed.</summary>
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<NodeId, DateTimeOffset> _avoidUntil = [];

@@ -65,7 +65,8 @@ internal static class StoredLine
     }
 
     /// <summary>
-    /// Returns the bytes of a JSON member with this value. They cannot occur inside a log text, because quotes are escaped there.
+    /// Returns the bytes of a JSON property with the given value, for a byte search. The pattern cannot match inside the log
+    /// text, where quotes are escaped.
     /// </summary>
     /// <param name="isExact">True to match the whole value, false to match a prefix.</param>
     public static byte[] Member(string name, string value, bool isExact = true) =>

@@ -7,9 +7,8 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Joins a cluster automatically when the configuration names peers and a token file, as on a machine created from an image.
-/// Retries until the node is in a cluster, even one that an operator creates or joins meanwhile. The status command shows why
-/// joining fails.
+/// Joins a cluster automatically if peers and a token file are configured, as on a machine created from an image. Retries until
+/// the node is in a cluster, whether through this join or a manual init or join. The status command shows why joining fails.
 /// </summary>
 internal static class AutoJoin
 {

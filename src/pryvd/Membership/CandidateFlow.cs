@@ -11,9 +11,9 @@ using Pryvd.Store;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Turns an observer into a candidate: the leader adds it as a learner with a new member id, and its log starts at the position
-/// of its state. After a crash in between, the observer marker file still exists, so the node continues as an observer and the
-/// leader asks it again.
+/// Turns an observer into a candidate (a Raft member that may later vote). The leader adds the node as a learner with a new
+/// member id, and the node creates a log that starts at its applied state. If the node crashes between these steps, it continues
+/// as an observer and the leader asks again.
 /// </summary>
 internal static class CandidateFlow
 {
@@ -47,8 +47,8 @@ internal static class CandidateFlow
     }
 
     /// <summary>
-    /// Checked before contacting the leader, because every request creates a new member. This avoids repeated, useless membership
-    /// changes.
+    /// Whether the node is healthy and can checkpoint its state database. This is checked before contacting the leader, because
+    /// every request causes a membership change.
     /// </summary>
     private static bool CanCheckpoint(NodeHost host, StateStore store)
     {
@@ -110,8 +110,8 @@ internal static class CandidateFlow
     }
 
     /// <summary>
-    /// Creates a log that starts at the position of the state. The state is checkpointed first, because there would be no log
-    /// entries to replay what a power cut loses.
+    /// Creates a Raft log that starts at the last applied entry. The state database is checkpointed first, because the new log
+    /// cannot replay changes lost in a power failure.
     /// </summary>
     /// <returns>False if a reader blocks the checkpoint. Nothing is created in that case.</returns>
     internal static bool TryCreateLog(DataFolder folder, RejoinReply admitted)

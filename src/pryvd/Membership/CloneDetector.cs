@@ -3,7 +3,9 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Membership;
 
-/// <summary>Remembers a clone of this machine that recently asked whether the node is running (M14).</summary>
+/// <summary>
+/// Records the address of a clone of this machine. A clone is detected when it asks whether this node is already running (M14).
+/// </summary>
 public sealed class CloneDetector(TimeProvider clock)
 {
     private volatile Probe? _last;
@@ -11,7 +13,7 @@ public sealed class CloneDetector(TimeProvider clock)
     /// <summary>A random id that is new for each start of this daemon.</summary>
     public string RunId { get; } = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
 
-    /// <summary>The clone's address, or null if no clone has asked recently.</summary>
+    /// <summary>The clone's address, or null if no clone has contacted this node recently.</summary>
     public string? Address =>
         _last is { } last && clock.GetElapsedTime(last.At) < 4 * StartCheck.ReminderInterval ? last.Address : null;
 

@@ -11,14 +11,16 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Membership;
 
-/// <summary>Reports to the leader that this node's disk is an older image, or that a home is replaced.</summary>
+/// <summary>
+/// Reports to the leader that this node's disk was restored from an older image, or that an instance's data is being replaced.
+/// </summary>
 internal static class DataReports
 {
     private const string OldDiskMethod = "/pryv.internal.v1.Peer/RecordOldDisk";
     private const string ReplacementMethod = "/pryv.internal.v1.Peer/RecordReplacement";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The leader's side.</summary>
+    /// <summary>Registers the leader's handlers for these reports.</summary>
     public static void Register(LeaderCalls calls, NodeHost host)
     {
         calls.Register<RecordOldDisk, WriteReply>(OldDiskMethod, (command, actor, _) =>
@@ -39,7 +41,8 @@ internal static class DataReports
         });
     }
 
-    /// <exception cref="RpcException">No leader recorded it.</exception>
+    /// <summary>Reports to the leader that this node's disk was restored from an older image.</summary>
+    /// <exception cref="RpcException">No leader recorded the report.</exception>
     public static Task RecordOldDiskAsync(
         LeaderCalls leader,
         ClusterSession session,
@@ -47,8 +50,11 @@ internal static class DataReports
         CancellationToken cancel
     ) => CallAsync(leader, session, OldDiskMethod, command, cancel);
 
-    /// <summary>Starts a new lineage. Called before the data is replaced, so that no failover can undo the replacement.</summary>
-    /// <exception cref="RpcException">No leader recorded it, and a standby could bring the replaced data back.</exception>
+    /// <summary>
+    /// Records in the cluster that an instance's data is about to be replaced. Call this first, so that a failover cannot bring
+    /// the old data back from a standby.
+    /// </summary>
+    /// <exception cref="RpcException">No leader recorded the replacement.</exception>
     public static async Task RecordReplacementAsync(
         LeaderCalls leader,
         ClusterSession session,

@@ -13,12 +13,15 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Finds out whether this node's disk is an older image, however late the other nodes become reachable.
-/// <see cref="StartCheck"/> asks only once, and a node must be able to start and vote without an answer.
+/// Checks whether this node's disk was restored from an older image, retrying until the other nodes are reachable.
+/// <see cref="StartCheck"/> is not enough: it asks only once, because a node must be able to start and vote without an answer.
 /// </summary>
 internal sealed class DiskVerification(NodeHost host, ClusterSession session, LeaderCalls leaderCalls)
 {
-    /// <summary>How long instances without any other copy wait. The disk may predate their move to another node.</summary>
+    /// <summary>
+    /// How long an instance without a standby or replica waits for the disk check before it starts. The disk image may be from
+    /// before the instance moved to another node.
+    /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
@@ -26,7 +29,10 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Machines that were all restored from images of about the same time can differ by one counted hour.</summary>
+    /// <summary>
+    /// Allowed difference between uptime counters, in hours. Machines restored from images taken at about the same time can
+    /// differ by one hour.
+    /// </summary>
     private const long HoursTolerance = 1;
 
     private readonly NodeId _self = new(session.NodeId);
@@ -56,7 +62,10 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         }
     }
 
-    /// <summary>An attempt that began under another leader is abandoned, so that dead nodes do not delay the next one.</summary>
+    /// <summary>
+    /// Makes one attempt to verify the disk. The attempt is cancelled if the leader changes, so that waiting for dead nodes does
+    /// not delay the next attempt.
+    /// </summary>
     private async Task TryAsync(Task leaderMoved)
     {
         using var abandon = new CancellationTokenSource();
@@ -70,7 +79,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         catch (Exception failure)
             when (failure is OperationCanceledException or TimeoutException or RpcException or SessionException)
         {
-            // A SessionException means that this machine is a clone. GivingWay stops those.
+            // A SessionException means that this machine is a clone. DuplicateNodeCheck stops clones.
             host.Logger.LogDebug("The disk could not be verified yet: {Reason}", failure.Message);
         }
     }
@@ -84,7 +93,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return;
         }
 
-        // Until 0.6: a leader of 0.4 says neither that it leads nor how far its log is.
+        // Until 0.6: a leader running release 0.4 reports neither its leadership nor its commit index.
         var isLed = leads || fromLeader is { Leads: true } or { HasCommit: false };
         if (isLed)
         {
@@ -134,7 +143,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             await DataReports.RecordOldDiskAsync(leaderCalls, session, command, cancel);
         }
 
-        // Counting earlier would let an old image catch up with the cluster's count by restarting.
+        // Increment the start count only after the check. Otherwise an old disk image could reach the cluster's count by
+        // restarting repeatedly.
         if (!_isStartCounted)
         {
             _isStartCounted = true;
@@ -144,7 +154,9 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         Trust.Verify();
     }
 
-    /// <summary>Without a leader, an instance may start once the node with its standby has nothing newer.</summary>
+    /// <summary>
+    /// Allows instances to start without a leader once their standby nodes have confirmed that they store no newer data.
+    /// </summary>
     private void ReleaseConfirmed(ClusterState state, Dictionary<InstanceId, long> standbys)
     {
         foreach (var held in state.Running.Assignments.On(_self))
@@ -156,7 +168,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         }
     }
 
-    /// <exception cref="SessionException">This machine is a clone, and must not take the place of the original.</exception>
+    /// <summary>Rejoins the cluster and returns true if a peer's answer shows that this node's log is outdated.</summary>
+    /// <exception cref="SessionException">This machine is a clone and must not replace the original.</exception>
     private async Task<bool> RejoinIfLogIsOldAsync(IEnumerable<StartAnswer?> answers, CancellationToken cancel)
     {
         if (answers.OfType<StartAnswer>().FirstOrDefault(ProvesOldLog) is not { } proof)
@@ -164,7 +177,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return false;
         }
 
-        // The replica publishes its status after it has sent its acknowledgements, so the end of the log is read once more.
+        // Wait for the next Raft step and check again, because the local log position is published only after acknowledgements
+        // have been sent.
         var answeredAt = Stopwatch.GetTimestamp();
         while (session.LastStepTimestamp <= answeredAt)
         {
@@ -179,7 +193,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         await StartCheck.RequireAloneAsync(session.Context, session.Epoch, proof.Addresses, cancel);
         cancel.ThrowIfCancellationRequested();
 
-        // This ends the session, so it must not be awaited by one of the session's duties.
+        // Rejoining ends the session, so run it in a separate task that the session does not wait for.
         var problem = SessionException.ForOutdatedDisk(host.Folder, State);
         _ = Task.Run(() => host.RejoinWithOldDiskAsync(session, problem), CancellationToken.None);
         await session.Ended;
@@ -198,7 +212,10 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         return isCountBehind && starts > 0;
     }
 
-    /// <summary>Addresses by node id: the nodes with standbys of this node's homes, and on request all members.</summary>
+    /// <summary>
+    /// Returns the peers to query, as addresses by node id: the nodes that store standbys of this node's instances and,
+    /// optionally, all members.
+    /// </summary>
     private Dictionary<string, string> PeersToAsk(ClusterState state, bool withMembers)
     {
         var keepers = state

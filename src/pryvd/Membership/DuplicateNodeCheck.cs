@@ -6,8 +6,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Ensures that a node identity runs on only one machine (M14). A clone is rejected at startup (<see cref="StartCheck"/>). If the
-/// two machines could not reach each other then, the one that the cluster does not know stops as soon as they can.
+/// Ensures that a node runs on only one machine (M14). A clone is normally rejected at startup (<see cref="StartCheck"/>). If the
+/// two machines could not reach each other at startup, the machine that the cluster does not know stops once they connect.
 /// </summary>
 internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
 {
@@ -56,8 +56,8 @@ internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
     }
 
     /// <summary>
-    /// Handles a session that may not run. A node with an outdated disk rejoins without its data. A clone keeps announcing itself
-    /// for as long as it is rejected. A temporary error is retried.
+    /// Handles a session that was not allowed to start. A node with an outdated disk rejoins the cluster. A rejected clone
+    /// periodically notifies the cluster that it exists. After a temporary error, the start is retried.
     /// </summary>
     public static void HandleStartFailure(SessionException error, NodeHost host, SessionContext context)
     {

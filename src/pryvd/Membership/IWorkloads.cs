@@ -5,12 +5,12 @@ using Pryvd.Model.Components;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// The instances that run on this node, as the API and the peer port see them. The agent implements this interface. Methods throw
+/// Gives the API and the peer port access to the instances on this node. The agent implements this interface. Methods throw
 /// <see cref="RpcException"/> when they reject a request.
 /// </summary>
 public interface IWorkloads
 {
-    /// <summary>Carries out a user's decision on a home that has lost its data.</summary>
+    /// <summary>Applies the operator's decision about an instance whose data was lost.</summary>
     Task<DecideDataReply> DecideDataAsync(DecideDataRequest request, CancellationToken cancel);
 
     /// <summary>Returns the configuration that an instance would get if it started now.</summary>

@@ -44,7 +44,7 @@ internal static class JoinFlow
         }
 
         throw new IdentityException(
-            "The admitting node returned a different certificate authority than the token names. Do not trust that node."
+            "The peer returned a CA certificate that does not match the join token. Do not trust that peer."
         );
     }
 
@@ -114,7 +114,7 @@ internal static class JoinFlow
         throw new RpcException(
             new Status(
                 StatusCode.Unavailable,
-                $"No peer admitted this node. {string.Join("; ", failures)}. Check the address, that pryvd runs there and that its peer port is open; the token may be used again."
+                $"No peer admitted this node. {string.Join("; ", failures)}. Check that the address is correct, that pryvd is running on the peer, and that its peer port is open. The token can be used again."
             )
         );
     }

@@ -32,8 +32,8 @@ public sealed class LeaderCalls(NodeHost host)
     );
 
     /// <summary>
-    /// Registers a leader handler that runs after a linearizable read barrier. A new leader may still have to apply what its
-    /// predecessors committed, and a deposed leader may not yet know that it was deposed (invariant 6).
+    /// Registers a handler that runs on the leader after a linearizable read barrier. The barrier ensures that this node is still
+    /// the leader and has applied all committed entries (invariant 6).
     /// </summary>
     /// <param name="method">Full name of the method.</param>
     /// <param name="handle">Throws RpcException for errors that the caller should see.</param>
@@ -68,7 +68,9 @@ public sealed class LeaderCalls(NodeHost host)
             runsInline
         );
 
-    /// <summary>Runs a call from the local socket or from a joining node on the leader.</summary>
+    /// <summary>
+    /// Executes a call on the leader, forwarding it if necessary. The call comes from the local socket or from a joining node.
+    /// </summary>
     public Task<TReply> CallAsync<TReply>(IMessage request, ServerCallContext context, Actor actor)
         where TReply : IMessage<TReply>, new() =>
         CallAsync<TReply>(context.Method, request, actor, context.Deadline, context.CancellationToken);
@@ -208,8 +210,8 @@ public sealed class LeaderCalls(NodeHost host)
     }
 
     /// <summary>
-    /// Adds an upgrade hint if the leader runs an older release, whose rejection of an unknown feature does not mention the
-    /// version.
+    /// Adds an upgrade hint to an error if the leader runs an older release. Older releases reject unknown features without
+    /// mentioning their version.
     /// </summary>
     private static string AddUpgradeHint(string message, ClusterSession session, PeerEndpoint leader, StatusCode refused) =>
         refused is StatusCode.InvalidArgument or StatusCode.Unimplemented

@@ -6,8 +6,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// The steps of leaving a cluster: first transfer leadership, then, once the cluster has removed the node, wipe its identity and
-/// data.
+/// The steps of leaving a cluster. The node first transfers leadership. Once the cluster has removed the node, the node wipes its
+/// keys, certificates and cluster state.
 /// </summary>
 internal static class LeaveFlow
 {
@@ -28,7 +28,8 @@ internal static class LeaveFlow
     }
 
     /// <summary>
-    /// Wipes the node's membership. Returns the folder to which the log and state were moved, or null if none was kept.
+    /// Stops all instances and removes the node's keys, log and state. Returns the folder to which the log and state were moved,
+    /// or null if they were not retained.
     /// </summary>
     public static async Task<string?> WipeAsync(NodeHost host, bool purge)
     {

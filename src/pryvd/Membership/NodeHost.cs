@@ -28,7 +28,9 @@ public sealed class NodeHost : IAsyncDisposable
     private readonly Task<NodeIdentity>? _loading;
     private StatePreloader? _preloadedState;
 
-    /// <param name="workloads">Returns the agent, which is created after the host because it needs the host itself.</param>
+    /// <summary>Creates the host.</summary>
+    /// <param name="workloads">Returns the agent. This is a callback because the agent depends on the host and is created
+    /// later.</param>
     public NodeHost(DaemonOptions options, TimeProvider clock, ILogger logger, Func<IWorkloads> workloads)
     {
         _workloads = workloads;
@@ -43,8 +45,8 @@ public sealed class NodeHost : IAsyncDisposable
         IdentityFolder = new IdentityFolder(Folder.IdentityPath);
         if (IdentityFolder.Exists)
         {
-            // The socket answers before the log and state are loaded. A node with an identity must not look new during that time,
-            // or it would accept an init.
+            // The socket accepts requests before the log and state are loaded. Mark an existing cluster node as joining now, so
+            // that it rejects 'pryvd init' during that time.
             (Phase, Error) = (NodePhase.Joining, "The daemon is starting and is loading its log and state.");
 
             // Load and verify keys and certificates while the ports are being opened.
@@ -87,7 +89,10 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>Why the node is not running normally, or empty.</summary>
     public string Error { get; private set; } = "";
 
-    /// <summary>Null unless the node is running in a cluster, or has stopped with its state still readable.</summary>
+    /// <summary>
+    /// The current cluster session, or null if there is none. A node that stopped with an error retains its session if the state
+    /// is still readable.
+    /// </summary>
     public ClusterSession? Session => _session;
 
     /// <summary>Null while the node is in no cluster.</summary>
@@ -126,7 +131,9 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>Returns the state for stale reads, even if the node has stopped applying commands.</summary>
     public StateStore RequireStore() => _session?.Store ?? RequireSession().Store;
 
-    /// <summary>Resumes from the data folder, which holds no membership, a complete one, or one that has lost its log.</summary>
+    /// <summary>
+    /// Starts the node from its data folder. A node that is in a cluster resumes its session, or rejoins if its log is lost.
+    /// </summary>
     public async Task StartAsync()
     {
         using var lockScope = await _lock.AcquireAsync();
@@ -168,7 +175,7 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts a member or observer session, depending on the data folder. Must be called within a membership step.
+    /// Starts a member or observer session, depending on the data folder. The caller must hold the membership lock.
     /// </summary>
     public Task StartSessionAsync() => StartSessionAsync(IdentityFolder.Load());
 
@@ -214,7 +221,7 @@ public sealed class NodeHost : IAsyncDisposable
         Started?.Invoke(session);
     }
 
-    /// <summary>Stops the session and keeps the data on disk. Must be called within a membership step.</summary>
+    /// <summary>Stops the session without deleting any data. The caller must hold the membership lock.</summary>
     public async Task StopSessionAsync()
     {
         if (_session is { } session)
@@ -227,7 +234,7 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>Reports an unrecoverable failure, which makes the process exit.</summary>
     public void Fail(Exception failure) => _fatal.TrySetResult(failure);
 
-    /// <summary>Cancels a rejoin in progress, so that it cannot write into a membership that starts later.</summary>
+    /// <summary>Cancels a rejoin in progress, so that it cannot overwrite the data of a later init or join.</summary>
     public Task CancelRejoinAsync() => _rejoin.CancelAsync();
 
     /// <summary>Records why the node has not joined or rejoined a cluster yet.</summary>
@@ -239,10 +246,10 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Marks the node as not being in any cluster. Must be called within a membership step.</summary>
+    /// <summary>Marks the node as not being in any cluster. The caller must hold the membership lock.</summary>
     public void ResetToNew() => (_identity, Phase, Error) = (null, NodePhase.New, "");
 
-    /// <summary>Stops the session because this node can no longer continue as this member.</summary>
+    /// <summary>Stops the session and puts the node into the stopped phase with the given error.</summary>
     public async Task RetireAsync(ClusterSession session, string error)
     {
         using var lockScope = await _lock.AcquireAsync();
@@ -318,7 +325,10 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends a session whose disk turned out to be an older image, and rejoins. Running instances are not stopped.</summary>
+    /// <summary>
+    /// Ends the session and rejoins the cluster after the disk was found to be restored from an older image. Running instances
+    /// are not stopped.
+    /// </summary>
     internal async Task RejoinWithOldDiskAsync(ClusterSession session, SessionException error)
     {
         try
@@ -339,7 +349,9 @@ public sealed class NodeHost : IAsyncDisposable
 
     private bool HasState => DurableLog.Exists(new LibcDisk(Folder.LogPath)) || File.Exists(Folder.ObserverPath);
 
-    /// <summary>Only the first session can use the preloaded state. Must be called within a membership step.</summary>
+    /// <summary>
+    /// Discards the preloaded state, which only the first session can use. The caller must hold the membership lock.
+    /// </summary>
     private async Task DisposePreloadedStateAsync()
     {
         if (_preloadedState is { } preloaded)
@@ -370,8 +382,8 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns true if a failed step left the node in between: it stopped the session, added or removed the identity, or
-    /// cancelled a rejoin.
+    /// Returns true if a failed membership change was partly applied: it stopped the session, installed or deleted the node's
+    /// certificates, or cancelled a rejoin.
     /// </summary>
     private bool IsIncomplete(bool hadSession, bool hadIdentity) =>
         _session is null
@@ -426,9 +438,9 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Handles the end of a session. After a command of a newer version or a diverged state, the daemon stays up to report the
-    /// error. A TimeoutException is ignored: a session that was stopped may have been waiting for disk space. Any other failure
-    /// makes the process exit.
+    /// Waits for the session to end and handles the cause. If a command needs a newer version or the state has diverged, the
+    /// daemon stays up to report the error. A TimeoutException is ignored, because a stopped session may have been waiting for
+    /// disk space. Any other failure makes the process exit.
     /// </summary>
     private async Task WatchAsync(ClusterSession session)
     {

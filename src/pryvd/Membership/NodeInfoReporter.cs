@@ -72,7 +72,8 @@ internal sealed class NodeInfoReporter(
             session.Context.CountHour();
         }
 
-        // The report of an unverified disk would overwrite the start count that shows the disk to be old.
+        // Do not report before the disk is verified. The report would overwrite the cluster's start count for this node, which is
+        // needed to detect an outdated disk.
         var trustChanged = session.Context.Trust.Changed;
         if (!session.Context.Trust.IsVerified)
         {
@@ -105,7 +106,8 @@ internal sealed class NodeInfoReporter(
         var (tags, warnings, condition) = (TagsOf(node), CurrentWarnings(), ConditionOf(node));
         if (!(session.Store.Read().State.Cluster?.ClusterVersion >= CommandVersions.Fifth))
         {
-            // Until 0.6: a list of warnings would raise the cluster's version, and the upgrade could no longer be rolled back.
+            // Until 0.6: send warnings as tags. Sending them as a list would raise the cluster version and prevent rolling back
+            // the upgrade.
             (tags, warnings) = (With(tags, LegacyWarningTags.Encode(warnings)), NodeWarnings.Empty);
         }
 
@@ -131,8 +133,8 @@ internal sealed class NodeInfoReporter(
     }
 
     /// <summary>
-    /// Adds status tags to the configured ones. They let log searches include a former collector that still has lines, and show
-    /// operators which guards await a restart.
+    /// Returns the configured tags plus status tags. One status tag marks a former collector that still stores logs, so that log
+    /// searches include it. Another carries the node's start count.
     /// </summary>
     private TagSet TagsOf(Node node)
     {
@@ -165,8 +167,8 @@ internal sealed class NodeInfoReporter(
         && node.ReportedTags.Equals(tags);
 
     /// <summary>
-    /// Returns the condition to report, once all nodes run a version that supports conditions. Its numbers change constantly and
-    /// each change is a cluster write, so a condition of the same kind is refreshed only occasionally.
+    /// Returns the node condition to report, or null until all nodes support conditions. A condition of the same kind is
+    /// refreshed only occasionally, because its numbers change constantly and each update is a cluster write.
     /// </summary>
     private NodeCondition? ConditionOf(Node node)
     {

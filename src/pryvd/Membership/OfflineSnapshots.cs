@@ -12,13 +12,15 @@ using Pryvd.Store;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Inspects and restores snapshots without a daemon. A restore is staged in a subfolder of the target, which may be a mount
-/// point, and moved up at the end. The identity is written last, so the restore is all or nothing.
+/// Inspects and restores snapshots without a daemon. A restore is staged in a subfolder of the target, because the target may be
+/// a mount point, and then moved into place. The node's keys and certificates are written last, so the restore is all or nothing.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
 {
-    /// <summary>A new ext4 file system contains this folder.</summary>
+    /// <summary>
+    /// This folder is ignored when checking that the target is empty, because every new ext4 file system contains it.
+    /// </summary>
     private const string LostAndFound = "lost+found";
 
     public Task<SnapshotSummary> Inspect(string file, CancellationToken stop) =>
@@ -61,7 +63,8 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
                 {
                     scratch.MoveUp();
 
-                    // The identity is written last. Without it the node is in no cluster, whatever else a crash leaves behind.
+                    // Write the keys and certificates last. Without them, a node that crashed during the restore does not belong
+                    // to any cluster.
                     identity.Write(folder);
                     scratch.Keep();
                 }

@@ -42,7 +42,7 @@ internal static class PreviousMembershipData
         }
         catch (DirectoryNotFoundException) when (!Path.Exists(item))
         {
-            // SQLite deletes its auxiliary files when the last reader closes the database.
+            // The file has disappeared. SQLite deletes its auxiliary files when the last reader closes the database.
         }
     }
 

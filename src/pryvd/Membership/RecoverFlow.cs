@@ -17,7 +17,7 @@ namespace Pryvd.Membership;
 
 /// <summary>
 /// Forced recovery after the quorum is permanently lost. This node continues alone with its own log, in a new epoch that excludes
-/// the old members. Entries that only they had are lost, and uncommitted entries in this node's log become committed.
+/// the old members. Entries stored only on the old members are lost, and uncommitted entries in this node's log become committed.
 /// </summary>
 internal static class RecoverFlow
 {
@@ -64,7 +64,7 @@ internal static class RecoverFlow
             if (answer.LeaderAddress.Length > 0)
             {
                 throw Errors.Conflict(
-                    $"Node {answer.Node} knows a leader at {answer.LeaderAddress}, so the cluster has a quorum. Fix the network between the leader and this node instead."
+                    $"Node {answer.Node} reports a leader at {answer.LeaderAddress}, so the cluster has a quorum. Fix the network between the leader and this node instead."
                 );
             }
         }
@@ -148,7 +148,7 @@ internal static class RecoverFlow
             CommitIndex = status.Commit.Value,
             Message =
                 $"This node would continue alone with its log, whose last entry has term {status.Last.Term} and index {status.Last.Index}. "
-                + $"It knows of commits up to {status.Commit}; {status.Last.Index - status.Commit} later entries would become committed, and any that only the other members hold would be lost. "
+                + $"The last known commit index is {status.Commit}; {status.Last.Index - status.Commit} later entries would become committed, and entries stored only on other members would be lost. "
                 + "Recover only if a majority of the voters is permanently lost. Use the surviving node whose last entry has the highest term, and among those the highest index.",
         };
         reply.LostMembers.AddRange(lost.Select(m => session.NameOf(m.Id)));

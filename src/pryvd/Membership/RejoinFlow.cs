@@ -21,7 +21,8 @@ internal static class RejoinFlow
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// After this long without an answer, the operator is told what to do. This node may have been the only one able to lead.
+    /// Time without an answer after which a warning with recovery instructions is logged. The cluster may have no other node that
+    /// can become leader.
     /// </summary>
     private static readonly TimeSpan WarnAfter = TimeSpan.FromMinutes(1);
 
@@ -57,8 +58,8 @@ internal static class RejoinFlow
         PreviousMembershipData.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());
         if (reply.Member.Length == 0)
         {
-            // An observer gets no new member id that would reset its start count. With a lower count than the cluster has
-            // recorded, its disk would be considered outdated again.
+            // Adopt the cluster's start count, because an observer gets no new member id that would reset the count. With a lower
+            // count, the disk would be considered outdated again.
             StartCount.Write(host.Folder, reply.Starts, reply.Hours);
         }
 
@@ -70,7 +71,10 @@ internal static class RejoinFlow
         );
     }
 
-    /// <summary>Waits and retries if the disk is full, because the cluster has already readmitted the node.</summary>
+    /// <summary>
+    /// Creates the node's new log or observer marker. Retries while the disk is full, because the cluster has already readmitted
+    /// the node.
+    /// </summary>
     private static async Task CreateAsync(NodeHost host, RejoinReply reply, CancellationToken stop)
     {
         while (true)

@@ -5,8 +5,7 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// The identity of a node restored from a snapshot: a new certificate, issued by the authority whose key the recovery key
-/// decrypts.
+/// Issues a new certificate for a node that is restored from a snapshot. The CA key is decrypted with the recovery key.
 /// </summary>
 internal sealed class RestoredIdentity : IDisposable
 {

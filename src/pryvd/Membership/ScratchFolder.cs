@@ -3,8 +3,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// A temporary subfolder for staging files. Disposing deletes the folder and, unless <see cref="Keep"/> was called, everything
-/// that was moved up from it.
+/// A temporary subfolder for staging files. Disposing deletes the subfolder. Unless <see cref="Keep"/> was called, it also
+/// deletes the files that were moved to the parent folder.
 /// </summary>
 internal sealed class ScratchFolder : IDisposable
 {

@@ -24,13 +24,13 @@ internal static class SealedWrites
         return write;
     }
 
-    /// <summary>Seals the write if the variable is already a secret, regardless of what the request says.</summary>
+    /// <summary>Encrypts the value if the variable is already a secret, even if the request does not mark it as secret.</summary>
     public static VarWrite SealIfSecret(NodeHost host, ReadView view, VarWrite write) =>
         write.Sealed.IsEmpty && VarScope.TryParse(write.Scope, out var scope) && view.IsSecret(new VarName(scope, write.Key))
             ? Seal(host, write)
             : write;
 
-    /// <summary>Seals every write in the list whose variable is already a secret.</summary>
+    /// <summary>Encrypts the value of each write whose variable is already a secret.</summary>
     public static void SealIfSecret(NodeHost host, IList<VarWrite> writes)
     {
         var view = host.RequireStore().Read();

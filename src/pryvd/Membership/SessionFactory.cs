@@ -9,7 +9,8 @@ namespace Pryvd.Membership;
 internal static class SessionFactory
 {
     /// <summary>
-    /// A node with a log is a member. If an observer marker exists too, a promotion was interrupted before its last step.
+    /// Opens a member session if the node has a log, otherwise an observer session. An observer marker next to a log is left over
+    /// from an interrupted promotion and is deleted.
     /// </summary>
     /// <exception cref="SessionException">The node cannot run with the existing data.</exception>
     public static async Task<ClusterSession> OpenAsync(NodeHost host, SessionContext context, CancellationToken stop)

@@ -12,8 +12,7 @@ using static Pryvd.Metrics.MetricDefinition;
 namespace Pryvd.Metrics;
 
 /// <summary>
-/// All metrics of the daemon. Each is read from data that is already in memory, so collecting them measures nothing and never
-/// blocks.
+/// Defines all metrics of the daemon. The values come from data that is already in memory, so collecting them never blocks.
 /// </summary>
 internal static class MetricDefinitions
 {

@@ -12,6 +12,6 @@ namespace Pryvd.Metrics;
 /// <param name="Statsd">Metrics that instances sent over StatsD.</param>
 internal sealed record MetricSource(NodeHost Host, ClusterSession? Session, InstanceCounts Counts, StatsdSeries Statsd)
 {
-    /// <summary>All metrics read the same version of the state, so that they are consistent.</summary>
+    /// <summary>The cluster state, read once so that all metrics are consistent.</summary>
     public ClusterState State { get; init; } = Session?.Store.Read().State ?? ClusterState.Empty;
 }

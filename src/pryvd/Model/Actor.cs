@@ -6,7 +6,8 @@ namespace Pryvd.Model;
 public sealed record Actor(string Node, int Uid, int Pid)
 {
     /// <summary>
-    /// Name and address of an HTTP client, otherwise empty. It is recorded in the cause of a change, not with the actor.
+    /// Name and address of the HTTP client, or empty for other clients. This value is stored in the cause text of a change, not
+    /// in the actor record.
     /// </summary>
     public string Remote { get; init; } = "";
 

@@ -26,8 +26,8 @@ public sealed partial record BackupSettings
     public const string Scheduled = "schedule";
 
     /// <summary>
-    /// Marks the result of a backup whose files were read while they were being written, so that it may be inconsistent. The
-    /// reason follows this text.
+    /// Prefix of the result text of a backup that may be inconsistent, because its files changed while they were read. The reason
+    /// follows the prefix.
     /// </summary>
     public const string Torn = "not of one moment, so it may not open";
 
@@ -35,13 +35,11 @@ public sealed partial record BackupSettings
     public const uint Since = 2;
 
     /// <summary>
-    /// Default retention policy of a new repository. The data of deleted users stays in old backups for this long.
+    /// Default retention policy of a new repository. It also determines how long the data of deleted users remains in backups.
     /// </summary>
     public const string DefaultKeep = "last=10 daily=7 weekly=4 monthly=6";
 
-    /// <summary>
-    /// Default schedule of a new repository, so that an operator does not discover a year later that no backup was ever taken.
-    /// </summary>
+    /// <summary>Default backup schedule of a new repository, so that backups run even if the operator sets no schedule.</summary>
     public const string DefaultSchedule = "0 3 * * *";
 
     /// <summary>Repository schemes of restic. Any other text before the colon is a node name.</summary>
@@ -104,8 +102,8 @@ public sealed partial record BackupSettings
     public static string MaskPasswords(string text) => Password().Replace(text, "***");
 
     /// <summary>
-    /// Returns true if the value is a repository URL that contains a password. Such a value was set without <c>backup setup</c>,
-    /// which would encrypt the password.
+    /// Returns true if the value is a repository URL with a plain-text password. This happens if the URL was set directly instead
+    /// of with <c>backup setup</c>, which encrypts the password.
     /// </summary>
     public static bool HasPassword(string key, string json) => key == ToKey && MaskPasswords(json) != json;
 
@@ -158,7 +156,9 @@ public sealed partial record BackupSettings
             && number is > 0 and < 10_000
         );
 
-    /// <summary>Checks only the syntax, which all versions agree on. The leader interprets the schedule.</summary>
+    /// <summary>
+    /// Checks only the basic cron syntax, so that all versions reach the same result. The leader interprets the schedule.
+    /// </summary>
     private static bool IsSchedule(string text) =>
         text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length == 5
         && text.All(c => char.IsAsciiLetterOrDigit(c) || c is ' ' or '*' or '/' or ',' or '-' or '?' or '#');

@@ -3,7 +3,7 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model;
 
-/// <summary>The identity of the cluster: a single record, created by the first command.</summary>
+/// <summary>The cluster's id, name and keys. This single record is created by the first command.</summary>
 public sealed record ClusterInfo
 {
     public required string Id { get; init; }
@@ -17,15 +17,14 @@ public sealed record ClusterInfo
 
     public required ByteString AuthorityCertificate { get; init; }
 
-    /// <summary>The authority's key and the sealing key, encrypted with the operator's recovery key.</summary>
+    /// <summary>The CA key and the cluster's sealing key, encrypted with the operator's recovery key.</summary>
     public required ByteString WrappedKeys { get; init; }
 
     public required ByteString RecoveryPublicKey { get; init; }
 
     /// <summary>
-    /// After the dead timeout was lowered, its longest previous value in milliseconds, otherwise 0. It stays set while leases of
-    /// that length may be valid and nodes may still report at the old interval. It is replicated because a later leader needs it
-    /// too.
+    /// The longest previous dead timeout in milliseconds if the timeout was recently lowered, otherwise 0. It stays set while old
+    /// leases may be valid and nodes may still report at the old interval. It is replicated because a later leader needs it too.
     /// </summary>
     public int PreviousDeadTimeoutMs { get; init; }
 

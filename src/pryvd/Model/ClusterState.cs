@@ -34,7 +34,7 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<string, Commissioned> Commissioned { get; init; } =
         ImmutableSortedDictionary.Create<string, Commissioned>(StringComparer.Ordinal);
 
-    /// <summary>The last known contents of each machine source, by source name.</summary>
+    /// <summary>The machines last listed by each discovery source, by source name.</summary>
     public ImmutableSortedDictionary<string, MachineSource> Sources { get; init; } =
         ImmutableSortedDictionary.Create<string, MachineSource>(StringComparer.Ordinal);
 
@@ -70,8 +70,8 @@ public sealed record ClusterState
     public EventPosition EventsPrunedTo { get; init; } = EventPosition.Zero;
 
     /// <summary>
-    /// All machines that any source lists or has listed, without duplicates. A current listing takes precedence over a missing
-    /// one.
+    /// All machines that any discovery source lists or has listed, one per name. An entry that is still listed takes precedence
+    /// over an entry marked as missing.
     /// </summary>
     public IEnumerable<(MachineSource Source, Machine Machine)> Machines =>
         Sources
@@ -81,8 +81,8 @@ public sealed record ClusterState
             .DistinctBy(found => found.Machine.Name);
 
     /// <summary>
-    /// Corrects a recorded timestamp. One recorded before the cluster time was set back may lie in the future, and is then
-    /// treated as the time of the setback (invariant 12).
+    /// Returns a recorded timestamp, corrected if the cluster time was set back. A timestamp that now lies in the future is
+    /// replaced by the time to which the clock was set back (invariant 12).
     /// </summary>
     public long PastMs(long recordedMs) =>
         recordedMs > TimeMs && Cluster is { TimeSetBackMs: > 0 and var setBack } ? setBack : recordedMs;

@@ -18,9 +18,7 @@ public sealed record CommissionRule(string Name, string Tag, string Group, TagSe
         return equals < 0 ? tags.Has(Tag) : tags.Items.TryGetValue(Tag[..equals], out var value) && value == Tag[(equals + 1)..];
     }
 
-    /// <summary>
-    /// The segments between the stars must occur in order, with the first at the start of the name and the last at its end.
-    /// </summary>
+    /// <summary>Matches a name against a pattern in which '*' stands for any text.</summary>
     private static bool MatchesGlob(string name, string pattern)
     {
         var segments = pattern.Split('*');

@@ -4,15 +4,15 @@ using Pryv.Consensus;
 namespace Pryvd.Model;
 
 /// <summary>
-/// Internal tags with which a node helps to detect copies of its disk (M14): the member's start count and hours of uptime, and
-/// the address of a detected clone. They are hidden from the displayed tags.
+/// Helpers for detecting that a node's disk was cloned or restored from an older image (M14). Each node reports its start count
+/// and hours of uptime in an internal tag, which is hidden from operators.
 /// </summary>
 public static class DiskCopies
 {
     private const string StartsKey = "pryvd.starts";
 
     /// <summary>Builds the tag with the start count and uptime.</summary>
-    /// <param name="member">The member that owns the log. A new member has no older copies.</param>
+    /// <param name="member">The Raft member to which the counts belong. They restart for a new member id.</param>
     /// <param name="starts">Number of the latest start.</param>
     /// <param name="hours">Hours of uptime since the member was created.</param>
     public static TagSet StartCountTag(MemberId member, long starts, long hours) =>
@@ -32,7 +32,8 @@ public static class DiskCopies
             : 0;
 
     /// <summary>
-    /// Returns true if only the counters changed. They are reported every hour, which is of no interest to operators.
+    /// Returns true if the tags differ only in the start count and uptime. These change every hour and are of no interest to
+    /// operators.
     /// </summary>
     public static bool DiffersOnlyInCounts(TagSet before, TagSet now) =>
         before.Has(StartsKey) && now.Has(StartsKey) && before.Without([StartsKey]).Equals(now.Without([StartsKey]));
@@ -42,8 +43,8 @@ public static class DiskCopies
         node.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.Cloned)?.Subject;
 
     /// <summary>
-    /// Returns advice for the case that the original machine never returns, or null if the node has no clone. The clone has the
-    /// same certificate, so the node must not be removed.
+    /// Returns instructions for replacing a permanently lost machine with its clone, or null if the node has no clone. The node
+    /// must not be removed, because the clone uses the same certificate.
     /// </summary>
     public static string? Advice(Node node) =>
         CloneAddressOf(node) is { } address

@@ -1,8 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Duties are stored as tags, such as <c>duty.logs=yes</c>, so they can come from the node's configuration or from the cluster,
-/// and components can require them. A node without duty tags is a manager and a worker.
+/// Helpers for node duties: manager, worker, router and logs. Duties are stored as tags, such as <c>duty.logs=yes</c>, so they
+/// can be set on the node or in the cluster, and components can require them. A node without duty tags is a manager and a worker.
 /// </summary>
 public static class Duties
 {
@@ -65,7 +65,7 @@ public static class Duties
 
             if (value is not (Yes or No))
             {
-                return $"{key} is {Yes} or {No}, not '{Clip.To(value, Names.MaxName)}'.";
+                return $"{key} must be {Yes} or {No}, not '{Clip.To(value, Names.MaxName)}'.";
             }
         }
 
@@ -81,7 +81,7 @@ public static class Duties
         };
 }
 
-/// <summary>A purpose of a node. A node may have any combination; see <see cref="Duties"/>.</summary>
+/// <summary>A function that a node performs in the cluster. A node may have any combination; see <see cref="Duties"/>.</summary>
 public enum Duty
 {
     /// <summary>The node may hold the Raft log and vote.</summary>

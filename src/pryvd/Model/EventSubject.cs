@@ -1,8 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// The subject of an event, for example <c>var/cluster/KEY</c> or <c>node/NAME</c>. For a variable the string is built on demand,
-/// because every write creates an event on every node and few are ever read.
+/// The name of the object that an event is about, such as <c>var/cluster/KEY</c> or <c>node/NAME</c>. For a variable the string
+/// is built on demand, because every write creates an event on every node and few events are ever read.
 /// </summary>
 public readonly struct EventSubject : IEquatable<EventSubject>
 {
@@ -15,10 +15,12 @@ public readonly struct EventSubject : IEquatable<EventSubject>
 
     public EventSubject(VarName variable) => _variable = variable;
 
-    /// <summary>The variable, or null if the subject is not a variable.</summary>
+    /// <summary>The variable that the event is about, or null for other events.</summary>
     public VarName? Variable => _text is null ? _variable : null;
 
-    /// <summary>Does not allocate the string, because every watcher calls this for every event.</summary>
+    /// <summary>
+    /// Tests whether the name starts with the prefix, without allocating a string. Every watcher calls this for every event.
+    /// </summary>
     public bool StartsWith(string prefix)
     {
         if (_text is not null)
@@ -44,7 +46,7 @@ public readonly struct EventSubject : IEquatable<EventSubject>
     public override string ToString() => _text ?? $"{VariablePrefix}{_variable.Scope}/{_variable.Key}";
 
     /// <summary>
-    /// Compares a segment of the subject with the start of the remaining prefix, and advances past the compared characters.
+    /// Compares one segment of the name with the start of the remaining prefix, and advances past the compared characters.
     /// </summary>
     private static bool ConsumeSegment(string segment, ref ReadOnlySpan<char> remaining)
     {

@@ -74,8 +74,8 @@ public sealed record ExtraVar
     }
 
     /// <summary>
-    /// This version with its value hidden, for the history of a variable that has since become a secret. The old value may still
-    /// be in use or hint at the current one.
+    /// A copy of this version with its value hidden, shown in the history of a variable that later became a secret. The old value
+    /// may still be in use or may reveal the current value.
     /// </summary>
     public ExtraVar Concealed => Deleted || IsSecret ? this : this with { Value = default, Sealed = UndecryptableValue };
 }

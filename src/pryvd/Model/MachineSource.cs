@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model;
 
-/// <summary>The last known contents of one source of machines.</summary>
+/// <summary>The machines last listed by one discovery source.</summary>
 /// <param name="Name">The key of the source's setting, without the prefix.</param>
 /// <param name="Error">Why the last read failed fully or partly, or empty if it succeeded.</param>
 /// <param name="Machines">The machines by name.</param>

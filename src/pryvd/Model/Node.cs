@@ -28,11 +28,12 @@ public sealed record Node
     public required NodeState State { get; init; }
 
     /// <summary>
-    /// While the node is unreachable or dead, the state that it had before, which determines its state on return. Otherwise null.
+    /// The state that the node had before it became unreachable or dead, otherwise null. It determines the node's state after
+    /// recovery.
     /// </summary>
     public NodeState? PreviousState { get; init; }
 
-    /// <summary>A cordoned node gets no new instances in any state, but keeps those that it has.</summary>
+    /// <summary>Whether the node is cordoned: no new instances are placed on it, but its existing instances stay.</summary>
     public bool Cordoned { get; init; }
 
     public required NodeRole Role { get; init; }
@@ -47,7 +48,9 @@ public sealed record Node
     /// <summary>Tags that the node reports. Tags assigned by the cluster take precedence.</summary>
     public required TagSet ReportedTags { get; init; }
 
-    /// <summary>Empty before command set 5, when nodes reported their warnings as tags.</summary>
+    /// <summary>
+    /// The warnings that the node reports. Empty before command set version 5, in which case the warnings are encoded as tags.
+    /// </summary>
     public NodeWarnings ReportedWarnings { get; init; } = NodeWarnings.Empty;
 
     public IEnumerable<NodeWarning> Warnings =>
@@ -66,12 +69,12 @@ public sealed record Node
     /// <summary>The impairment that the node reports, such as a full disk, or null.</summary>
     public NodeCondition? Condition { get; init; }
 
-    /// <summary>The last time that the node returned with an outdated copy of its disk, or null if it never did.</summary>
+    /// <summary>Records the last time that the node restarted from an outdated disk image, or null if it never did.</summary>
     public OldDisk? OldDisk { get; init; }
 
     /// <summary>
-    /// Whether messages may advise operators to give the node up permanently. If only its disk is full or slow, its data is
-    /// intact and would be lost by following that advice.
+    /// Whether messages may advise operators to abandon the node permanently. False if the node only has a full or slow disk,
+    /// because its data is still intact.
     /// </summary>
     public bool MayBeAbandoned => Condition is null;
 
@@ -101,7 +104,8 @@ public sealed record Node
     }
 
     /// <summary>
-    /// The state that an unresponsive node gets when it reports again. Draining, decommissioning and maintenance continue.
+    /// The state that an unresponsive node enters when it reports again: its previous state if that was draining, decommissioning
+    /// or maintenance, otherwise ready.
     /// </summary>
     public NodeState StateOnReturn =>
         PreviousState is { } before and (NodeState.Draining or NodeState.Decommissioning or NodeState.Maintenance)
@@ -113,17 +117,17 @@ public sealed record Node
     public TagSet EffectiveTags => ReportedTags.With(Tags);
 }
 
-/// <summary>Records that a node's disk was replaced by an older copy (M14).</summary>
-/// <param name="Ms">Cluster time until which the homes on the copy were in use. The disk records this time with every standby
-/// round, so it has everything that an older standby has.</param>
-/// <param name="SinceMs">Cluster time at which the node returned with the copy.</param>
-/// <param name="Since">Log index at which the node returned with the copy.</param>
+/// <summary>Records that a node's disk was restored from an older image (M14).</summary>
+/// <param name="Ms">Cluster time at which the instance data in the image was last in use. The time is saved at every standby
+/// refresh, so the image contains everything that an older standby contains.</param>
+/// <param name="SinceMs">Cluster time at which the node returned with the image.</param>
+/// <param name="Since">Log index at which the node returned with the image.</param>
 public sealed record OldDisk(long Ms, long SinceMs, LogIndex Since)
 {
     /// <summary>Maximum difference between the cluster time on two nodes.</summary>
     private const long ClockToleranceMs = 1_000;
 
-    /// <summary>Returns true if a copy of a home taken at the given time is newer than the data on the disk.</summary>
+    /// <summary>Returns true if a snapshot of instance data taken at the given time is newer than the data on the disk.</summary>
     public bool IsBefore(long timeMs) => timeMs > Ms + ClockToleranceMs;
 
     /// <summary>Returns true if the disk may predate a change made at the given time.</summary>

@@ -1,6 +1,6 @@
 namespace Pryvd.Model;
 
-/// <summary>An impairment that a node reports about itself.</summary>
+/// <summary>A disk problem that a node reports about itself.</summary>
 /// <param name="Kind">The code on which the leader and alerts act.</param>
 /// <param name="Text">One or more complete sentences for operators.</param>
 public sealed record NodeCondition(NodeConditionKind Kind, string Text)
@@ -8,7 +8,7 @@ public sealed record NodeCondition(NodeConditionKind Kind, string Text)
     /// <summary>Longer text is truncated.</summary>
     public const int MaxText = 1_000;
 
-    /// <summary>True if the node should lead only while no other node can.</summary>
+    /// <summary>True if the node should avoid being the leader, unless no other node can lead.</summary>
     public bool PreventsLeading => Kind is NodeConditionKind.DiskFull or NodeConditionKind.DiskSlow;
 }
 

@@ -4,8 +4,8 @@ using static Pryvd.Model.NodeState;
 namespace Pryvd.Model;
 
 /// <summary>
-/// The valid state transitions of a node (M6). Every state except the last can return to <c>commissioning</c>, because a node
-/// that lost its disk rejoins under its old name. A running node is removed via <c>decommissioning</c>.
+/// The valid state transitions of a node (M6). Every state except <c>decommissioned</c> can return to <c>commissioning</c>,
+/// because a node that lost its disk rejoins under its old name. A running node is removed via <c>decommissioning</c>.
 /// </summary>
 public static class NodeLifecycle
 {

@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model;
 
-/// <summary>A condition of a machine that needs an operator, although its node works. Only the node itself can detect it.</summary>
-/// <param name="Subject">What the warning is about, as each <see cref="NodeWarningKind"/> describes.</param>
-/// <param name="ExpiresMs">When the subject expires or is deleted, in Unix milliseconds; 0 if it does not.</param>
+/// <summary>A problem on a working node that needs an operator's attention. Only the node itself can detect it.</summary>
+/// <param name="Subject">The affected object; see each <see cref="NodeWarningKind"/>.</param>
+/// <param name="ExpiresMs">When the affected object expires or is deleted, in Unix milliseconds, or 0 for never.</param>
 public sealed record NodeWarning(NodeWarningKind Kind, string Subject = "", long ExpiresMs = 0)
 {
     public const int MaxSubjectLength = 256;
@@ -14,45 +14,57 @@ public sealed record NodeWarning(NodeWarningKind Kind, string Subject = "", long
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ExpiresMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 }
 
-/// <summary>The names of these values are stored and sent to other nodes, in lower case with underscores.</summary>
+/// <summary>The kinds of node warnings. The names are stored and sent to other nodes in snake case.</summary>
 public enum NodeWarningKind
 {
-    /// <summary>System updates wait for a reboot.</summary>
+    /// <summary>A reboot is required to complete system updates.</summary>
     RebootRequired,
 
-    /// <summary>The guard was not restarted after an upgrade. The subject is its release.</summary>
+    /// <summary>The guard was not restarted after an upgrade. <c>Subject</c> contains the guard's release.</summary>
     GuardOutdated,
 
-    /// <summary>A clone of the machine was started. The subject is its address.</summary>
+    /// <summary>A clone of the machine was started. <c>Subject</c> contains the clone's address.</summary>
     Cloned,
 
-    /// <summary>A compose project that a component replaced runs again under Docker. The subject is its name.</summary>
+    /// <summary>
+    /// A Docker Compose project is running again although a component has replaced it. <c>Subject</c> contains the project name.
+    /// </summary>
     DockerProjectRestarted,
 
-    /// <summary>A compose project that a component replaced runs again under Podman. The subject is its name.</summary>
+    /// <summary>
+    /// A Podman compose project is running again although a component has replaced it. <c>Subject</c> contains the project name.
+    /// </summary>
     PodmanProjectRestarted,
 
     DashboardCertificateExpiring,
 
-    /// <summary>The subject is the host name.</summary>
+    /// <summary>An HTTPS certificate expires soon. <c>Subject</c> contains the host name.</summary>
     HttpsCertificateExpiring,
 
-    /// <summary>The subject is the instance.</summary>
+    /// <summary>A standby is out of date. <c>Subject</c> contains the instance id.</summary>
     StandbyOutdated,
 
-    /// <summary>The node should store the standby of an instance, but has no complete copy. The subject is the instance.</summary>
+    /// <summary>
+    /// The node should store a standby of an instance, but the standby is missing or incomplete. <c>Subject</c> contains the
+    /// instance id.
+    /// </summary>
     StandbyMissing,
 
-    /// <summary>The subject is the instance.</summary>
+    /// <summary>An instance crashes frequently. <c>Subject</c> contains the instance id.</summary>
     FrequentCrashes,
 
-    /// <summary>The node may have the last writes of an instance that now runs elsewhere. The subject is the folder below <c>homes</c>.</summary>
+    /// <summary>
+    /// The node may still store the last writes of an instance that now runs elsewhere. <c>Subject</c> contains the folder below
+    /// <c>homes</c>.
+    /// </summary>
     DataLeftBehind,
 
-    /// <summary>A mount prevents the cleanup of a copy. The subject is the mount point.</summary>
+    /// <summary>
+    /// A mounted file system prevents deleting a copy of instance data. <c>Subject</c> contains the mount point.
+    /// </summary>
     MountBlocksCleanup,
 
-    /// <summary>The list was too long. The subject is the number of warnings that were left out.</summary>
+    /// <summary>The list of warnings was truncated. <c>Subject</c> contains the number of omitted warnings.</summary>
     MoreOmitted,
 }
 
@@ -69,7 +81,9 @@ public sealed class NodeWarnings : IReadOnlyCollection<NodeWarning>, IEquatable<
 
     public int Count => _items.Length;
 
-    /// <summary>Sorts by kind. If there are too many, the last entry says how many were left out.</summary>
+    /// <summary>
+    /// Creates a list sorted by kind. If there are too many warnings, the last entry reports how many were omitted.
+    /// </summary>
     public static NodeWarnings From(IEnumerable<NodeWarning> warnings)
     {
         var all = warnings

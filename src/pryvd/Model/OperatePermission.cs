@@ -1,9 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Decides whether clients on a node may change the cluster and read its secrets. They may, unless the node is an observer to
-/// which the cluster assigned the tag <c>operate=no</c>. Any other node may become a voter, and voters have all of the cluster's
-/// keys.
+/// Decides whether clients on a node may change the cluster and read its secrets. Only an observer can be restricted, by the
+/// cluster-assigned tag <c>operate=no</c>. Any other node may become a voter, and voters store all of the cluster's keys.
 /// </summary>
 public static class OperatePermission
 {
@@ -11,7 +10,9 @@ public static class OperatePermission
     private const string Yes = "yes";
     private const string No = "no";
 
-    /// <summary>Only tags assigned by the cluster count, not those that the node reports.</summary>
+    /// <summary>
+    /// Whether clients on the node may change the cluster and read its secrets. Tags that the node itself reports are ignored.
+    /// </summary>
     public static bool MayOperate(this Node node) =>
         node.Role != NodeRole.Observer || node.Tags.Items.GetValueOrDefault(Key) != No;
 
@@ -29,6 +30,6 @@ public static class OperatePermission
             No when node is null or { Role: NodeRole.Observer } => null,
             No =>
                 $"Node {node.Name} may come to vote, and a node that votes holds the cluster's keys. Let it leave and join again with a token from 'pryvd token create --role observer'.",
-            var other => $"{Key} is {Yes} or {No}, not '{Clip.To(other, Names.MaxName)}'.",
+            var other => $"{Key} must be {Yes} or {No}, not '{Clip.To(other, Names.MaxName)}'.",
         };
 }

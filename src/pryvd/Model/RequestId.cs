@@ -3,7 +3,8 @@ using Pryv.Consensus;
 namespace Pryvd.Model;
 
 /// <summary>
-/// Identifies a request across retries: 32 hexadecimal digits, and the applied index at the time of its creation.
+/// Identifies a request across retries. The id consists of 32 hexadecimal digits and the Raft log index that was last applied
+/// when the id was created.
 /// </summary>
 public readonly record struct RequestId(string Digits, LogIndex CreatedAt) : IComparable<RequestId>
 {

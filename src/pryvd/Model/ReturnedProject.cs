@@ -1,6 +1,6 @@
 namespace Pryvd.Model;
 
-/// <summary>A compose project that runs again beside the component that replaced it.</summary>
+/// <summary>A Docker or Podman Compose project that was replaced by a component but has started running again.</summary>
 public sealed record ReturnedProject(string Name, bool IsPodman)
 {
     /// <summary>A command that stops the project's containers, whichever compose implementation created them.</summary>

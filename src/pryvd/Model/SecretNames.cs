@@ -8,8 +8,8 @@ public static partial class SecretNames
     public static bool LooksSecret(string name) => Secret().IsMatch(name) && !Harmless().IsMatch(name);
 
     /// <summary>
-    /// Returns the command to suggest for setting a missing variable. For a likely password, the command keeps the value
-    /// unreadable and out of the shell history.
+    /// Returns the command to suggest for setting a missing variable. If the key looks like a password, the command stores the
+    /// value as a secret and reads it from a file, so that it stays out of the shell history.
     /// </summary>
     public static string CommandFor(string key) =>
         LooksSecret(key) ? $"pryvd var set --secret {key}=@FILE" : $"pryvd var set {key}=VALUE";

@@ -1,6 +1,6 @@
 namespace Pryvd.Model;
 
-/// <summary>Helps to embed reasons in messages. Some reasons are already complete sentences.</summary>
+/// <summary>Punctuation helpers for inserting text into messages when the text may already be a complete sentence.</summary>
 internal static class Sentence
 {
     /// <summary>Appends a period unless the text already ends with one.</summary>

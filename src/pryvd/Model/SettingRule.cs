@@ -46,7 +46,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public static readonly SettingRule DeletedHours = new("pryvd.component.deleted_hours", 168, 1, 87_600) { Since = 4 };
 
     /// <summary>
-    /// How long a returning node keeps the data of instances that continued elsewhere without it, or 0 to keep it forever.
+    /// How long a node that rejoins retains the old data of instances that failed over to other nodes. 0 retains the data
+    /// forever.
     /// </summary>
     public static readonly SettingRule OrphanedDataHours = new("pryvd.left_data_hours", 720, 0, 87_600) { Since = 4 };
 
@@ -54,15 +55,15 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public static readonly SettingRule RetireAfterMinutes = new("pryvd.retire_after_minutes", 0, 0, 525_600) { Since = 2 };
 
     /// <summary>
-    /// Hourly limit for moving users off nodes that are short of resources. 0 disables this. The maximum equals the number of
-    /// jobs that are retained.
+    /// Maximum number of users moved per hour off nodes that are short of resources. 0 disables these moves. The upper bound
+    /// equals the number of jobs retained in the history.
     /// </summary>
     public static readonly SettingRule UserMovesPerHour = new("pryvd.users.moves_per_hour", 0, 0, 100) { Since = 2 };
 
     /// <summary>Hourly limit for moving instances off nodes that are short of resources. 0 disables this.</summary>
     public static readonly SettingRule InstanceMovesPerHour = new("pryvd.instances.moves_per_hour", 0, 0, 100) { Since = 2 };
 
-    /// <summary>Size and age limits for the logs that a node with the duty 'logs' stores.</summary>
+    /// <summary>Size and age limits for the logs stored on a log-collecting node (a node with the 'logs' duty).</summary>
     public static readonly SettingRule LogsMaxSizeMb = new(LogSettings.Prefix + "max_size_mb", 1_024, 1, 100_000_000)
     {
         Since = LogSettings.Since,
@@ -77,7 +78,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public static readonly SettingRule PauseLimitMs = new("pryvd.hold_ms", 1_000, 10, 60_000) { Since = 4 };
 
     /// <summary>
-    /// How often each home is copied to a standby node, unless its component specifies otherwise. 0 means never.
+    /// How often each instance's data is copied to a standby node, unless the component sets its own interval. 0 means never.
     /// </summary>
     public static readonly SettingRule Standby = new("pryvd.standby", 0, 0, Standbys.MaxIntervalMs) { Since = 4, IsTime = true };
 

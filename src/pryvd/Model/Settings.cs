@@ -114,9 +114,9 @@ public sealed record Settings
     }
 
     /// <summary>
-    /// Uses the longest interval that the election timeout allows, because heartbeats are most of an idle node's work. The result
-    /// is never below the rule's default: all versions must accept the same settings, and older ones validate against that fixed
-    /// number.
+    /// Returns the longest heartbeat interval that the election timeout allows, because heartbeats are most of an idle node's
+    /// work. The result is never below the setting's fixed default, which older pryvd versions use for validation; all versions
+    /// must accept the same settings.
     /// </summary>
     private static long DefaultHeartbeatMs(int electionMs) =>
         Math.Clamp(electionMs / MinHeartbeatsPerElection, SettingRule.HeartbeatMs.Default, MaxDefaultHeartbeatMs);

@@ -1,7 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Where and how often the leader polls for machines (O1): the value of a <c>pryvd.discovery.NAME</c> variable.
+/// A discovery source: where and how often the leader polls for a list of machines (O1). Stored in a <c>pryvd.discovery.NAME</c>
+/// variable.
 /// </summary>
 public sealed record SourceSetting
 {
@@ -27,7 +28,9 @@ public sealed record SourceSetting
     /// <summary>The first matching rule applies.</summary>
     public required IReadOnlyList<CommissionRule> Rules { get; init; }
 
-    /// <summary>The version of the variable. A new version is polled immediately.</summary>
+    /// <summary>
+    /// The version of the variable that defines this source. When the version changes, the source is polled immediately.
+    /// </summary>
     public required long Version { get; init; }
 
     /// <summary>Returns true if the key defines a machine source.</summary>

@@ -25,7 +25,9 @@ public sealed record Token
 
     public string UsedByName { get; init; } = "";
 
-    /// <summary>Hash of the key with which the token was used. Only that key may retry the request.</summary>
+    /// <summary>
+    /// Hash of the key of the node that used the token. Only a node with the same key may retry the join request.
+    /// </summary>
     public ByteString UsedKeyHash { get; init; } = ByteString.Empty;
 
     public bool IsUsed => UsedBy.Value.Length > 0;

@@ -50,5 +50,5 @@ public static class VarResolution
             .Concat(vars.InScope(VarScope.Cluster));
 }
 
-/// <summary>The effective variable for a key, and the variables that it shadows in order of precedence.</summary>
+/// <summary>The effective variable for a key, and the overridden variables with the same key, in order of precedence.</summary>
 public sealed record ResolvedVar(ExtraVar Winner, IReadOnlyList<ExtraVar> Shadowed);

@@ -59,7 +59,7 @@ internal sealed class AlertTracker
     public TimeSpan AgeOf(string key) => _all.TryGetValue(key, out var tracked) ? _now - tracked.First : TimeSpan.Zero;
 
     /// <summary>
-    /// Returns true if the alert has resolved. A new leader knows this only after observing for the debounce time.
+    /// Returns true if the alert has resolved. A new leader returns false until it has observed alerts for the debounce time.
     /// </summary>
     public bool IsResolved(string key) => !_all.ContainsKey(key) && _now - _startedAt >= Debounce;
 

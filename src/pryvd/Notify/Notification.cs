@@ -93,7 +93,8 @@ internal sealed record Notification(
         };
 
     /// <summary>
-    /// Truncates at the end of a sentence, or failing that of a word, so that a title never offers half a command to copy.
+    /// Truncates the text at the end of a sentence if possible, otherwise at the end of a word, so that a title does not show a
+    /// partial command that an operator might copy.
     /// </summary>
     private static string Shorten(string text)
     {
@@ -114,8 +115,8 @@ internal sealed record Notification(
     }
 
     /// <summary>
-    /// Formats one section. If there are too many alerts, those of one component are merged into one line, so that they do not
-    /// crowd out the others.
+    /// Formats one section of the message. If there are too many alerts, the alerts of each component are merged into one line,
+    /// so that one component does not crowd out the others.
     /// </summary>
     private static IEnumerable<string> Section(string title, IReadOnlyList<(string Topic, string Text)> alerts)
     {

@@ -24,7 +24,7 @@ internal sealed class NotificationScheduler(NotificationState recorded)
     private static readonly TimeSpan InitialRetryDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(5);
 
-    /// <summary>A single failure may be transient.</summary>
+    /// <summary>Number of failed deliveries before an error is reported. A single failure may be transient.</summary>
     private const int FailuresBeforeError = 2;
 
     private NotificationState _recorded = recorded;
@@ -124,7 +124,10 @@ internal sealed class NotificationScheduler(NotificationState recorded)
 
     public void OnRecorded(NotificationState notifications) => (_recorded, _differsSince, _isDue) = (notifications, null, false);
 
-    /// <summary>A send time in the future is ignored, because the cluster time may have been set back.</summary>
+    /// <summary>
+    /// Returns true if the minimum delay since the last message has not passed yet. A send time in the future is ignored, because
+    /// the cluster time may have been set back.
+    /// </summary>
     private bool IsThrottled(long nowMs) => nowMs >= Current.SentMs && nowMs - Current.SentMs < Current.DelayMs;
 
     private System.Collections.Immutable.ImmutableSortedDictionary<string, OpenAlert> UpdateOpenAlerts(

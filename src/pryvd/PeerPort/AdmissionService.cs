@@ -6,7 +6,9 @@ using Pryvd.Rpc;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>Accepts join requests from nodes that have a token but no certificate yet. The leader decides.</summary>
+/// <summary>
+/// Receives join requests from nodes that have a token but no certificate yet, and forwards the requests to the leader.
+/// </summary>
 internal sealed class AdmissionService(NodeHost host, LeaderCalls leader) : Admission.AdmissionBase
 {
     private const int MaxRequestBytes = 512 * 1024;

@@ -13,8 +13,8 @@ using Pryvd.Store;
 namespace Pryvd.PeerPort;
 
 /// <summary>
-/// The leader's end of a link for forwarded calls. Calls run concurrently on the thread that reads them, and replies that
-/// complete together are written together.
+/// Handles calls that another node forwards to the leader over one connection. Calls are started on the reading thread and run
+/// concurrently. Replies are written in batches.
 /// </summary>
 internal sealed class ForwardedCallHandler : ILinkHandler
 {
@@ -35,7 +35,8 @@ internal sealed class ForwardedCallHandler : ILinkHandler
     private readonly SemaphoreSlim _slots = new(MaxRunning);
 
     /// <summary>
-    /// Bounded by the number of running calls, because a call's slot is released only after its reply is written.
+    /// Replies waiting to be written. The queue cannot exceed the limit on running calls, because a call's slot is released only
+    /// after its reply is written.
     /// </summary>
     private readonly Channel<ForwardAnswer> _answers = Channel.CreateUnbounded<ForwardAnswer>();
     private readonly Action _write;
@@ -135,8 +136,8 @@ internal sealed class ForwardedCallHandler : ILinkHandler
     private static ForwardReply ReplyOf(StatusCode status, string message) => new() { Status = (int)status, Message = message };
 
     /// <summary>
-    /// Only a voter may forward another node's renew or rejoin request, since voters hold the CA key anyway. A node's status
-    /// report must always come from the node itself.
+    /// Checks that the node may send the request. Only voters, which already hold the CA key, may forward renew or rejoin
+    /// requests for other nodes. A node may send status reports only for itself.
     /// </summary>
     private void Authorize(ForwardRequest request, string node)
     {

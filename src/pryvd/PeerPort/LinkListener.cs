@@ -14,7 +14,8 @@ using Pryvd.Peers.Links;
 namespace Pryvd.PeerPort;
 
 /// <summary>
-/// Serves the peer port's connections that were negotiated as links, each until it closes or is rejected with a reason.
+/// Dispatches peer port connections by their negotiated protocol, and serves each non-gRPC connection until it closes or is
+/// rejected.
 /// </summary>
 internal sealed class LinkListener(
     ILogger logger,
@@ -71,7 +72,7 @@ internal sealed class LinkListener(
                         or ConnectionAbortedException
             )
         {
-            // The peer opens a new link when it has something to send.
+            // Ignore the lost connection. The peer reconnects when it has data to send.
         }
     }
 

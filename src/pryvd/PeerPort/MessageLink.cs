@@ -16,13 +16,15 @@ using Pryvd.Sessions;
 namespace Pryvd.PeerPort;
 
 /// <summary>
-/// The receiving end of a link for consensus messages. It passes them to the replica on the thread that reads them.
+/// The receiving end of a connection for consensus messages. Messages are passed to the Raft replica on the reading thread.
 /// </summary>
 internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionContext connection) : ILinkHandler
 {
     private const int MaxOpeningBytes = 1024;
 
-    /// <summary>An entry has less than 100 bytes, and they get half of an answer.</summary>
+    /// <summary>
+    /// Maximum number of standbys listed in a reply. Each entry is under 100 bytes, and the list may use half of the reply.
+    /// </summary>
     private const int MaxStandbys = LinkRecords.MaxAnswerBytes / 200;
 
     /// <summary>The peer must identify itself promptly after opening a link.</summary>
@@ -87,8 +89,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         );
 
     /// <summary>
-    /// The leader may have joined while this node was down. It must get replies, or it could never bring this node up to date
-    /// (Raft thesis, section 4.2.2).
+    /// Registers the address of a peer that is missing from the local configuration. The peer may be a leader that joined while
+    /// this node was down, and needs replies to bring this node up to date (Raft thesis, section 4.2.2).
     /// </summary>
     private static void Introduce(MemberSession session, string node, LinkOpening opening)
     {
@@ -101,8 +103,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     /// <summary>
-    /// A request with this node's own id comes from this daemon or from a clone of its machine. It may also come from a later
-    /// epoch that was started there, which does not concern this node.
+    /// Answers a peer's startup check. A request with this node's id from a different process indicates a cloned machine, unless
+    /// the request belongs to a later epoch.
     /// </summary>
     private StartAnswer AnswerTo(StartQuestion question, Epoch epoch, string node, ClusterSession session)
     {
@@ -113,7 +115,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
             && host.CloneDetector.RecordProbe(question.Address)
         )
         {
-            host.Logger.LogWarning("A copy of this machine was started at {Address} and was rejected", question.Address);
+            host.Logger.LogWarning("A clone of this machine was started at {Address} and was rejected", question.Address);
         }
 
         var (known, member) = (session.Store.Read().State.Nodes.Find(new NodeId(node)), new MemberId(question.Member));
@@ -135,7 +137,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         };
     }
 
-    /// <summary>The moments of the standbys that this node keeps of another node's homes, by instance.</summary>
+    /// <summary>Returns the snapshot time of each standby that this node stores for instances of the given node.</summary>
     private Dictionary<string, long> StandbysOf(NodeId home, ClusterSession session)
     {
         var (running, self) = (session.Store.Read().State.Running, new NodeId(session.NodeId));
@@ -197,7 +199,8 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     }
 
     /// <summary>
-    /// An unknown member may have been added in the meantime, but a node that may not change the cluster cannot become one.
+    /// Rejects a sender that is missing from the configuration if its node is read-only. Other unknown senders may be newly added
+    /// members.
     /// </summary>
     private static void RequireTrusted(MemberSession session, string node)
     {

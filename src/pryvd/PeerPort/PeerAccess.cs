@@ -12,8 +12,9 @@ using Pryvd.Model;
 namespace Pryvd.PeerPort;
 
 /// <summary>
-/// Authenticates callers on the peer port. TLS accepts any certificate, so that the reply can explain what is wrong with it, and
-/// every call is checked here. The chain is validated once per connection and membership. Revocation is checked on every call.
+/// Authenticates every call on the peer port. The TLS handshake accepts any certificate, so that a rejection can include a
+/// reason. Chain validation is cached per connection until this node's cluster membership changes. Revocation is checked on every
+/// call.
 /// </summary>
 internal sealed class PeerAccess(NodeHost host)
 {
@@ -70,7 +71,10 @@ internal sealed class PeerAccess(NodeHost host)
         return node is { IsRemoved: true } || (view.IsRevoked(serial) && node?.Certificate.Serial != serial);
     }
 
-    /// <summary>A cached result is valid only for the membership in which it was computed.</summary>
+    /// <summary>
+    /// Validates a client certificate. The result is cached until the validator is replaced, which happens when this node's
+    /// cluster membership changes.
+    /// </summary>
     private PeerCheck Check(PeerCertificates validator, X509Certificate2 certificate)
     {
         if (_checked.TryGetValue(certificate, out var cached) && cached.Validator == validator)

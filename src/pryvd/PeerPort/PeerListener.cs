@@ -19,8 +19,8 @@ using Pryvd.Rpc;
 namespace Pryvd.PeerPort;
 
 /// <summary>
-/// Listens on the peer port. The port is bound for the daemon's whole lifetime, so that a conflict is detected at startup. It
-/// answers once the node has a certificate.
+/// Listens on the peer port. The port is bound at startup so that conflicts are detected early, but connections are accepted only
+/// once the node has a certificate.
 /// </summary>
 internal static class PeerListener
 {
@@ -78,7 +78,7 @@ internal static class PeerListener
         {
             await app.DisposeAsync();
             throw new StartupException(
-                $"The peer port {listen} cannot be bound: {failure.Message} Stop what uses it, or choose another with --listen.",
+                $"The peer port {listen} cannot be bound: {failure.Message} Stop the process that uses the port, or choose another port with --listen.",
                 failure
             );
         }

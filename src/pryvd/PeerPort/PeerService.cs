@@ -84,7 +84,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         return _artifacts.SendAsync(request, responseStream, context);
     }
 
-    /// <summary>Only a voter may forward these requests, so other nodes reject them at once.</summary>
+    /// <summary>Throws if this node is not a voter, because only voters may forward renew and rejoin requests.</summary>
     private void RequireVoter()
     {
         if (host.RequireSession() is var session && !session.IsVoter(session.NodeId))
@@ -98,7 +98,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         var node = access.RequireNode(context);
         var session = host.RequireSession();
 
-        // A node from an older epoch is told to start over instead of being rejected.
+        // Accept a node from an older epoch, so that the reply can tell that node to resynchronize from scratch.
         SessionCheck.Require(
             host,
             session,

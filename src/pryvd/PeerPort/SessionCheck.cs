@@ -28,7 +28,7 @@ internal static class SessionCheck
             );
         }
 
-        // Checked before the version, because a peer from an old epoch must learn that whatever version it runs.
+        // Check the epoch before the protocol version, so that a peer with any version learns that its epoch has ended.
         if (epoch < session.Epoch)
         {
             throw new EpochOverException(
@@ -42,14 +42,14 @@ internal static class SessionCheck
             throw new RpcException(
                 new Status(
                     StatusCode.FailedPrecondition,
-                    $"The peer uses protocol version {version}, but this node supports {PeerProtocol.Oldest} to {PeerProtocol.Version}; upgrade the older one."
+                    $"The peer uses protocol version {version}, but this node supports {PeerProtocol.Oldest} to {PeerProtocol.Version}; upgrade the older node."
                 )
             );
         }
 
         if (epoch > session.Epoch)
         {
-            // Only a member of this node's configuration is trusted to retire it by announcing a later epoch.
+            // Retire this node only if the later epoch is announced by a member of this node's Raft configuration.
             if (session is MemberSession && session.Configuration.All.Any(m => m.Node == node))
             {
                 _ = host.RetireAsync(session, StartCheck.OldEpochMessage(session.Epoch, epoch, session.Context));

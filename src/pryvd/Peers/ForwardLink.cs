@@ -108,7 +108,7 @@ internal sealed class ForwardLink : IDisposable
         }
         catch (Exception failure)
         {
-            // Any failure affects only this connection, and the next one may succeed.
+            // Mark the connection as broken on any failure. A new connection may succeed.
             Break(new RpcException(new Status(StatusCode.Unavailable, failure.Message)));
         }
     }
@@ -129,7 +129,9 @@ internal sealed class ForwardLink : IDisposable
         }
     }
 
-    /// <summary>One timer checks all calls. It is stopped while there are none.</summary>
+    /// <summary>
+    /// Starts the shared timer that checks the deadlines of all pending calls. The timer runs only while calls are pending.
+    /// </summary>
     private void ScheduleDeadlineCheck()
     {
         if (Volatile.Read(ref _isWatching) == 0 && Interlocked.Exchange(ref _isWatching, 1) == 0)

@@ -41,7 +41,8 @@ public sealed partial class PeerAddressFile(string path, string ownNode)
         Write([.. peers.Where(p => p.NodeId != ownNode).Select(p => new Entry(p.NodeId, p.Member, p.Address))]);
 
     /// <summary>
-    /// A damaged file is treated as missing. It holds nothing that the cluster does not know, and is rewritten.
+    /// Reads the peer addresses. A damaged file is treated as empty, because the file is later rewritten from the cluster
+    /// configuration.
     /// </summary>
     private IReadOnlyList<Entry> ReadEntries()
     {

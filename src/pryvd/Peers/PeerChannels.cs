@@ -19,8 +19,8 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     : IDisposable
 {
     /// <summary>
-    /// After a network outage, TCP retransmits late, by up to the length of the outage. A new connection works at once, so a
-    /// connection that does not answer within this time is closed.
+    /// Keep-alive settings that close an unresponsive connection quickly. After a network outage, reconnecting is faster than
+    /// waiting for TCP to retransmit.
     /// </summary>
     private static readonly (TimeSpan Delay, TimeSpan Timeout) KeepAlive = (TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3));
 
@@ -45,14 +45,14 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
         var channel = _closed ? null : _channels.GetOrAdd((node, address), key => Open(key.Node, key.Address));
         if (_closed)
         {
-            // The channels were closed concurrently, so also close any that was opened since.
+            // This object was disposed concurrently. Close any channel that was opened in the meantime.
             CloseAll();
         }
 
         return _closed || channel is null ? throw SessionEnded() : channel;
     }
 
-    /// <summary>Opens a connection for a link.</summary>
+    /// <summary>Opens a TLS connection to a peer for one of the non-gRPC protocols.</summary>
     /// <param name="node">The id of the node that must answer.</param>
     /// <param name="address">The address as host:port.</param>
     /// <param name="protocol">The protocol to negotiate.</param>

@@ -7,7 +7,7 @@ namespace Pryvd.Peers;
 public sealed class PeerNotices
 {
     /// <summary>
-    /// Shorter outages are not reported, because they are normal for a node that is restarting or has just joined.
+    /// Minimum duration of a peer outage before it is reported. Shorter outages are normal while a node restarts or joins.
     /// </summary>
     public static readonly TimeSpan RestartGrace = TimeSpan.FromSeconds(15);
 
@@ -29,12 +29,13 @@ public sealed class PeerNotices
     public string? Denial => _last.Values.FirstOrDefault(outage => outage.Notice.Denied)?.Notice.Reason;
 
     /// <summary>
-    /// Describes the data that this node, after its removal from the cluster, still has of instances that now run elsewhere.
+    /// After this node is removed from the cluster, describes the leftover local data of instances that now run on other nodes.
     /// Empty if there is none.
     /// </summary>
     public string OrphanedHomes { get; set; } = "";
 
-    /// <returns>Whether to report the error now: it is new, and it is a rejection or a long outage.</returns>
+    /// <summary>Records a failed attempt to contact a peer.</summary>
+    /// <returns>Whether to report the error now. A rejection or a long outage is reported once.</returns>
     public bool Record(string node, PeerNotice notice, TimeProvider clock)
     {
         lock (_gate)

@@ -12,10 +12,7 @@ public static class PeerProtocol
 
     public const uint Oldest = 1;
 
-    /// <summary>
-    /// The ALPN name of connections for consensus messages. The number is the version of the record format. Connections that are
-    /// not links use HTTP/2.
-    /// </summary>
+    /// <summary>The ALPN name of connections for consensus messages. The number is the version of the record format.</summary>
     public static readonly SslApplicationProtocol Messages = new("pryvd-link/1");
 
     /// <summary>The ALPN name of connections for calls to the leader.</summary>
@@ -27,11 +24,14 @@ public static class PeerProtocol
     /// <summary>The largest message on the peer port, in bytes.</summary>
     public const int MaxMessageBytes = 8 * 1024 * 1024;
 
-    /// <summary>Creates the opening record of a link whose messages can be answered at <paramref name="address"/>.</summary>
+    /// <summary>
+    /// Creates the first record of a consensus connection. The record tells the peer to send replies to
+    /// <paramref name="address"/>.
+    /// </summary>
     public static LinkOpening OpeningOf(LogIdentity own, string address) =>
         new(QuestionOf(own)) { Member = own.Member.Value, Address = address };
 
-    /// <summary>Creates the opening record of a link that is opened only for a query.</summary>
+    /// <summary>Creates the first record of a connection that is used for a single query.</summary>
     public static LinkOpening QuestionOf(LogIdentity own) =>
         new()
         {
@@ -40,9 +40,9 @@ public static class PeerProtocol
             Epoch = own.Epoch.Value,
         };
 
-    /// <summary>Creates the opening record of a link that asks whether a node may start.</summary>
-    /// <param name="own">The identity of the node's log.</param>
-    /// <param name="run">The id of this run of its daemon.</param>
+    /// <summary>Creates the first record of a connection that asks a peer whether this node may start.</summary>
+    /// <param name="own">The cluster, epoch and member id of the node's log.</param>
+    /// <param name="run">The id of the current daemon process.</param>
     /// <param name="address">The address at which the node would be reachable.</param>
     public static LinkOpening StartOf(LogIdentity own, string run, string address) =>
         new(QuestionOf(own))

@@ -53,8 +53,8 @@ internal static class AutoPorts
     }
 
     /// <summary>
-    /// Assigns new ports to instances that cannot start because another program on the machine uses one of theirs. The cluster
-    /// does not know which ports are in use, so it continues upward through its range and wraps around at the end.
+    /// Assigns new ports to instances that cannot start because another program is using one of their ports. The cluster does not
+    /// know which ports other programs use, so it tries the next ports in its range, wrapping around at the end.
     /// </summary>
     public static void ReplaceTaken(PlanBuilder builder)
     {

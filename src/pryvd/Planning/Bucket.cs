@@ -6,7 +6,7 @@ public enum Bucket
     /// <summary>The instance is in its desired state.</summary>
     Keep,
 
-    /// <summary>The instance should not run and does not, because its component is stopped.</summary>
+    /// <summary>The instance is stopped and stays stopped, because its component is stopped.</summary>
     Ignore,
 
     /// <summary>The instance is surplus and not running, so its assignment is removed.</summary>
@@ -39,6 +39,6 @@ public enum Bucket
     /// <summary>The instance's data is lost, and an operator must decide (invariant 11).</summary>
     Lost,
 
-    /// <summary>The instance waits for something else to stop or start first.</summary>
+    /// <summary>The instance is waiting for another operation to finish, such as the stop or start of an instance.</summary>
     Wait,
 }

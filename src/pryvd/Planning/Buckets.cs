@@ -61,7 +61,8 @@ internal static class Buckets
     }
 
     /// <summary>
-    /// An instance that a job has locked waits. If something else should happen to it, the job sees that too and ends.
+    /// Puts an instance that a job has locked into the Wait bucket. If the instance needs another action, the job detects that
+    /// and ends.
     /// </summary>
     private static ClassifiedInstance LockedByJob(ClassifiedInstance item, Job job) =>
         item with
@@ -73,7 +74,7 @@ internal static class Buckets
     public static bool IsSurplus(Component component, InstanceId instance) => component.Deleting || !component.Spec.Has(instance);
 
     /// <summary>
-    /// Whether the instance may be assigned to another node: neither its running spec nor the current one ties it to its home.
+    /// Whether the instance may be assigned to another node. Both the running spec and the latest spec must allow the move.
     /// </summary>
     public static bool IsMovable(Component component, Assignment assignment) =>
         !component.Spec.OnEachNode && assignment.Spec.MayRunElsewhere && (assignment.Spec.Exclusive || !component.Spec.Exclusive);
@@ -106,7 +107,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}, and {assignment.Instance} is the primary: a job lets another copy take over first, as soon as one is healthy"
+                $"{reason}, and {assignment.Instance} is the primary: a job first switches over to another replica, as soon as one is healthy"
             );
         }
 
@@ -116,7 +117,10 @@ internal static class Buckets
             : WhenStopped(input, component, assignment, Bucket.Remove, reason);
     }
 
-    /// <summary>Shown in the plan, so that an operator who lowers a count knows in advance what happens to the data.</summary>
+    /// <summary>
+    /// Describes what happens to a removed instance's data. The text is shown in the plan before an operator lowers the instance
+    /// count.
+    /// </summary>
     private static string DescribeRemainingData(PlanInput input, Assignment assignment) =>
         assignment is { Spec.KeepsData: true, HomeMade: true }
             ? $"; its data stays on node {input.NameOf(assignment.Node)} in homes/{assignment.Instance}, and a later {assignment.Instance} continues with it{DescribeRemainingUsers(input, assignment.Instance)}"
@@ -251,7 +255,9 @@ internal static class Buckets
             : WhenLeaseEnded(input, component, assignment, Bucket.ReplaceFromDead, $"node {node} was removed from the cluster");
     }
 
-    /// <summary>A machine that has rejoined still has the data of its previous node.</summary>
+    /// <summary>
+    /// Describes an active node that still stores the instance's data, such as a machine that was removed and has rejoined.
+    /// </summary>
     private static string DescribeCopy(PlanInput input, InstanceId instance) =>
         input.State.Nodes.Active.FirstOrDefault(node => input.View.Find(node.Id)?.Homes.Instances.Contains(instance) == true)
             is { } holder
@@ -343,13 +349,16 @@ internal static class Buckets
                 $"the machine was shut down, and the standby on node {input.NameOf(standbyNode)} lacks the last writes. Start the machine, "
                     + $"or accept the loss with 'pryvd component failover {assignment.Instance}'",
             ({ } standbyNode, HomePolicy.Standby) =>
-                $"it fails over to its standby on node {input.NameOf(standbyNode)} when that has lasted for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
+                $"it fails over to its standby on node {input.NameOf(standbyNode)} once its node has been down for {JobMessages.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
             ({ } standbyNode, _) =>
                 $"its home policy is to wait until the node is back. 'pryvd component failover {assignment.Instance}' fails it over to its standby on node {input.NameOf(standbyNode)}",
             _ => "its home policy is to wait until the node is back",
         };
 
-    /// <summary>Why the standby does not take over by itself; null if it may, or if its node has not reported it yet.</summary>
+    /// <summary>
+    /// Returns the reason why automatic failover to the standby is not possible. Returns null if failover is possible or the
+    /// standby has not been reported yet.
+    /// </summary>
     private static string? UnusableStandby(PlanInput input, Assignment assignment, string standbyNode)
     {
         if (input.StandbyOf(assignment) is not { } copy)
@@ -362,7 +371,7 @@ internal static class Buckets
         {
             StandbyVerdict.Incomplete => $"node {standbyNode} has no complete standby of it, so it waits until its node is back",
             StandbyVerdict.Replaced =>
-                $"its standby on node {standbyNode} is from before its data was replaced. {failover} brings the replaced data back",
+                $"its standby on node {standbyNode} predates the last replacement of its data. {failover} would restore that older data",
             StandbyVerdict.TooOld when assignment.Spec.Home == HomePolicy.Standby =>
                 $"its standby on node {standbyNode} is too old to take over by itself. {failover} accepts the loss",
             _ => null,
@@ -378,7 +387,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Update,
-                $"it has version {assignment.SpecVersion} of {component.Name}, and {component.Version} is wanted"
+                $"it runs version {assignment.SpecVersion} of {component.Name}, and the desired version is {component.Version}"
             );
         }
 
@@ -396,7 +405,7 @@ internal static class Buckets
         return new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason);
     }
 
-    /// <summary>Returns the given bucket once the instance has stopped on an active node, and a wait until then.</summary>
+    /// <summary>Classifies the instance into the given bucket if it has stopped, and into the Wait bucket otherwise.</summary>
     public static ClassifiedInstance WhenStopped(
         PlanInput input,
         Component component,
@@ -414,7 +423,9 @@ internal static class Buckets
                 $"{reason}: waiting until node {input.NameOf(assignment.Node)} reports that it has stopped"
             );
 
-    /// <summary>Returns the wait until a primary is certain to have stopped, or null once it has.</summary>
+    /// <summary>
+    /// Returns a Wait classification while the primary may still be running, or null once the primary is certain to have stopped.
+    /// </summary>
     public static ClassifiedInstance? WaitUntilFenced(PlanInput input, ClassifiedInstance primary, string reason)
     {
         var assignment = primary.Assignment!;

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>An instance, its bucket, and the reason for it.</summary>
+/// <summary>An instance with its planned action (bucket) and the reason for that action.</summary>
 /// <param name="ByTime">Whether the instance waits only for time to pass.</param>
 internal sealed record ClassifiedInstance(
     InstanceId Instance,
@@ -16,7 +16,7 @@ internal sealed record ClassifiedInstance(
     /// <summary>The cluster time of the instance's next scheduled run, or null if there is none.</summary>
     public long? DueMs { get; init; }
 
-    /// <summary>Whether no replica may take over from this primary until the other replicas have reported.</summary>
+    /// <summary>Whether failover from this primary is delayed until the other replicas have reported.</summary>
     public bool IsAwaiting { get; init; }
 
     /// <summary>Whether the instance still occupies its node after the plan is carried out.</summary>

@@ -6,12 +6,13 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// The planner's part of <c>rollback: data</c>. An update goes: the standby catches up, the instance stops, the standby node
-/// keeps a copy, the new version starts. <see cref="DataRollbackScheduler"/> brings that copy back after a rollback.
+/// Orders the update steps for components with <c>rollback: data</c>: the standby catches up, the instance stops, the standby
+/// node stores a pre-update snapshot, and the new version starts. <see cref="DataRollbackScheduler"/> restores the snapshot after
+/// a rollback.
 /// </summary>
 internal static class DataGates
 {
-    /// <summary>Records the pre-update copies that standby nodes have reported.</summary>
+    /// <summary>Records the pre-update snapshots that standby nodes have reported.</summary>
     public static void RecordCopies(PlanBuilder draft)
     {
         foreach (var item in draft.Instances)
@@ -21,7 +22,7 @@ internal static class DataGates
                 continue;
             }
 
-            // A job may still replace the data, and the copy would then be outdated.
+            // Do not record the snapshot while a job has locked the instance, because the job may still replace the data.
             var copy = draft.Input.View.Find(node)?.Standbys.GetValueOrDefault(item.Instance)?.PreUpdate;
             if (
                 DataRollbacks.IsCopyFor(assignment, assignment.SpecVersion, copy)
@@ -33,7 +34,7 @@ internal static class DataGates
         }
     }
 
-    /// <summary>Returns whether the instance may start. If not, notes what it is waiting for.</summary>
+    /// <summary>Returns whether the instance may start. If not, records the wait reason in the plan.</summary>
     public static bool AllowsStart(PlanBuilder draft, ClassifiedInstance item)
     {
         if (!AllowsUpdate(draft, item))
@@ -51,7 +52,9 @@ internal static class DataGates
         return true;
     }
 
-    /// <summary>Returns false, and notes the reason, while the data of the instance has to be brought back.</summary>
+    /// <summary>
+    /// Returns false, and records the wait reason in the plan, while the instance's data still has to be rolled back.
+    /// </summary>
     public static bool AllowsUpdate(PlanBuilder draft, ClassifiedInstance item)
     {
         var assignment = item.Assignment!;
@@ -74,7 +77,9 @@ internal static class DataGates
         return false;
     }
 
-    /// <summary>Why a running instance is not stopped for its update yet; null if it may be.</summary>
+    /// <summary>
+    /// Returns the reason why a running instance cannot be stopped for its update yet, or null if it can be stopped.
+    /// </summary>
     public static string? StopDelay(PlanInput input, Component component, Assignment assignment)
     {
         if (!DataRollbacks.AfterUpdate(input.State, component, assignment).BlocksStart)
@@ -85,7 +90,7 @@ internal static class DataGates
         const string reason = "its data must be copied before the update";
         if (assignment.Standby is not { } node)
         {
-            // If the new version is the first to want a standby, the whole copy is made after the stop.
+            // If only the new version uses a standby, the whole standby is created after the instance stops.
             var getsStandbyLater =
                 Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
             return getsStandbyLater ? null : $"{reason}, and no other node has a standby of it yet";
@@ -108,8 +113,8 @@ internal static class DataGates
     }
 
     /// <summary>
-    /// The trial of an instance that was stopped for its pre-update copy; null for any other instance. It counts as unavailable,
-    /// and the update fails if no copy is made within the deadline.
+    /// Returns the update progress of an instance that was stopped for its pre-update snapshot, or null for other instances. The
+    /// instance counts as unavailable, and the update fails if the snapshot is not taken before the deadline.
     /// </summary>
     public static Trial? TrialOf(PlanInput input, ClassifiedInstance item)
     {

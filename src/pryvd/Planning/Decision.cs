@@ -38,16 +38,18 @@ public enum DecisionAction
     /// <summary>Assigns the instance's standby to another node, or removes it.</summary>
     Standby,
 
-    /// <summary>Its pre-update copy exists, so the new version may start.</summary>
+    /// <summary>Records that the instance's pre-update snapshot exists, so the new version may start.</summary>
     CopyKept,
 
-    /// <summary>The new node of its standby has a complete copy, so the previous one is not needed any more.</summary>
+    /// <summary>
+    /// Records that the standby on the new standby node is complete, so the previous standby is no longer needed.
+    /// </summary>
     StandbyReady,
 }
 
 /// <summary>
-/// One change to one instance, specific enough to be carried out without a further decision. It carries the versions of the
-/// records that it was based on (O4, O5).
+/// One planned change to one instance, ready to be applied. The decision includes the versions of the records on which it is
+/// based (O4, O5).
 /// </summary>
 public sealed record Decision
 {
@@ -69,13 +71,13 @@ public sealed record Decision
 
     public required long ComponentVersion { get; init; }
 
-    /// <summary>Zero when there was no assignment.</summary>
+    /// <summary>The log index of the assignment's last change, or zero if the instance had no assignment.</summary>
     public required LogIndex AssignmentChanged { get; init; }
 
     /// <summary>The version of the node's record, for the actions Place and Standby.</summary>
     public LogIndex NodeChanged { get; init; } = LogIndex.Zero;
 
-    /// <summary>For copy kept: the time of the copy.</summary>
+    /// <summary>The time of the pre-update snapshot, for the CopyKept action.</summary>
     public long CopyMomentMs { get; init; }
 
     /// <summary>The primary, for Promote and for decisions about followers. Otherwise null.</summary>

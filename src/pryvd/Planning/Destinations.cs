@@ -31,7 +31,7 @@ public static class Destinations
                 is { } obstacle
         )
         {
-            return Destination.None($"node {input.NameOf(node)} cannot take it: {obstacle}{DescribeStaysIn(assignment, spec)}");
+            return Destination.None($"node {input.NameOf(node)} cannot accept the instance: {obstacle}{DescribeStaysIn(assignment, spec)}");
         }
 
         var best = (requested ?? UsableStandbyNode(builder, assignment, spec)) is { } chosen
@@ -47,7 +47,9 @@ public static class Destinations
             : Destination.None($"node {best.Slot.Node.Name} has no port left in the range of the cluster");
     }
 
-    /// <summary>Returns the standby node, which already has most of the data, or null if it cannot take the instance.</summary>
+    /// <summary>
+    /// Returns the standby node, which already stores most of the data, or null if the instance cannot be placed on that node.
+    /// </summary>
     private static NodeId? UsableStandbyNode(PlanBuilder builder, Assignment assignment, ComponentSpec spec) =>
         assignment.Standby is { } standbyNode
         && builder.Pool.Find(standbyNode) is { } slot

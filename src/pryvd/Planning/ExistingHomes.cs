@@ -22,13 +22,16 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
 
     private readonly string? _unreportedNode = pool.All.FirstOrDefault(slot => IsAwaited(input, slot.Node))?.Node.Name;
 
-    /// <summary>The node on which an instance continues.</summary>
-    /// <param name="Home">The node that has its data and can take it.</param>
+    /// <summary>The result of locating an instance's existing data.</summary>
+    /// <param name="Home">The node that stores the data and can accept the instance.</param>
     /// <param name="WaitReason">The reason for waiting, if there is no such node.</param>
-    /// <param name="NeedsOperator">Whether the wait will not end soon without an operator.</param>
+    /// <param name="NeedsOperator">Whether an operator must act to end the wait.</param>
     public readonly record struct Placement(NodeSlot? Home, string? WaitReason, bool NeedsOperator = false)
     {
-        /// <summary>The node does not have the data. The instance is data_lost there until another copy is brought in.</summary>
+        /// <summary>
+        /// Whether the chosen node lacks the instance's data. The instance then stays in the data_lost state until its data is
+        /// restored.
+        /// </summary>
         public bool IsWithoutData { get; init; }
     }
 
@@ -39,7 +42,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         var homes = _all[instance].Union(Remembered(instance)).ToList();
         if (orphaned is { Job: > 0 })
         {
-            // A job gave the home to that node. Folders on other nodes are older, unless a person has moved the home there.
+            // Prefer the node to which a job last moved the data. Folders on other nodes are older, unless an operator moved the
+            // data there manually.
             var isAtHome = homes.Exists(slot => slot.Node.Id == orphaned.Node);
             homes.RemoveAll(slot => slot.Node.Id != orphaned.Node && (isAtHome || slot.Node.IsUnresponsive));
         }
@@ -49,7 +53,7 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             return Obstacle.Find(home, spec, instance, parallel: null) is { } obstacle
                 ? new Placement(
                     null,
-                    $"its data is on node {home.Node.Name}, which cannot take it now: {obstacle}{DescribeAlternative(home.Node, instance, orphaned?.Standby is not null)}",
+                    $"its data is on node {home.Node.Name}, which cannot accept the instance now: {obstacle}{DescribeAlternative(home.Node, instance, orphaned?.Standby is not null)}",
                     !home.IsInTransition
                 )
                 : new Placement(home, null);
@@ -78,8 +82,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
     }
 
     /// <summary>
-    /// The home is gone, but another copy may be newer. The instance must not get the node of its standby, from which it could
-    /// not fail over, and a former primary must return to its own node to keep its role.
+    /// Places an instance whose data folder is gone but whose standby or replica may still exist. The standby node is avoided,
+    /// because failover needs a different node. A former primary must return to its own node to retain its role.
     /// </summary>
     private Placement? WithoutHome(OrphanedHome orphaned, ComponentSpec spec)
     {
@@ -100,7 +104,7 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         }
 
         var waits = keeper is null
-            ? $"its home was on node {input.NameOf(orphaned.Node)}, which cannot take it now"
+            ? $"its home was on node {input.NameOf(orphaned.Node)}, which cannot accept the instance now"
             : $"its home is gone, and it needs a node other than {keeper.Node.Name} from which to fail over to its standby there";
         return new Placement(null, waits, NeedsOperator: !pool.All.Any(other => other.IsInTransition));
     }
@@ -117,8 +121,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             return $". {advice}";
         }
 
-        var goal = hasStandby ? "go on with its standby" : "begin without it";
-        var action = node.IsUnresponsive ? $"run 'pryvd node decommission {node.Name}'" : $"move homes/{instance} away there";
+        var goal = hasStandby ? "go on with its standby" : "start without the data";
+        var action = node.IsUnresponsive ? $"run 'pryvd node decommission {node.Name}'" : $"move homes/{instance} away on that node";
         return $". To {goal}, {action}";
     }
 
@@ -130,8 +134,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             : [];
 
     /// <summary>
-    /// A new leader does not know yet which homes a node has. An unreachable node is not waited for, because that would block all
-    /// new instances.
+    /// Whether to wait for a node to report its data folders to a new leader. Unreachable nodes are skipped, because waiting for
+    /// them would block all new instances.
     /// </summary>
     private static bool IsAwaited(PlanInput input, Node node) =>
         input.View.Find(node.Id) is not { Homes.IsKnown: true }

@@ -6,9 +6,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Maintains the record of which followers have all of their primary's data. A follower that is offline while the primary
-/// continues is marked out of sync, once all other in-sync followers have everything that it can have. It is in sync again when
-/// it has caught up. Few changes are written, however much the component writes.
+/// Tracks which followers are in sync with their primary. An offline follower is marked out of sync once the other in-sync
+/// followers have caught up with the primary, and is marked in sync again after catching up. Only these transitions are written
+/// to the log, not every write of the component.
 /// </summary>
 internal static class InSyncPlanner
 {
@@ -111,7 +111,8 @@ internal static class InSyncPlanner
         && Health.FailureDetector.LivenessOf(copy.Node, input.View, input.Timing, input.Now) == Liveness.Alive;
 
     /// <summary>
-    /// Returns why the replica is offline and the log index that recorded it, or null while only this leader has noticed.
+    /// Returns why the replica is offline and the log index that recorded the outage. Returns null if the outage is not in the
+    /// log yet.
     /// </summary>
     private static (string Why, LogIndex Since)? FindOutage(PlanInput input, Assignment copy)
     {

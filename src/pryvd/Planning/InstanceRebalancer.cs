@@ -47,7 +47,7 @@ internal static class InstanceRebalancer
                     assignment.Instance,
                     node,
                     to,
-                    string.Create(CultureInfo.InvariantCulture, $"{reason}; node {to.Name} has {ScoreOf(input, to)}")
+                    string.Create(CultureInfo.InvariantCulture, $"{reason}; node {to.Name} has a score of {ScoreOf(input, to)}")
                 );
             }
 
@@ -66,8 +66,8 @@ internal static class InstanceRebalancer
     }
 
     /// <summary>
-    /// Returns the movable instances, least disruptive first: those without data, then those with low priority. An instance that
-    /// has been moved before, or failed to move, stays, to prevent oscillation.
+    /// Returns the movable instances, least disruptive first: instances without data, then instances with low priority. To
+    /// prevent oscillation, instances with an earlier move job are excluded.
     /// </summary>
     private static IEnumerable<Assignment> MovableInstances(PlanInput input, Node node)
     {
@@ -91,7 +91,7 @@ internal static class InstanceRebalancer
         && assignment.SpecVersion == component.Version
         && input.Running.IsServing(assignment);
 
-    /// <summary>Returns the input with every node cordoned whose score is not good enough.</summary>
+    /// <summary>Returns the input with all low-scoring nodes cordoned, so that they are not chosen as destinations.</summary>
     private static PlanInput WithOnlyGoodNodes(PlanInput input) =>
         input with
         {
@@ -107,5 +107,6 @@ internal static class InstanceRebalancer
     private static int? ScoreOf(PlanInput input, Node node) => input.View.Find(node.Id)?.Score;
 }
 
-/// <param name="To">Null if no node can take the instance.</param>
+/// <summary>A proposed move of an instance off an overloaded node.</summary>
+/// <param name="To">The destination, or null if no node can accept the instance.</param>
 internal sealed record InstanceMove(InstanceId Instance, Node From, Node? To, string Reason);

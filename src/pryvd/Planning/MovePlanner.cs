@@ -9,8 +9,8 @@ namespace Pryvd.Planning;
 internal static class MovePlanner
 {
     /// <summary>
-    /// Moves a component's instances one at a time: the next leaves once the previous one runs elsewhere. A drain therefore takes
-    /// no more instances down than an update does.
+    /// Moves a component's instances one at a time, each after the previous instance is running on its new node. A drain
+    /// therefore stops no more instances at once than an update.
     /// </summary>
     public static void MoveAll(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> leaving)
     {
@@ -72,7 +72,7 @@ internal static class MovePlanner
     {
         if (!builder.HasDestination(item))
         {
-            builder.Wait(item, $"{item.Reason}, and it stays there: {builder.WhyNoDestination(item)}");
+            builder.Wait(item, $"{item.Reason}, but the instance cannot be moved: {builder.WhyNoDestination(item)}");
             return false;
         }
 

@@ -2,7 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>A group of nodes that no component distinguishes by tag or failure domain, sorted by free capacity.</summary>
+/// <summary>
+/// A group of nodes that are equivalent for placement, because they have the same values for all tags that components use. The
+/// nodes are sorted by free capacity.
+/// </summary>
 internal sealed class NodeClass
 {
     private readonly NodeSlot _example;

@@ -3,11 +3,12 @@ using Pryvd.Model;
 
 namespace Pryvd.Planning;
 
-/// <summary>Determines why a node cannot take any new instances.</summary>
+/// <summary>Determines why a node cannot accept new instances.</summary>
 internal static class NodeEligibility
 {
     /// <summary>
-    /// Returns a phrase that is identical for all nodes with the same problem, or null if the node is eligible.
+    /// Returns the reason why a node cannot accept instances, or null if the node is eligible. Nodes with the same problem get
+    /// identical text.
     /// </summary>
     public static string? FindObstacle(Node node, PlanInput input)
     {

@@ -64,7 +64,7 @@ internal sealed class NodePool
         return sites;
     }
 
-    /// <summary>Nodes with loopback addresses must share one machine, as in `pryvd dev`.</summary>
+    /// <summary>Groups the nodes with loopback addresses, which all run on the same machine, as in `pryvd dev`.</summary>
     private void GroupLocalNodes()
     {
         var local = _slots
@@ -83,7 +83,9 @@ internal sealed class NodePool
                 or InstanceState.Preparing
                 or InstanceState.Starting;
 
-    /// <summary>Only the tags that some component uses affect the classes.</summary>
+    /// <summary>
+    /// Returns the tag keys that components use for placement. Only these tags are used to group nodes into classes.
+    /// </summary>
     private static SortedSet<string> KeysOf(IEnumerable<Component> components)
     {
         var keys = new SortedSet<string>(StringComparer.Ordinal);

@@ -11,7 +11,7 @@ internal static class NodeRanking
     }
 }
 
-/// <summary>A node that could take an instance.</summary>
+/// <summary>A node on which an instance could be placed.</summary>
 /// <param name="OnNode">Number of the component's instances on the node.</param>
 /// <param name="InDomains">Number of the component's instances in each of the node's failure domains, widest first.</param>
 internal sealed record Candidate(NodeSlot Slot, int OnNode, IReadOnlyList<int> InDomains);

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Finds a node for each instance of one component, while other components consume capacity too.</summary>
+/// <summary>Finds a node for each instance of one component, using a node pool that is shared with other components.</summary>
 internal sealed class NodeSearch
 {
     private const int FewSites = 4;
@@ -46,8 +46,8 @@ internal sealed class NodeSearch
     public string RequirementsKey { get; }
 
     /// <summary>
-    /// Returns the best node, or null (R4): the fewest instances of the component on the node, then in each failure domain, then
-    /// the most free capacity.
+    /// Returns the best node for the instance, or null if none fits (R4). Nodes are ranked by fewest instances of the component
+    /// on the node, then fewest in each failure domain, then most free capacity.
     /// </summary>
     /// <param name="parallel">Maximum number of instances that may be starting on the node, or null for no limit.</param>
     public Candidate? Best(InstanceId instance, int? parallel)
@@ -84,7 +84,7 @@ internal sealed class NodeSearch
         return ports;
     }
 
-    /// <summary>Summarizes the obstacles on all nodes, the most frequent first.</summary>
+    /// <summary>Summarizes why no node can accept the instance, with the most frequent reason first.</summary>
     public string WhyNone(InstanceId instance, int? parallel)
     {
         var reason = _pool
@@ -101,8 +101,8 @@ internal sealed class NodeSearch
     }
 
     /// <summary>
-    /// Returns the node with the most free capacity among those with an unbeatable spread, or null if the first classes have
-    /// none. This saves most searches from scanning all failure domains.
+    /// A fast path that avoids scanning all failure domains. Among the node classes with the most free capacity, returns the best
+    /// node with an optimal spread, or null if there is none.
     /// </summary>
     private Candidate? FastPathBest(InstanceId instance, int? parallel)
     {
@@ -129,7 +129,9 @@ internal sealed class NodeSearch
         return best is not null && _pool.ByFreeCapacity.Count <= FirstClasses ? new Candidate(best, 0, bound) : null;
     }
 
-    /// <summary>Whether any node of the site could beat the best candidate, judged from the site alone.</summary>
+    /// <summary>
+    /// Whether this group of nodes could contain a better candidate than the current best, without checking each node.
+    /// </summary>
     private bool MayWin(Site site, Candidate? best) =>
         best is not { OnNode: 0 }
         || CompareDomains(site, best.InDomains) is var comparison

@@ -19,7 +19,7 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     /// <summary>The node's tags. Configured tags override reported ones (O7).</summary>
     public TagSet Tags { get; } = tags;
 
-    /// <summary>The reason why the node cannot take new instances, or null if it can.</summary>
+    /// <summary>The reason why the node cannot accept new instances, or null if it can.</summary>
     public string? Ineligibility { get; } = ineligibility;
 
     /// <summary>Whether the node is ineligible now, but will soon be either ready or declared dead.</summary>
@@ -37,7 +37,7 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     /// <summary>All nodes on the same machine, including this one. Empty if the machine has only this node.</summary>
     public IReadOnlyList<NodeSlot> Machine { get; set; } = [];
 
-    /// <summary>Null if the node is ineligible.</summary>
+    /// <summary>The group of equivalent nodes that this node belongs to, or null if the node is ineligible.</summary>
     public NodeClass? Class { get; set; }
 
     public int Instances { get; private set; }
@@ -45,7 +45,10 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     /// <summary>Number of the node's instances that should run but have not become healthy yet.</summary>
     public int Starting { get; private set; }
 
-    /// <summary>The free share of the scarcest resource, weighted with the node's own score: 0 to 100,000.</summary>
+    /// <summary>
+    /// The placement score, from 0 to 100,000: the free share of the scarcest resource multiplied by the score that the node
+    /// reports.
+    /// </summary>
     public int Score => FreeShare * ReportedScore;
 
     public int ReportedScore => view?.Score ?? 0;

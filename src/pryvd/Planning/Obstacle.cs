@@ -3,7 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Describes why a node cannot take an instance, in phrases that are identical for all nodes with the same problem.
+/// Describes why a node cannot accept an instance. Nodes with the same problem get identical text, so that the reasons can be
+/// grouped.
 /// </summary>
 internal static class Obstacle
 {

@@ -4,14 +4,14 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Plans components with one instance per node, whose set of instances follows from the nodes.</summary>
+/// <summary>Plans components that run one instance on each matching node.</summary>
 internal static class PerNodePlanner
 {
     /// <summary>
-    /// Returns the suitable nodes that have no instance of the component, each with the instance that it gets. A node with an
-    /// earlier instance's data gets that instance number again.
+    /// Returns the matching nodes that lack an instance of the component, each with the instance to place. A node that still
+    /// stores an earlier instance's data reuses that instance number.
     /// </summary>
-    /// <param name="view">The nodes' reports, or null if only the records are available.</param>
+    /// <param name="view">The nodes' reports, or null if only the cluster state is available.</param>
     public static IEnumerable<(InstanceId Instance, Node Node)> Missing(ClusterState state, ComponentSpec spec, ClusterView? view)
     {
         var assignments = state.Running.Assignments.ForComponent(spec.Name).ToList();
@@ -71,7 +71,7 @@ internal static class PerNodePlanner
 
         // A node's report can contain tags, so a node that has not reported yet cannot be evaluated.
         return input.View.Find(node.Id) is { } view && UnmetConstraint(node, component.Spec, view) is { } unmet
-            ? $"node {node.Name} does not suit {component.Name}: {unmet}"
+            ? $"node {node.Name} does not match the constraints of {component.Name}: {unmet}"
             : null;
     }
 
@@ -92,7 +92,7 @@ internal static class PerNodePlanner
                         component,
                         null,
                         Bucket.Place,
-                        $"{component.Name} runs on each node that suits it"
+                        $"{component.Name} runs on every matching node"
                     ),
                     node
                 );

@@ -2,8 +2,8 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>An instance for which nothing can be decided now, and the reason.</summary>
-/// <param name="NeedsOperator">Whether the wait will not end soon without an operator.</param>
+/// <summary>An instance that must wait before the planner can act on it, with the reason.</summary>
+/// <param name="NeedsOperator">Whether an operator must act to end the wait.</param>
 public sealed record PlanWait(InstanceId Instance, Bucket Bucket, string Reason, bool NeedsOperator = false)
 {
     /// <summary>The variables that the instance waits for, or null if it waits for something else.</summary>
@@ -18,7 +18,9 @@ public sealed record Plan(IReadOnlyList<Decision> Decisions, IReadOnlyList<PlanW
     /// <summary>Update steps, which are applied after the decisions.</summary>
     public IReadOnlyList<UpdateStep> Steps { get; init; } = [];
 
-    /// <summary>Whether to plan again soon although nothing waits, because a follower is catching up or offline.</summary>
+    /// <summary>
+    /// Whether to plan again soon even if no instance is waiting, for example to track a follower that is catching up or offline.
+    /// </summary>
     public bool IsWatching { get; init; }
 
     /// <summary>The cluster time of the next scheduled run, or null if there is none.</summary>

@@ -37,7 +37,8 @@ internal sealed class PlanBuilder
     public PlanInput Input { get; }
 
     /// <summary>
-    /// All instances, highest priority first. First replicas come before the others, so that primaries are spread too.
+    /// All instances, highest priority first. Each instance's first replica is ordered before further replicas, so that primaries
+    /// are spread across nodes.
     /// </summary>
     public IReadOnlyList<ClassifiedInstance> Instances { get; }
 
@@ -64,7 +65,8 @@ internal sealed class PlanBuilder
             DueMs = Instances.Min(item => item.DueMs),
         };
 
-    /// <param name="needsOperator">Whether the wait will not end soon without an operator.</param>
+    /// <summary>Records that the instance must wait, and why.</summary>
+    /// <param name="needsOperator">Whether an operator must act to end the wait.</param>
     public void Wait(ClassifiedInstance item, string reason, bool needsOperator = false) =>
         _waits.Add((new PlanWait(item.Instance, item.Bucket, reason, needsOperator), item.ByTime));
 
@@ -130,7 +132,9 @@ internal sealed class PlanBuilder
         }
     }
 
-    /// <summary>Records the pre-update copy on the standby node, unless the plan has another decision on the instance.</summary>
+    /// <summary>
+    /// Records the pre-update snapshot on the standby node, unless the plan already contains a decision for the instance.
+    /// </summary>
     public void RecordCopy(ClassifiedInstance item, NodeId node, long momentMs)
     {
         if (!_decisions.Exists(decision => decision.Instance == item.Instance))
@@ -152,9 +156,7 @@ internal sealed class PlanBuilder
 
     public IEnumerable<ClassifiedInstance> InstancesOf(Component component) => _byComponent[component.Name];
 
-    /// <summary>
-    /// Records a wait and returns true if another instance must run the new version's hook <c>release</c> first.
-    /// </summary>
+    /// <summary>Records a wait and returns true if another instance must run the new version's 'release' hook first.</summary>
     public bool AwaitsRelease(ClassifiedInstance item)
     {
         if (!item.Component.IsReleasePending)
@@ -174,7 +176,7 @@ internal sealed class PlanBuilder
 
         Wait(
             item,
-            $"{item.Reason}; its hook {HookNames.Release} runs first{(releasing is null ? "" : $", on {releasing.Instance}")}"
+            $"{item.Reason}; its '{HookNames.Release}' hook runs first{(releasing is null ? "" : $", on {releasing.Instance}")}"
         );
         return true;
     }
@@ -210,8 +212,8 @@ internal sealed class PlanBuilder
 
         if (search.Best(item.Instance, parallel) is not { } best || search.Assign(best, item.Instance) is not { } ports)
         {
-            // No capacity is freed while a plan is built. If one instance finds no node, others with the same requirements find
-            // none either.
+            // Cache the failure for instances with the same requirements. No capacity is freed while a plan is built, so they
+            // would find no node either.
             _misses[key] = miss = (
                 search.WhyNone(item.Instance, parallel),
                 !IsFreeingCapacity && !Pool.All.Any(slot => MayTake(slot, item))
@@ -239,7 +241,7 @@ internal sealed class PlanBuilder
         var obstacle = Obstacle.Find(slot, item.Component.Spec, item.Instance, parallel: null);
         if (obstacle is null && SearchFor(item.Component).Assign(new Candidate(slot, 0, []), item.Instance) is { } ports)
         {
-            Assign(item, slot, ports, $"node {node.Name} does");
+            Assign(item, slot, ports, $"node {node.Name} matches");
             return;
         }
 
@@ -289,14 +291,14 @@ internal sealed class PlanBuilder
             }
         );
 
-    /// <summary>Whether any node could take the instance now.</summary>
+    /// <summary>Whether any node could accept the instance now.</summary>
     public bool HasDestination(ClassifiedInstance item) => SearchFor(item).Best(item.Instance, null) is not null;
 
     public string WhyNoDestination(ClassifiedInstance item) => SearchFor(item).WhyNone(item.Instance, null);
 
     /// <summary>
-    /// With <c>stays_in</c>, further replicas stay in the same location as the first, which may have been placed in this very
-    /// plan.
+    /// Returns the node search for an instance. With <c>stays_in</c>, the search is limited to the location of the first replica,
+    /// which may have been placed earlier in this plan.
     /// </summary>
     private NodeSearch SearchFor(ClassifiedInstance item)
     {

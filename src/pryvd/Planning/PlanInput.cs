@@ -29,7 +29,9 @@ public sealed record PlanInput
 
     public ComponentTables Running => State.Running;
 
-    /// <summary>Whether the instance's current node can no longer be running it under a lease.</summary>
+    /// <summary>
+    /// Whether the instance's lease on its current node is certain to have expired. Also true if the instance uses no lease.
+    /// </summary>
     public bool LeaseHasExpired(Assignment assignment) =>
         !assignment.IsLeased
         || Leases.HasExpired(
@@ -42,7 +44,7 @@ public sealed record PlanInput
     public bool IsStopped(Assignment assignment) => View.IsStopped(assignment, Running.StatusOf(assignment));
 
     /// <summary>
-    /// Returns the position that the replica last reported in its current role, or null if it has reported none.
+    /// Returns the replication position that the replica last reported in its current role, or null if there is no such report.
     /// </summary>
     public ReplicaPosition? PositionOf(Assignment copy) =>
         View.Find(copy.Node)?.Positions.GetValueOrDefault(copy.Instance) is { } reported && copy.Covers(reported.Generation)
@@ -61,12 +63,12 @@ public sealed record PlanInput
         var copy = assignment.Standby is { } standbyNode ? ReportedBy(standbyNode) : null;
         if (copy is not null && copy.Term != assignment.History.StandbyTerm)
         {
-            // The node kept it in an earlier term, and other nodes have had newer copies since.
+            // Ignore a standby from an earlier term, because other nodes have stored newer standbys since then.
             copy = new StandbyCopy(0, 0, copy.Error) { Term = assignment.History.StandbyTerm };
         }
 
-        // An instance that has since moved to its standby node has the pre-update copy on its own node, though that copy may be
-        // an older one.
+        // If the instance has moved to its former standby node, the pre-update snapshot is on the instance's own node. Use the
+        // newer of the two reported snapshots.
         return
             ReportedBy(assignment.Node)?.PreUpdate is { } preUpdate
             && !(copy?.PreUpdate?.SnapshotTimeMs >= preUpdate.SnapshotTimeMs)
@@ -79,7 +81,10 @@ public sealed record PlanInput
         StandbyCopy? ReportedBy(NodeId node) => View.Find(node)?.Standbys.GetValueOrDefault(assignment.Instance);
     }
 
-    /// <summary>Returns the position from the replica's previous report, provided that it had the same role then.</summary>
+    /// <summary>
+    /// Returns the replication position from the replica's previous report. Falls back to the latest position if the replica's
+    /// role has changed since that report.
+    /// </summary>
     public ReplicaPosition? PreviousPositionOf(Assignment copy) =>
         View.Find(copy.Node)?.PreviousPositions.GetValueOrDefault(copy.Instance) is { } reported
         && copy.Covers(reported.Generation)

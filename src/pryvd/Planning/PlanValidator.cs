@@ -5,7 +5,7 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Checks a plan for invalid decisions. It shares only the records with the planner and is kept as simple as possible.
+/// Checks a plan for invalid decisions. The checks are deliberately simple and share no logic with the planner.
 /// </summary>
 public static class PlanValidator
 {
@@ -65,8 +65,8 @@ public static class PlanValidator
         };
 
     /// <summary>
-    /// Checks R5: an update takes no more instances down than its policy allows, including those that are not healthy yet with
-    /// the new version.
+    /// Checks that an update does not make more instances unavailable than its policy allows (R5). Updated instances that are not
+    /// healthy yet count as unavailable.
     /// </summary>
     private static string? ValidateUpdate(PlanInput input, Component component, IReadOnlyList<InstanceId> updated)
     {
@@ -117,10 +117,10 @@ public static class PlanValidator
                     "it is wanted",
                 DecisionAction.Remove => ValidateReassignment(input, component, assignment),
                 DecisionAction.Stop => assignment.Wanted ? null : "it is already stopped",
-                DecisionAction.Start when assignment.Rollback.BlocksStart => "its data must be copied or brought back first",
-                DecisionAction.Update when assignment.Rollback.ReturnTo > 0 => "its data must be brought back first",
+                DecisionAction.Start when assignment.Rollback.BlocksStart => "its data must be snapshotted or rolled back first",
+                DecisionAction.Update when assignment.Rollback.ReturnTo > 0 => "its data must be rolled back first",
                 DecisionAction.CopyKept => assignment.Wanted || assignment.Rollback.DataVersion == 0
-                    ? "it is not waiting for a copy"
+                    ? "it is not waiting for a pre-update snapshot"
                     : null,
                 DecisionAction.Start => assignment.Wanted || component.Stopped || component.Deleting
                     ? "it is already running, or should not run"
@@ -129,7 +129,7 @@ public static class PlanValidator
                 DecisionAction.Promote => ValidatePromote(input, decision, component, assignment),
                 DecisionAction.InSync or DecisionAction.OutOfSync => assignment.Role != InstanceRole.Follower
                 || assignment.InSync == (decision.Action == DecisionAction.InSync)
-                    ? "it is not a follower, or that is already recorded"
+                    ? "it is not a follower, or its sync state is already recorded"
                     : null,
                 DecisionAction.Await => assignment.Role == InstanceRole.Primary ? null : "it is not a primary",
                 DecisionAction.Standby when decision.Node == assignment.History.FormerStandby => null,
@@ -192,8 +192,8 @@ public static class PlanValidator
     }
 
     /// <summary>
-    /// Checks S8 and invariant 11: a standby is not a home, is never on the home's node, and is not dropped while it may be the
-    /// last copy.
+    /// Validates a standby decision (S8, invariant 11). A standby must not be on the instance's own node, and must not be dropped
+    /// while it may be the last copy of the data.
     /// </summary>
     private static string? ValidateStandby(PlanInput input, Decision decision, Assignment assignment)
     {
@@ -224,8 +224,8 @@ public static class PlanValidator
     }
 
     /// <summary>
-    /// Checks H3 and H4: no replica takes over from a primary that may still run, or while another replica is or may be further
-    /// ahead.
+    /// Validates a promotion (H3, H4). A replica must not be promoted while the primary may still be running, or while another
+    /// replica may be further ahead.
     /// </summary>
     private static string? ValidatePromote(PlanInput input, Decision decision, Component component, Assignment assignment)
     {
@@ -267,12 +267,12 @@ public static class PlanValidator
             && input.State.Nodes.Find(copy.Node) is { IsUnresponsive: false }
             && input.PositionOf(copy)?.Value > (input.PositionOf(assignment)?.Value ?? 0)
         );
-        return isBehind ? "another healthy copy is further ahead" : null;
+        return isBehind ? "another healthy replica is further ahead" : null;
     }
 
     /// <summary>
-    /// Returns the reason why the instance cannot be taken from its node: the node may still run it (invariant 7) or has its data
-    /// (R3).
+    /// Returns the reason why the instance cannot be reassigned, or null. Its node may still be running the instance (invariant
+    /// 7) or may store its data (R3).
     /// </summary>
     private static string? ValidateReassignment(PlanInput input, Component component, Assignment assignment)
     {

@@ -53,8 +53,8 @@ public static class Planner
     }
 
     /// <summary>
-    /// Replaces all instances at once, up to the limit of concurrent starts per node. A lost rack thus takes one plan, and no
-    /// surviving node is overloaded.
+    /// Reassigns all instances from dead nodes in one plan, up to the limit of concurrent starts per node. The limit protects the
+    /// surviving nodes from overload.
     /// </summary>
     private static void ReplaceFromDead(PlanBuilder builder)
     {
@@ -89,7 +89,7 @@ public static class Planner
         }
     }
 
-    /// <summary>Nothing else in a component changes while one of its replicas is taking over.</summary>
+    /// <summary>Whether no replica of the component is being promoted. Updates and restarts wait during a promotion.</summary>
     private static bool HasNoPromotion(IEnumerable<ClassifiedInstance> instances) =>
         instances.All(item => item.Bucket != Bucket.Promote);
 
@@ -113,7 +113,9 @@ public static class Planner
         }
     }
 
-    /// <summary>A dead node may stay dead for a long time, and only an operator ends a node's maintenance.</summary>
+    /// <summary>
+    /// Whether an operator must act to end the instance's wait: its data is lost, or its node is dead or in maintenance.
+    /// </summary>
     private static bool NeedsOperator(PlanBuilder builder, ClassifiedInstance item) =>
         item.Bucket == Bucket.Lost
         || (

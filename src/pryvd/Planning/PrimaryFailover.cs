@@ -14,7 +14,9 @@ namespace Pryvd.Planning;
 /// </summary>
 internal static class PrimaryFailover
 {
-    /// <summary>Returns the same instances, with different buckets for those affected by a role change.</summary>
+    /// <summary>
+    /// Returns the classified instances, with updated actions for the replicas that are affected by a failover.
+    /// </summary>
     public static List<ClassifiedInstance> Apply(PlanInput input, List<ClassifiedInstance> sorted)
     {
         var locked = JobRules.LockedInstances(input.State);
@@ -77,7 +79,7 @@ internal static class PrimaryFailover
         }
 
         return withPositionHook.Count == 0
-            ? TakeOver(input, primary with { Bucket = Bucket.Wait }, healthy[0], reason, "it is the first healthy copy")
+            ? TakeOver(input, primary with { Bucket = Bucket.Wait }, healthy[0], reason, "it is the first healthy replica")
             : Choose(input, primary, withPositionHook, reason, obstacle);
     }
 
@@ -111,7 +113,7 @@ internal static class PrimaryFailover
 
         if (obstacle is not null)
         {
-            // Early on, a replica may just be restarting or briefly unable to answer, so the plan is re-evaluated soon.
+            // Shortly after the failure, a replica may only be restarting or briefly unresponsive, so plan again soon.
             var isEarly = input.View.SilenceOf(assignment.Node, input.Now) < 2 * input.Timing.Dead;
             return primary.Bucket == Bucket.Start
                 ? []
@@ -129,8 +131,8 @@ internal static class PrimaryFailover
     }
 
     /// <summary>
-    /// A node that has just missed some reports may be briefly delayed or dead as well, so the takeover waits until that is
-    /// known.
+    /// Promotes the successor. If the successor's node has missed recent reports, waits until that node is known to be alive or
+    /// dead.
     /// </summary>
     private static IEnumerable<ClassifiedInstance> TakeOver(
         PlanInput input,
@@ -162,7 +164,9 @@ internal static class PrimaryFailover
                 },
             ];
 
-    /// <summary>Mentions any data loss, since the primary may have been ahead of every replica.</summary>
+    /// <summary>
+    /// Describes the successor's replication position, including any data loss if the primary was further ahead.
+    /// </summary>
     private static string DescribePosition(PlanInput input, Assignment primary, long position)
     {
         var last = input.PositionOf(primary)?.Value;

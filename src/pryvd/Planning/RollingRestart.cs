@@ -5,9 +5,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Restarts instances on request, or because they read a changed configuration only at startup (R5, R6). One instance of a
-/// component restarts at a time, and the next follows when all previous ones are healthy. A wrong value therefore stops at most
-/// one.
+/// Restarts instances on request, or after a change to configuration that they read only at startup (R5, R6). A component's
+/// instances restart one at a time, each after the previous instances are healthy. A bad configuration value therefore stops at
+/// most one instance.
 /// </summary>
 internal static class RollingRestart
 {
@@ -32,7 +32,7 @@ internal static class RollingRestart
         }
 
         var (next, reason) = waiting[0];
-        builder.Decide(next, DecisionAction.Restart, IsRequested(next) ? reason : $"{reason}, and it reads it only at startup");
+        builder.Decide(next, DecisionAction.Restart, IsRequested(next) ? reason : $"{reason}, and the instance reads the configuration only at startup");
         waiting
             .Skip(1)
             .ToList()
@@ -66,7 +66,10 @@ internal static class RollingRestart
 
     private static bool IsRequested(ClassifiedInstance item) => item.Assignment!.IsRestartPending(item.Component);
 
-    /// <summary>Returns what blocks the next restart and whether it only needs time, or null if nothing does.</summary>
+    /// <summary>
+    /// Returns the reason why the next restart must wait and whether the wait ends after a fixed time, or null if the restart can
+    /// proceed.
+    /// </summary>
     private static (string Why, bool ByTime)? FindBlocker(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
     {
         if (CommandVersions.FindNodeBehind(builder.Input.State, CommandVersions.Second) is { } behind)

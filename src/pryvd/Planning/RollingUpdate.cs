@@ -5,13 +5,15 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Applies a component's current spec to its instances, a few at a time according to its policy. The next ones follow when the
-/// previous ones are healthy, and the first failure halts or rolls back the update (H5, R5). Instances that are stopped, or whose
+/// Applies a component's current spec to its instances in batches, according to the update policy. Each batch starts when the
+/// previous batch is healthy, and the first failure halts or rolls back the update (H5, R5). Instances that are stopped, or whose
 /// process and checks are unchanged, get the spec immediately.
 /// </summary>
 internal static class RollingUpdate
 {
-    /// <summary>A replica that has become a follower is usually healthy within seconds.</summary>
+    /// <summary>
+    /// How long a replica that has just become a follower is given to become healthy. It usually needs only seconds.
+    /// </summary>
     private const long FollowerGraceMs = 60_000;
 
     public static void Plan(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
@@ -48,8 +50,8 @@ internal static class RollingUpdate
     }
 
     /// <summary>
-    /// Handles a reduced replica count that makes the primary surplus. A follower that restarted now could not take over, which
-    /// would look like a failure of the new version.
+    /// Delays a follower's update while a reduced replica count requires a switchover. A restarting follower could not take over,
+    /// and the new version would appear to have failed.
     /// </summary>
     private static bool IsAboutToTakeOver(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -79,7 +81,7 @@ internal static class RollingUpdate
         return true;
     }
 
-    /// <summary>Whether a replica that stays is not healthy yet, but may be shortly.</summary>
+    /// <summary>Whether a replica that is not being removed is still within its grace period for becoming healthy.</summary>
     private static bool IsBecomingHealthy(PlanBuilder builder, Component component, Assignment copy) =>
         component.Spec.Has(copy.Instance)
         && copy.Wanted
@@ -118,7 +120,8 @@ internal static class RollingUpdate
             running.ForEach(item => builder.Wait(item with { ByTime = gate.ByTime }, $"{item.Reason}; {gate.Reason}"));
         }
 
-        // The leader plans again soon only while something waits. So trials are listed even if more instances could be updated.
+        // Record a wait for each updated instance that is still being checked, because the leader replans soon only while a wait
+        // is recorded.
         trials
             .Where(trial =>
                 trial.Result != TrialResult.Passed && trial.Item.Assignment!.Wanted && component.Update.Stage != UpdateStage.None
@@ -148,7 +151,8 @@ internal static class RollingUpdate
         }
     }
 
-    /// <returns>The number of instances that got the new spec. A wait was recorded for the others.</returns>
+    /// <summary>Updates the next batch of instances and records a wait for the rest.</summary>
+    /// <returns>The number of instances updated.</returns>
     private static int UpdateNext(PlanBuilder builder, List<ClassifiedInstance> running, int free)
     {
         var updated = new List<ClassifiedInstance>();
@@ -203,7 +207,9 @@ internal static class RollingUpdate
         return true;
     }
 
-    /// <summary>Returns whether a decision was made. Otherwise a wait was recorded.</summary>
+    /// <summary>
+    /// Tries to update one instance. Returns false if the instance must wait, in which case the reason is recorded.
+    /// </summary>
     private static bool TryUpdate(PlanBuilder builder, ClassifiedInstance item)
     {
         var assignment = item.Assignment!;
@@ -273,8 +279,8 @@ internal static class RollingUpdate
     }
 
     /// <summary>
-    /// With <c>rollback: data</c>, a copy is made before a new version starts and restored before the previous version returns.
-    /// Returns the reason for waiting on either, or null.
+    /// With <c>rollback: data</c>, returns the reason why the instance must wait for its pre-update snapshot to be taken or
+    /// restored. Returns null if no wait is needed.
     /// </summary>
     private static string? FindDataWait(PlanBuilder builder, ClassifiedInstance item)
     {
@@ -287,7 +293,7 @@ internal static class RollingUpdate
             return DataGates.StopDelay(builder.Input, item.Component, assignment);
         }
 
-        // Until 0.6: the rest is for clusters with nodes of 0.4.
+        // Until 0.6: the code below handles clusters that contain nodes running version 0.4.
         if (Standbys.NeedsPreUpdateCopy(item.Component, assignment) && copy?.PreUpdate?.Version != item.Component.Version)
         {
             const string copying = "first a copy of its data is made for a possible rollback";

@@ -4,9 +4,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Classifies instances that run on a schedule. A run starts on its node when it is due. A run that lasts longer than the
-/// interval is not interrupted, and the times that pass meanwhile are skipped. Times at which the run could not be started are
-/// made up with one run.
+/// Classifies instances that run on a schedule. An instance is started when it is due. An execution that outlasts the interval is
+/// not interrupted, and the start times it overlaps are skipped. Start times missed for other reasons result in a single catch-up
+/// execution.
 /// </summary>
 internal static class ScheduledRuns
 {
@@ -28,7 +28,7 @@ internal static class ScheduledRuns
                 component,
                 assignment,
                 Bucket.Update,
-                $"it has version {assignment.SpecVersion} of {component.Name}, and {component.Version} is wanted"
+                $"it runs version {assignment.SpecVersion} of {component.Name}, and the desired version is {component.Version}"
             );
         }
 

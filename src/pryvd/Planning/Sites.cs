@@ -3,12 +3,15 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>A class of nodes that meets the tag constraints, with its failure domains in the order of the spread.</summary>
+/// <summary>
+/// A group of equivalent nodes that match a component's tag constraints, with the group's failure domains in the order of the
+/// spread setting.
+/// </summary>
 internal sealed record Site(NodeClass Nodes, string[] Domains);
 
 /// <summary>
-/// The sites that are open to components with the same constraints and spread. Most components of a cluster share these, so they
-/// are computed once for all of them.
+/// The node groups that are eligible for one combination of tag constraints and spread setting. Most components use the same
+/// combination, so the result is computed once and shared.
 /// </summary>
 internal sealed class Sites
 {
@@ -29,8 +32,8 @@ internal sealed class Sites
     public Site? Find(NodeClass nodes) => _byClass.GetValueOrDefault(nodes);
 
     /// <summary>
-    /// Returns a key that is equal for components with the same sites. Constraints on the node name are left out, because classes
-    /// do not distinguish nodes by name.
+    /// Returns a cache key for the component's tag constraints and spread setting. Node name constraints are omitted, because
+    /// nodes are not grouped by name.
     /// </summary>
     public static string KeyOf(ComponentSpec spec)
     {

@@ -12,7 +12,9 @@ namespace Pryvd.Planning;
 /// </summary>
 internal static class StandbyPlanner
 {
-    /// <summary>Limits the decisions per plan, because each one scans all nodes.</summary>
+    /// <summary>
+    /// Maximum number of standby decisions per plan. The number is limited because each decision scans all nodes.
+    /// </summary>
     private const int MaxPerPlan = 100;
 
     public static void Plan(PlanBuilder builder)
@@ -51,7 +53,10 @@ internal static class StandbyPlanner
         }
     }
 
-    /// <summary>A handover ends when the new node has a complete copy. It is undone if the home is lost before that.</summary>
+    /// <summary>
+    /// Plans the move of a standby to a new node. The move ends when the new standby is complete, and is undone if the instance's
+    /// data becomes unavailable before then.
+    /// </summary>
     private static void PlanHandover(PlanBuilder builder, ClassifiedInstance item, Assignment assignment)
     {
         var input = builder.Input;
@@ -71,7 +76,7 @@ internal static class StandbyPlanner
             return;
         }
 
-        // A successor that has not reported to this leader yet may have the newer copy.
+        // A new standby node that has not reported to this leader yet may already store the newer standby.
         var hasNoCopy = successor is null || successor.Node.IsUnresponsive || input.View.Find(successor.Node.Id) is not null;
         if (hasNoCopy && former is { Node.IsUnresponsive: false } && CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
@@ -92,7 +97,7 @@ internal static class StandbyPlanner
         var isWanted = Standbys.IntervalMs(builder.Input.State.Settings, assignment.Spec) > 0;
         if (assignment.Standby is { } standbyNode && builder.Pool.Find(standbyNode) is { } slot)
         {
-            return $"node {slot.Node.Name} keeps its standby{DescribeDomain(builder, assignment, slot)}";
+            return $"node {slot.Node.Name} stores its standby{DescribeDomain(builder, assignment, slot)}";
         }
 
         if (!isWanted)
@@ -135,7 +140,7 @@ internal static class StandbyPlanner
     private static string ChangeReason(PlanInput input, Assignment assignment) =>
         assignment.Standby is { } standbyNode
             ? $"its standby leaves node {input.NameOf(standbyNode)}, which {WhyUnsuitable(input, assignment, standbyNode)}"
-            : "it wants a standby";
+            : "it needs a standby";
 
     /// <summary>Returns the reason why a node can no longer hold the standby, or null if it can.</summary>
     private static string? WhyUnsuitable(PlanInput input, Assignment assignment, NodeId standbyNode) =>
@@ -154,8 +159,8 @@ internal static class StandbyPlanner
         };
 
     /// <summary>
-    /// Prefers another failure domain than the home's, widest first, then a node that could run the instance, then the one with
-    /// the fewest standbys, then the one with the most free capacity.
+    /// Returns the best standby node. The criteria, in order, are: a different failure domain from the instance's node (widest
+    /// domain first), enough capacity to run the instance, the fewest standbys, and the most free capacity.
     /// </summary>
     private static NodeSlot? Best(PlanBuilder builder, Assignment assignment, Dictionary<NodeId, int> standbyCounts) =>
         builder
@@ -186,6 +191,6 @@ internal static class StandbyPlanner
 
     private static string DescribeDomain(PlanBuilder builder, Assignment assignment, NodeSlot slot) =>
         DomainSortKey(builder, assignment, slot).IndexOf('a', StringComparison.Ordinal) is >= 0 and var at
-            ? $", in another {assignment.Spec.Spread[at]} than its home"
+            ? $", in a different {assignment.Spec.Spread[at]} than its home"
             : "";
 }

@@ -6,13 +6,14 @@ namespace Pryvd.Planning;
 
 /// <summary>
 /// Decides which replica may replace a failed primary, and which replicas to wait for, so that no acknowledged write is lost
-/// (H3). The records show which followers had all of the primary's data (<see cref="Assignment.InSync"/>). While one of those is
-/// unavailable, it may have more data than any other.
+/// (H3). Failover waits for an unavailable in-sync follower (<see cref="Assignment.InSync"/>), because that follower may have the
+/// newest data.
 /// </summary>
 public static class Succession
 {
     /// <summary>
-    /// Nodes of version 0.2 do not know these records. Until all nodes do, the most up-to-date healthy replica takes over.
+    /// Whether all nodes support in-sync tracking, which version 0.2 lacks. Without the tracking, the most up-to-date healthy
+    /// replica takes over.
     /// </summary>
     public static bool IsSyncTracked(ClusterState state) => CommandVersions.FindNodeBehind(state, CommandVersions.Third) is null;
 
@@ -29,8 +30,8 @@ public static class Succession
         ];
 
     /// <summary>
-    /// Returns the condition of a node that may have writes that others lack. The writes are available again once the node is
-    /// repaired, so they must not be discarded before that.
+    /// Returns the repairable fault of a node that may store writes missing from the other replicas. Those writes must not be
+    /// discarded, because they become available again after the repair.
     /// </summary>
     public static NodeCondition? FindNodeCondition(ClusterState state, Assignment primary) =>
         UnavailableInSync(state, primary)
@@ -66,7 +67,8 @@ public static class Succession
         ];
 
     /// <summary>
-    /// Describes a wait that only other nodes or an operator can end, or returns null if nothing blocks the takeover.
+    /// Returns the reason why no replica can take over until other nodes return or an operator acts. Returns null if nothing
+    /// blocks the failover.
     /// </summary>
     internal static string? FindBlocker(PlanInput input, Assignment primary, List<ClassifiedInstance> withPositionHook)
     {
@@ -76,7 +78,7 @@ public static class Succession
             .FirstOrDefault();
         if (best is null)
         {
-            return $"no other copy can take over: their position hooks fail{DescribeRemedy(input, primary, withPositionHook[0], "anyway")}";
+            return $"no other replica can take over: their 'position' hooks fail{DescribeRemedy(input, primary, withPositionHook[0], "anyway")}";
         }
 
         List<Assignment> missing = !IsSyncTracked(input.State)
@@ -131,7 +133,7 @@ public static class Succession
         }
         else if (status.State == InstanceState.Healthy)
         {
-            state = $"its hook {HookNames.Position} fails";
+            state = $"its '{HookNames.Position}' hook fails";
         }
         else
         {

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>The tags of a node as components see them: its datacenter, group and name are tags, too.</summary>
+/// <summary>Looks up and matches node tags for placement. A node's datacenter, group and name are also treated as tags.</summary>
 internal static class Tags
 {
     public const string Datacenter = "datacenter";
@@ -34,7 +34,7 @@ internal static class Tags
         return constraint.Not ? $"not {what}" : what;
     }
 
-    /// <summary>Configured tags win over those that plugins report.</summary>
+    /// <summary>Merges a node's configured tags with the tags that plugins report. Configured tags take precedence.</summary>
     public static TagSet Merge(Model.Node node, TagSet reported) =>
         reported.Count == 0 ? node.EffectiveTags : reported.With(node.EffectiveTags);
 }

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>How an instance is doing with the current version.</summary>
+/// <summary>Whether an instance has passed, is still trying, or has failed with the component's current version.</summary>
 internal enum TrialResult
 {
     Passed,
@@ -12,15 +12,15 @@ internal enum TrialResult
     Failed,
 }
 
-/// <summary>An instance that has the current version, and whether the update has to wait for it.</summary>
-/// <param name="Reason">What the update waits for, or what failed.</param>
-/// <param name="ByTime">Whether the wait only needs time to pass.</param>
+/// <summary>The update progress of an instance that runs the current version.</summary>
+/// <param name="Reason">What the update is waiting for, or what failed.</param>
+/// <param name="ByTime">True if the update is only waiting for a timer.</param>
 internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string Reason, bool ByTime = false)
 {
-    /// <param name="isChecksOnly">Whether only the checks have changed. Only the node can then tell whether the recorded status
-    /// predates them.</param>
-    /// <returns>Null if the update does not wait for the instance, because it should not run or its node is
-    /// unavailable.</returns>
+    /// <summary>Evaluates the update progress of one instance.</summary>
+    /// <param name="isChecksOnly">True if the update changed only the health checks. In that case, only the node knows whether
+    /// the recorded status is older than the new checks.</param>
+    /// <returns>Null if the update skips the instance, because the instance should not run or its node is unavailable.</returns>
     public static Trial? Evaluate(PlanBuilder builder, ClassifiedInstance item, bool isChecksOnly)
     {
         if (
@@ -51,8 +51,8 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
     }
 
     /// <summary>
-    /// A healthy instance may still crash shortly afterwards. Returns null once it has been healthy long enough for the next one
-    /// to follow.
+    /// Returns the wait reason while a healthy instance has not yet been healthy for the minimum time, otherwise null. The wait
+    /// detects crashes shortly after startup.
     /// </summary>
     public static string? FindMinHealthyWait(PlanBuilder builder, ClassifiedInstance item) =>
         builder.Input.Running.StatusOf(item.Assignment!) is { State: InstanceState.Healthy } status
@@ -89,12 +89,15 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
             ? new Trial(
                 item,
                 TrialResult.Failed,
-                $"{item.Instance} was not healthy {Seconds(item.Component.Spec.EffectiveUpdatePolicy.DeadlineMs)} after it got version {version}{DetailSuffix(status)}"
+                $"{item.Instance} was not healthy {Seconds(item.Component.Spec.EffectiveUpdatePolicy.DeadlineMs)} after it was updated to version {version}{DetailSuffix(status)}"
             )
             : new Trial(item, TrialResult.Trying, $"waiting until {item.Instance} is healthy with version {version}");
     }
 
-    /// <summary>The release hook has its own timeout, so the deadline counts from the hook's end.</summary>
+    /// <summary>
+    /// Whether the instance has missed the update deadline. The deadline counts from the end of the 'release' hook, which has its
+    /// own timeout.
+    /// </summary>
     private static bool IsPastDeadline(PlanBuilder builder, Component component, Assignment assignment, InstanceStatus? status) =>
         assignment.VersionAssignedMs > 0
         && builder.Input.TimeMs

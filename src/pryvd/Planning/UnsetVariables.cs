@@ -4,13 +4,12 @@ using Pryvd.Specs;
 
 namespace Pryvd.Planning;
 
-/// <summary>
-/// Finds instances that their nodes will not start, because the component uses cluster variables that are not set for them.
-/// </summary>
+/// <summary>Finds instances that cannot start because a required cluster variable is not set.</summary>
 internal static class UnsetVariables
 {
-    /// <param name="input">The input with the specs applied.</param>
-    /// <param name="plan">The plan for that input, which gives each instance's node.</param>
+    /// <summary>Returns a wait reason for each instance that lacks a required variable.</summary>
+    /// <param name="input">The planner input, with the specs already applied.</param>
+    /// <param name="plan">The plan that assigns each instance to a node.</param>
     /// <param name="specs">The components to check.</param>
     public static IEnumerable<PlanWait> FindWaits(PlanInput input, Plan plan, IEnumerable<ComponentSpec> specs)
     {

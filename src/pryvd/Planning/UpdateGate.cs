@@ -7,8 +7,9 @@ namespace Pryvd.Planning;
 /// <param name="ByTime">Whether the wait only needs time to pass.</param>
 internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
 {
-    /// <param name="trials">The trials of the instances that have the new version.</param>
-    /// <param name="remaining">The number of instances that do not have it yet.</param>
+    /// <summary>Decides how many more instances may be updated now.</summary>
+    /// <param name="trials">The progress of the instances that already run the new version.</param>
+    /// <param name="remaining">The number of instances that still need the new version.</param>
     public static UpdateGate Evaluate(PlanBuilder builder, Component component, IReadOnlyList<Trial> trials, int remaining)
     {
         if (trials.FirstOrDefault(trial => trial.Result == TrialResult.Failed) is { } failed)
@@ -55,8 +56,8 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
     }
 
     /// <summary>
-    /// Called when all canaries are healthy. If the policy has a verification, it runs on one of them. Otherwise an operator
-    /// decides.
+    /// Decides the next step once all canaries are healthy. If the update policy defines a verification, the verification runs on
+    /// one canary. Otherwise the update waits for an operator.
     /// </summary>
     private static UpdateGate OnCanariesHealthy(
         PlanBuilder builder,
@@ -81,7 +82,7 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
             builder.Decide(
                 canary,
                 DecisionAction.Verify,
-                $"version {component.Version} is verified on it before the others get it"
+                $"version {component.Version} is being verified on this instance before the others are updated"
             );
         }
 

@@ -4,9 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>
-/// Finds the instances whose users should move off a node that reports low CPU, memory or disk, and their destinations (S3).
-/// </summary>
+/// <summary>Plans moves of users away from nodes that are low on CPU, memory or disk space (S3).</summary>
 internal static class UserRebalancePlanner
 {
     /// <summary>Nodes with this score or less are rebalanced.</summary>
@@ -15,9 +13,11 @@ internal static class UserRebalancePlanner
     /// <summary>Only nodes with at least this score receive users, so that users are not moved back.</summary>
     public const int GoodScore = 60;
 
-    /// <param name="scoreOf">Returns a node's own score from 0 to 100, or null if it has not reported.</param>
-    /// <param name="hooks">The hooks that a component must have.</param>
-    /// <returns>The instances with users on such nodes, the worst node first.</returns>
+    /// <summary>Chooses a destination for the users of each instance on an overloaded node.</summary>
+    /// <param name="scoreOf">Returns the resource score that a node reported, from 0 to 100, or null if there is no
+    /// report.</param>
+    /// <param name="hooks">The hooks that a component must define.</param>
+    /// <returns>One entry per affected instance, lowest node score first.</returns>
     public static IReadOnlyList<UserRebalance> Plan(
         ClusterState state,
         Func<NodeId, int?> scoreOf,
@@ -68,7 +68,7 @@ internal static class UserRebalancePlanner
                 assignment.Instance.First,
                 assignment.Node,
                 target.Instance.First,
-                string.Create(CultureInfo.InvariantCulture, $"{reason}; node {NameOf(state, target)} has {scoreOf(target.Node)}")
+                string.Create(CultureInfo.InvariantCulture, $"{reason}; node {NameOf(state, target)} has a score of {scoreOf(target.Node)}")
             );
     }
 
@@ -76,5 +76,6 @@ internal static class UserRebalancePlanner
         state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value;
 }
 
-/// <param name="To">The destination of the instance's users, or null if no instance can take them.</param>
+/// <summary>A proposed move of users away from an overloaded node.</summary>
+/// <param name="To">The destination instance, or null if no instance can accept the users.</param>
 internal sealed record UserRebalance(InstanceId From, NodeId Node, InstanceId? To, string Reason);

@@ -5,12 +5,13 @@ using Microsoft.Extensions.Logging;
 namespace Pryvd.Rpc;
 
 /// <summary>
-/// Maps the failure of a call to a status: the one meant for the caller, or a generic one that refers to the log.
+/// Converts exceptions from call handlers to gRPC errors. An unexpected exception becomes a generic error that refers the caller
+/// to the log.
 /// </summary>
-/// <param name="lifetime">Shows whether the server is stopping.</param>
-/// <param name="statusOf">Maps an exception other than <see cref="RpcException"/> to a status, or returns null for a bug in the
-/// handler.</param>
-/// <param name="logger">Logs those bugs.</param>
+/// <param name="lifetime">Indicates whether the server is stopping.</param>
+/// <param name="statusOf">Maps an exception other than <see cref="RpcException"/> to a status, or returns null if the exception
+/// is unexpected.</param>
+/// <param name="logger">Logs unexpected exceptions.</param>
 internal sealed class CallErrors(
     IHostApplicationLifetime lifetime,
     Func<Exception, RpcException?> statusOf,

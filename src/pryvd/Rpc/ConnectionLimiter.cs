@@ -1,8 +1,8 @@
 namespace Pryvd.Rpc;
 
 /// <summary>
-/// Limits the number of connections that any client may open. At the limit, the connection that has been idle longest is closed
-/// to admit a new one.
+/// Limits the total number of client connections. At the limit, the connection that has been idle longest is closed to admit a
+/// new connection.
 /// </summary>
 internal sealed class ConnectionLimiter(int maxConnections)
 {

@@ -16,11 +16,8 @@ internal static class Errors
             )
         );
 
-    /// <summary>
-    /// Creates the "no leader" error, with the cause if it is known: a node that was removed from its cluster never finds a
-    /// leader.
-    /// </summary>
-    /// <param name="denial">The message of a peer that no longer accepts this node as part of the cluster, or null.</param>
+    /// <summary>Creates the "no leader" error, or a more specific error if this node was removed from the cluster.</summary>
+    /// <param name="denial">The message with which a peer rejected this node as removed, or null.</param>
     public static RpcException NoLeader(string what, string? denial) =>
         denial is not null
             ? new RpcException(

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Pryvd.Rpc;
 
-/// <summary>Builds a gRPC-only web server. The local socket and the peer port each have one.</summary>
+/// <summary>Builds a gRPC-only web server. The local socket and the peer port use separate servers.</summary>
 internal static class GrpcApp
 {
     private const int MaxStreamsPerConnection = 1024;
@@ -35,7 +35,9 @@ internal static class GrpcApp
         return builder;
     }
 
-    /// <summary>Builds the server. Interceptors added earlier see the same errors as callers do.</summary>
+    /// <summary>
+    /// Builds the server. Error mapping is the innermost interceptor, so the other interceptors see the mapped errors.
+    /// </summary>
     public static WebApplication BuildGrpcApp(this WebApplicationBuilder builder)
     {
         builder.Services.Configure<GrpcServiceOptions>(options => options.Interceptors.Add<CallErrors>());
@@ -62,7 +64,7 @@ internal static class GrpcApp
     }
 
     /// <summary>
-    /// Cancels streaming calls when the server stops, because they would delay it for the whole shutdown timeout. Unary calls may
+    /// Cancels streaming calls when the server stops, so that open streams do not delay shutdown. Unary calls are allowed to
     /// finish.
     /// </summary>
     private static async Task EndStreamsAtStopAsync(HttpContext http, RequestDelegate next)

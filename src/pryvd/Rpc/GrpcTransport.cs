@@ -7,9 +7,9 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Rpc;
 
 /// <summary>
-/// HTTP handlers for client channels: <c>GrpcChannel.ForAddress("http://localhost", new() { HttpHandler =
-/// GrpcTransport.UnixSocket(path) })</c>. Each handler opens its own connections, because a channel that manages them backs off
-/// for up to two minutes after a failed attempt.
+/// Creates HTTP handlers for gRPC client channels, for example <c>GrpcChannel.ForAddress("http://localhost", new() { HttpHandler
+/// = GrpcTransport.UnixSocket(path) })</c>. Each handler opens its own connections. This avoids the channel's reconnect backoff
+/// of up to two minutes.
 /// </summary>
 public static class GrpcTransport
 {
@@ -17,14 +17,14 @@ public static class GrpcTransport
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>Plain HTTP/2, or TLS where the address is https.</summary>
+    /// <summary>Creates a handler for HTTP/2 over TCP. The handler uses TLS for https addresses.</summary>
     public static SocketsHttpHandler Tcp() =>
         CreateHandler(
             (context, cancel) =>
                 ConnectAsync(new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }, context.DnsEndPoint, cancel)
         );
 
-    /// <summary>HTTP/2 over a Unix socket; the host in the channel's address has no meaning.</summary>
+    /// <summary>Creates a handler for HTTP/2 over a Unix socket. The host in the channel's address is ignored.</summary>
     public static SocketsHttpHandler UnixSocket(string path) => CreateHandler((_, cancel) => OpenAsync(path, cancel));
 
     /// <summary>HTTP/2 over any stream that leads to a daemon's Unix socket. There is no connect timeout.</summary>

@@ -3,8 +3,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Rpc
 {
     /// <summary>
-    /// An idempotent request: it takes effect once, however often it is sent. Implemented by every generated message with a
-    /// request_id field, except the reply that issues an id.
+    /// A request with an id that makes retries idempotent. Every generated message with a request_id field implements this
+    /// interface, except the reply that issues an id.
     /// </summary>
     internal interface IIdentifiedRequest
     {

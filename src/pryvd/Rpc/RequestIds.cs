@@ -19,7 +19,10 @@ internal static class RequestIds
 
     public static RequestId New(LogIndex applied) => new(Convert.ToHexStringLower(NextRandomBytes()), applied);
 
-    /// <summary>Random bytes are fetched for many ids at once, because the call to the generator dominates the cost.</summary>
+    /// <summary>
+    /// Returns the random bytes for one id. The bytes are generated in batches, because each call to the random generator is
+    /// expensive.
+    /// </summary>
     private static ReadOnlySpan<byte> NextRandomBytes()
     {
         const int bytes = RequestId.Length / 2;
@@ -66,7 +69,9 @@ internal static class RequestIds
         return envelope;
     }
 
-    /// <summary>Prefixes the cause of a change with the HTTP caller that requested it, if there is one.</summary>
+    /// <summary>
+    /// Prefixes the recorded reason for a change with the name of the HTTP caller, if the request came over HTTP.
+    /// </summary>
     public static string PrefixWithRemoteCaller(string cause, Model.Actor actor) =>
         cause.StartsWith(actor.Remote, StringComparison.Ordinal) ? cause : $"{actor.Remote}: {cause}";
 }

@@ -4,11 +4,11 @@ using System.Text;
 namespace Pryvd.ServiceDns;
 
 /// <summary>A received DNS query (RFC 1035, RFC 6891).</summary>
-/// <param name="Head">Header and question, which the reply repeats byte for byte, because clients check their own spelling of the
-/// name.</param>
-/// <param name="Name">In lower case, without the trailing dot.</param>
-/// <param name="Error">The error code if the query is invalid. All other fields may then be empty.</param>
-/// <param name="EdnsSize">The client's maximum UDP payload size, or null if it does not use EDNS.</param>
+/// <param name="Head">The header and question. The reply repeats them byte for byte, because clients verify the exact spelling of
+/// the name.</param>
+/// <param name="Name">The queried name in lower case, without the trailing dot.</param>
+/// <param name="Error">The error code. If the query is invalid, all other fields may be empty.</param>
+/// <param name="EdnsSize">The client's maximum UDP payload size, or null if the client does not use EDNS.</param>
 internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType Type, DnsResult Error, int? EdnsSize)
 {
     public const int HeaderBytes = 12;
@@ -18,7 +18,8 @@ internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType 
     private const ushort Internet = 1;
     private const ushort AnyClass = 255;
 
-    /// <returns>Null if the message gets no reply, because it is too short to have an id or is itself a reply.</returns>
+    /// <summary>Parses a DNS message.</summary>
+    /// <returns>Null if the message must be ignored, because it is shorter than a header or is a reply.</returns>
     public static DnsQuery? Parse(ReadOnlyMemory<byte> message)
     {
         var bytes = message.Span;
@@ -57,7 +58,9 @@ internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType 
 
     private static DnsQuery Invalid(ReadOnlyMemory<byte> header, DnsResult error) => new(header, "", 0, error, null);
 
-    /// <summary>Compression pointers are invalid here, because no name precedes the question.</summary>
+    /// <summary>
+    /// Reads the name in the question. Compression pointers are rejected, because there is no earlier name to point to.
+    /// </summary>
     private static string? ReadName(ReadOnlySpan<byte> bytes, ref int at)
     {
         var name = new StringBuilder();

@@ -17,7 +17,7 @@ internal sealed record DnsReply(
     IReadOnlyList<DnsRecord> Additional
 )
 {
-    /// <summary>Larger datagrams are fragmented in transit and often get lost.</summary>
+    /// <summary>Maximum size of a UDP reply. Larger datagrams are fragmented in transit and are often lost.</summary>
     public const int MaxDatagramBytes = 1232;
 
     private const int MinDatagramBytes = 512;
@@ -28,8 +28,8 @@ internal sealed record DnsReply(
     public static int LimitOf(DnsQuery query) =>
         Math.Clamp(query.EdnsSize ?? MinDatagramBytes, MinDatagramBytes, MaxDatagramBytes);
 
-    /// <param name="limit">Maximum size in bytes. If the answer is longer, it is omitted entirely and the client is told to retry
-    /// over TCP.</param>
+    /// <summary>Encodes the reply in DNS wire format.</summary>
+    /// <param name="limit">Maximum size in bytes. A longer answer is omitted, and the client is told to retry over TCP.</param>
     public ReadOnlyMemory<byte> Write(DnsQuery query, int limit)
     {
         var complete = Write(query, Answers, Denial, Additional, isTruncated: false);
@@ -89,7 +89,9 @@ internal sealed record DnsReply(
 /// <param name="Data">The record data in wire format.</param>
 internal sealed record DnsRecord(string Owner, DnsType Type, byte[] Data)
 {
-    /// <summary>One second, because an instance leaves the routes one second before it is told to stop.</summary>
+    /// <summary>
+    /// The TTL of all records. It is one second because an instance is removed from the routes one second before being stopped.
+    /// </summary>
     public const int TtlSeconds = 1;
 
     private static readonly byte[] Question = [0xC0, DnsQuery.HeaderBytes];
@@ -115,7 +117,7 @@ internal sealed record DnsRecord(string Owner, DnsType Type, byte[] Data)
             ]
         );
 
-    /// <summary>All targets have the same priority and weight.</summary>
+    /// <summary>Creates an SRV record. All targets have the same priority and weight.</summary>
     public static DnsRecord Service(string owner, string target, int port) =>
         new(owner, DnsType.Srv, [0, 0, 0, 0, (byte)(port >> 8), (byte)port, .. NameBytes(target)]);
 

@@ -3,8 +3,9 @@ namespace Pryvd.ServiceDns;
 /// <summary>Builds the reply to a DNS query.</summary>
 internal static class DnsResponder
 {
-    /// <param name="table">Null while the node is not in a cluster.</param>
-    /// <param name="serial">Increases with each change of the table.</param>
+    /// <summary>Answers a query from the name table.</summary>
+    /// <param name="table">The name table, or null while the node is not in a cluster.</param>
+    /// <param name="serial">The SOA serial number, which increases with each change of the table.</param>
     public static DnsReply Answer(DnsQuery query, NameTable? table, uint serial)
     {
         if (query.Error != DnsResult.Ok)

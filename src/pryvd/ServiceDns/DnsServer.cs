@@ -50,12 +50,12 @@ internal sealed class DnsServer : IAsyncDisposable
             datagrams.Dispose();
             listener.Dispose();
             throw new StartupException(
-                $"The DNS port {address} cannot be bound: {error.Message}. Stop what uses it, or choose another with --dns.",
+                $"The DNS port {address} cannot be bound: {error.Message}. Stop the program that uses the port, or choose another port with --dns.",
                 error
             );
         }
 
-        log.Information("Host names of routes are answered over DNS at {Address}", address);
+        log.Information("Serving DNS for route host names at {Address}", address);
         return new DnsServer(host, datagrams, listener);
     }
 

@@ -20,8 +20,8 @@ internal sealed class NameTable
     private readonly FrozenDictionary<string, Entry> _names;
 
     /// <summary>
-    /// Names that have other names below them. They exist but have no records (RFC 8020), because a resolver that gets NXDOMAIN
-    /// for a name asks for none below it.
+    /// Names that have subdomains but no records (RFC 8020). These names must not return NXDOMAIN, or resolvers would stop
+    /// querying their subdomains.
     /// </summary>
     private readonly FrozenSet<string> _emptyNonTerminals;
 
@@ -30,8 +30,9 @@ internal sealed class NameTable
     private readonly Dictionary<InstanceId, Entry> _homes = [];
     private readonly Func<string, string, InstanceId?> _homeOf;
 
-    /// <param name="addresses">The addresses of each node, by its host.</param>
-    /// <param name="homeOf">Returns a user's instance, by component and user key.</param>
+    /// <summary>Builds the table from the routes in the cluster state.</summary>
+    /// <param name="addresses">The IP addresses of each node, keyed by the node's host name.</param>
+    /// <param name="homeOf">Returns the instance that stores a user's data, given the component and the user key.</param>
     public NameTable(
         ClusterState state,
         IReadOnlyDictionary<string, IPAddress[]> addresses,
@@ -64,8 +65,8 @@ internal sealed class NameTable
 
             if (HostPattern.IsPerUser(route.Host))
             {
-                // Prefer the component of the running instances, which keep their names even if the component now declares
-                // others.
+                // Prefer the component of the running instances. They still serve their old host names, even if the component now
+                // declares different names.
                 if (
                     (
                         route.AllTargets.Select(target => target.Instance.Component).FirstOrDefault()
@@ -97,13 +98,16 @@ internal sealed class NameTable
         state.Running.Components.Values.FirstOrDefault(component => component.Spec.Routes.Any(route => route.Host == host))?.Name;
 
     /// <summary>
-    /// Prefix of the variables that are served as TXT records under the rest of their key. Certificate authorities query these.
+    /// Variables with this prefix are served as TXT records, for certificate authorities to query. The rest of the key is the DNS
+    /// name.
     /// </summary>
     private const string TextPrefix = "dns_txt.";
 
     private static string NameOf(ExtraVar item) => item.Name.Key[TextPrefix.Length..].ToLowerInvariant();
 
-    /// <summary>Each line is one record, because a certificate for both a name and its wildcard needs two at once.</summary>
+    /// <summary>
+    /// Splits a variable into one TXT record per line. A certificate for both a name and its wildcard needs two records at once.
+    /// </summary>
     private static IEnumerable<string> TxtValuesOf(string json) =>
         ExtraVar.Unquote(json).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
@@ -134,8 +138,8 @@ internal sealed class NameTable
         ?? (_emptyNonTerminals.Contains(name) ? new Entry() : null);
 
     /// <summary>
-    /// A user's name resolves to the user's home instance, or to no address while that is not serving. Names of unknown users do
-    /// not exist.
+    /// Resolves a name that matches a wildcard. A per-user name resolves to the instance that stores the user's data, or to no
+    /// address while that instance is not serving. Returns null for an unknown user.
     /// </summary>
     private Entry? FindByPattern(string name, string pattern)
     {

@@ -4,7 +4,7 @@ using Pryvd.Health;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// The cluster time on this node. The leader maintains it and sends it to the other nodes in the replies to their reports.
+/// This node's view of the cluster time. The leader maintains the cluster time and includes it in the replies to node reports.
 /// </summary>
 public sealed class ClusterClock
 {
@@ -31,10 +31,10 @@ public sealed class ClusterClock
 
     public DateTimeOffset Now => DateTimeOffset.FromUnixTimeMilliseconds(NowMs);
 
-    /// <summary>Whether the nodes' clocks differ widely from the cluster time, which has not followed them yet.</summary>
+    /// <summary>Whether the cluster time differs widely from the nodes' clocks and has not been corrected yet.</summary>
     public bool IsSkewed => _time.ApartSince is not null;
 
-    /// <summary>The correct time if the cluster time is known to be far ahead of it; otherwise null.</summary>
+    /// <summary>The time to reset to if the cluster time is known to be far in the future; otherwise null.</summary>
     public long? BackToMs => _time.BackToMs;
 
     private long WallMs => Math.Max(0, _clock.GetUtcNow().ToUnixTimeMilliseconds());

@@ -41,7 +41,7 @@ public abstract class ClusterSession : IAsyncDisposable
 
     public SessionContext Context { get; }
 
-    /// <summary>Replaced as a whole when the certificate is renewed.</summary>
+    /// <summary>This node's ids and certificate. The object is replaced when the certificate is renewed.</summary>
     public NodeIdentity Identity => Context.Identity;
 
     public StateStore Store { get; }
@@ -88,7 +88,7 @@ public abstract class ClusterSession : IAsyncDisposable
     /// </summary>
     public abstract TimeSpan? LeaderSilence { get; }
 
-    /// <summary>Time since the local state was last known to contain all committed entries; null if it never was.</summary>
+    /// <summary>Time since the local state was last confirmed to be up to date; null if it was never confirmed.</summary>
     public abstract TimeSpan? Age { get; }
 
     /// <summary>Completes with the exception if the node failed, or with null if it was stopped.</summary>
@@ -100,7 +100,10 @@ public abstract class ClusterSession : IAsyncDisposable
     /// <summary>How long the pending disk write has been waiting; zero if none is pending.</summary>
     public virtual TimeSpan DiskStallTime => TimeSpan.Zero;
 
-    /// <summary>Number of hops to a member: 0 for a member, null for an observer without an upstream.</summary>
+    /// <summary>
+    /// Number of replication hops between this node and a Raft member: 0 on a member, null on an observer that has no upstream
+    /// node.
+    /// </summary>
     public abstract int? Depth { get; }
 
     /// <summary>Whether observers may currently pull from this node.</summary>
@@ -122,8 +125,8 @@ public abstract class ClusterSession : IAsyncDisposable
     public abstract Task<ProposalResult> ProposeAsync(CommandEnvelope envelope);
 
     /// <summary>
-    /// Returns the locally applied entries after an applied index, at least one if there are any. Returns null if the reader
-    /// needs a snapshot instead.
+    /// Returns the locally applied log entries after the given index. At least one entry is returned if any exist. Returns null
+    /// if the reader needs a snapshot instead.
     /// </summary>
     public abstract IReadOnlyList<Entry>? ReadApplied(LogIndex after, int maxBytes);
 
@@ -169,8 +172,8 @@ public abstract class ClusterSession : IAsyncDisposable
     }
 
     /// <summary>
-    /// At startup, uses the address stored in the cluster state until another one is detected. Does not wait for slow name
-    /// resolution.
+    /// Restores this node's address from the cluster state at startup, and starts detecting the current address. Does not wait
+    /// for slow name resolution.
     /// </summary>
     internal Task RestoreAddressAsync()
     {

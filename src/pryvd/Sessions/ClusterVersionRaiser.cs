@@ -8,8 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Raises the cluster version before the first command that needs it. An older node stops applying at an unknown command and at
-/// the raise itself, so neither may reach the log while such a node exists or is being admitted.
+/// Raises the cluster version before proposing the first command that requires the new version. An older node cannot apply the
+/// new command or the version change. Therefore neither is written to the log while an older node exists or is joining.
 /// </summary>
 /// <param name="state">Returns the locally applied state.</param>
 /// <param name="confirm">Completes when all committed entries are applied locally; returns null if this node is not the
@@ -70,7 +70,7 @@ internal sealed class ClusterVersionRaiser(
             new CommandEnvelope
             {
                 Actor = command.Actor,
-                Cause = "all nodes understand it",
+                Cause = "all nodes support this version",
                 RaiseClusterVersion = new RaiseClusterVersion { Version = version },
             }
         );

@@ -5,23 +5,30 @@ public sealed record DataFolder(string Path, string IdentityPath)
 {
     public string LogPath => System.IO.Path.Combine(Path, "log");
 
-    /// <summary>Exists instead of the log if this node is an observer; see <see cref="Pulling.ObserverMarker"/>.</summary>
+    /// <summary>
+    /// Path of the marker file that an observer stores instead of a Raft log; see <see cref="Pulling.ObserverMarker"/>.
+    /// </summary>
     public string ObserverPath => System.IO.Path.Combine(Path, "observer");
 
-    /// <summary>Exists once this node knows for certain that it was removed from its cluster.</summary>
+    /// <summary>Path of the marker file that is created once this node's removal from the cluster is confirmed.</summary>
     public string RemovedPath => System.IO.Path.Combine(Path, "removed");
 
     /// <summary>How often the node has started from this disk; see <see cref="StartCount"/>.</summary>
     public string StartsPath => System.IO.Path.Combine(Path, "starts");
 
-    /// <summary>See <see cref="HomesLastUsedFile"/>.</summary>
+    /// <summary>
+    /// Path of the file that records when the instances' data folders were last used; see <see cref="HomesLastUsedFile"/>.
+    /// </summary>
     public string HomesTimePath => System.IO.Path.Combine(Path, "homes", ".time");
 
     public string SnapshotsPath => System.IO.Path.Combine(Path, "snapshots");
 
     public string LocalPath => System.IO.Path.Combine(Path, "local.db");
 
-    /// <summary>Addresses of peers, so that a node that lost everything else finds them; see <see cref="Peers.PeerAddressFile"/>.</summary>
+    /// <summary>
+    /// Path of the file with the peers' addresses, which lets the node find its peers after losing its state; see
+    /// <see cref="Peers.PeerAddressFile"/>.
+    /// </summary>
     public string PeersPath => System.IO.Path.Combine(IdentityPath, "peers.json");
 
     public static DataFolder Create(string path, string? identityPath) =>

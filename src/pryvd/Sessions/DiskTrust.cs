@@ -6,8 +6,9 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Whether this node knows that its disk is not an older image. Nothing on the disk can show that, so every session begins
-/// unverified. Until other nodes have confirmed the disk, the evidence on it is left unchanged and instances with data wait.
+/// Tracks whether other nodes have confirmed that this node's disk was not restored from an older image. The disk alone cannot
+/// prove this, so every session begins unverified. Until verification, the disk's age records are not updated and instances with
+/// data do not start.
 /// </summary>
 public sealed class DiskTrust
 {
@@ -19,7 +20,10 @@ public sealed class DiskTrust
 
     public bool IsVerified => _known.IsVerified;
 
-    /// <summary>Whether instances without other copies have stopped waiting for the verification.</summary>
+    /// <summary>
+    /// Whether the grace period has ended. After it, instances whose data exists only on this node may start without disk
+    /// verification.
+    /// </summary>
     public bool IsGraceOver => _known.IsGraceOver;
 
     /// <summary>Completes at the next change.</summary>
@@ -27,12 +31,18 @@ public sealed class DiskTrust
 
     public void Verify() => Change(known => known with { IsVerified = true, Released = [] });
 
-    /// <summary>The leader counts on log entries that this node lacks, as after a running machine was reset to a snapshot.</summary>
+    /// <summary>
+    /// Marks the disk as unverified. Called when this node lacks log entries that it had acknowledged, for example after a
+    /// running VM was reset to a snapshot.
+    /// </summary>
     public void Doubt() => Change(known => known with { IsVerified = false });
 
     public void EndGrace() => Change(known => known with { IsGraceOver = true });
 
-    /// <summary>Lets one instance start: its standby is known not to be newer, or a person chose the data on this disk.</summary>
+    /// <summary>
+    /// Allows one instance to start on an unverified disk. Called when the instance's standby is known not to be newer, or when
+    /// an operator chose the data on this disk.
+    /// </summary>
     public void Release(InstanceId instance) => Change(known => known with { Released = known.Released.Add(instance) });
 
     /// <summary>The instances of this node that must not start yet.</summary>

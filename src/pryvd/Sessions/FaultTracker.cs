@@ -8,8 +8,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Tracks unexpected exceptions (bugs). Each one blocks only the task in which it occurred, and that task is retried. Input that
-/// one subsystem cannot handle, such as a user's component file, must not crash this daemon and then every following leader.
+/// Tracks unexpected exceptions (bugs). An exception blocks only the task that threw it, and the task is retried. Otherwise one
+/// bad input, such as a component file, could crash each leader in turn.
 /// </summary>
 public sealed class FaultTracker(ILogger logger, TimeProvider clock)
 {

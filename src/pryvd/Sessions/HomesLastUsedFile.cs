@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Stores when this node's homes were last in use, in cluster time. The file is next to the homes because they may be on a
-/// different disk than the log, and in a quiet cluster the last log entry may be hours old.
+/// Stores the cluster time at which the instances' data folders on this node were last in use. The Raft log cannot provide this
+/// time: the log may be on another disk, and its last entry may be hours old.
 /// </summary>
 internal static class HomesLastUsedFile
 {
@@ -32,8 +32,11 @@ internal static class HomesLastUsedFile
         }
     }
 
-    /// <summary>Removes a time that could not be updated, because it would make the disk look like an older image.</summary>
-    /// <returns>False if the disk refused that, too.</returns>
+    /// <summary>
+    /// Deletes the timestamp file after a failed update, because an outdated timestamp would make the disk look like an older
+    /// image.
+    /// </summary>
+    /// <returns>False if the deletion also failed.</returns>
     public static bool Forget(DataFolder folder)
     {
         try

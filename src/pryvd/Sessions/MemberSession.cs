@@ -68,7 +68,8 @@ public sealed class MemberSession : ClusterSession
     public PeerTransport Transport { get; }
 
     /// <summary>
-    /// The settings that the replica started with. The log may contain newer ones that had not been applied yet.
+    /// The cluster settings at the time the Raft replica started. The log may contain newer settings that had not been applied
+    /// yet.
     /// </summary>
     internal Settings InitialSettings { get; }
 
@@ -101,7 +102,7 @@ public sealed class MemberSession : ClusterSession
     public event Action? CeasedToVote;
 
     /// <summary>
-    /// How long the current leader has been in office. A leader that was just elected knows nothing about the other nodes yet.
+    /// Time since the last change of leader or term. A newly elected leader has no information about the other nodes yet.
     /// </summary>
     public TimeSpan LedFor => Stopwatch.GetElapsedTime(Volatile.Read(ref _ledSince));
 
@@ -162,7 +163,8 @@ public sealed class MemberSession : ClusterSession
             Reconcile(log, store, context);
             if (store.Configuration.IsEmpty && !log.Base.Configuration.IsEmpty)
             {
-                // A snapshot taken before the first configuration entry must name the first member, too.
+                // Store the initial membership, so that a snapshot created before the first configuration entry still lists the
+                // first member.
                 store.SetInitialConfiguration(log.Base.Configuration);
             }
 
@@ -195,7 +197,8 @@ public sealed class MemberSession : ClusterSession
             _age.RecordCommit(commit, Store.Applied, now);
         }
 
-        // A heartbeat never commits beyond what this member has acknowledged.
+        // A heartbeat's commit index never exceeds what this member acknowledged. A higher index means that the local log has
+        // lost entries.
         if (message is Message.Heartbeat heartbeat && heartbeat.Commit > Runner.Status.Last.Index)
         {
             Context.Trust.Doubt();
@@ -316,11 +319,12 @@ public sealed class MemberSession : ClusterSession
     private static ulong NewSeed() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
 
     /// <summary>
-    /// Returns the peers recorded at join time if this member has no configuration yet, so that it can answer them.
+    /// Returns the peers recorded at join time, so that a member without a Raft configuration can reply to them. Returns nothing
+    /// once a configuration exists.
     /// </summary>
     private IEnumerable<Member> PeersIfUnknown() => Runner.Status.Configuration.IsEmpty ? Context.Peers.Read() : [];
 
-    /// <summary>Saves the peers' addresses. A slow or full disk must not block the replica here.</summary>
+    /// <summary>Saves the peers' addresses. Runs in the background, so that a slow or full disk does not block Raft.</summary>
     private void RememberPeers(Configuration configuration)
     {
         try

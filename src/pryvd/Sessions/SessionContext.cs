@@ -54,14 +54,15 @@ public sealed class SessionContext(
         }
     }
 
-    /// <summary>Records that the homes are in use now.</summary>
+    /// <summary>Records that the instances' data folders are in use now.</summary>
     /// <param name="nowMs">The cluster time.</param>
-    /// <param name="minIntervalMs">The write is skipped if the previous one is more recent than this.</param>
+    /// <param name="minIntervalMs">Minimum time between two writes.</param>
     internal void RecordHomesInUse(long nowMs, long minIntervalMs)
     {
         lock (_homesLock)
         {
-            // An unverified disk must keep showing its real age. A small step back is clock skew between two nodes.
+            // Do not update the timestamp on an unverified disk, because that would hide the disk's age. A small backward jump in
+            // time is clock skew and is ignored.
             if (!Trust.IsVerified || (nowMs < _homesMs + minIntervalMs && nowMs > _homesMs - MaxSkewMs))
             {
                 return;
@@ -74,7 +75,7 @@ public sealed class SessionContext(
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                Logger.LogWarning("Could not write the last-used time of the homes: {Reason}", failure.Message);
+                Logger.LogWarning("Could not write the last-used time of the instances' data folders: {Reason}", failure.Message);
                 HomesLastUsedFile.Forget(Folder);
             }
         }
@@ -105,7 +106,7 @@ public sealed class SessionContext(
     /// <summary>Opens the state store. The caller must dispose it.</summary>
     internal Task<StateStore> OpenStateAsync() => Preloader?.Take() ?? Task.FromResult(StateStore.Open(Folder.Path));
 
-    /// <summary>Replaces the identity after a certificate renewal.</summary>
+    /// <summary>Replaces the node's credentials after a certificate renewal.</summary>
     public void UpdateIdentity(NodeIdentity identity) => _identity = identity;
 
     /// <summary>Recovery instructions for when the log or the state can no longer be trusted.</summary>

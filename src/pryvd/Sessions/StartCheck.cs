@@ -11,11 +11,9 @@ using Pryvd.Peers.Links;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Checks with the peers before a node starts from its disk. If a recovery or restore began a new epoch, this log is obsolete,
-/// and a majority of old members must not run alongside the new cluster. If the node already runs elsewhere, this machine is a
-/// clone and starts nothing (M14). If the node's log was once longer, the disk is an old copy, and the node must not vote for
-/// candidates that lack entries it acknowledged. The first start with this release also checks that all peers run a compatible
-/// version.
+/// Asks the peers whether this node may start from its disk. There are four checks. A log from before a cluster recovery or
+/// restore is obsolete, and could form a second cluster. A clone of a running node must not start (M14). A node whose disk lost
+/// acknowledged log entries must not vote. At the first start with this release, all peers must run a compatible version.
 /// </summary>
 internal static class StartCheck
 {
@@ -24,14 +22,14 @@ internal static class StartCheck
     /// <summary>Timeout of the version check at the first start with this release.</summary>
     private static readonly TimeSpan VersionCheckTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often a clone reports its existence to the machine that it was cloned from.</summary>
+    /// <summary>How often a cloned machine reports itself to the original node.</summary>
     public static readonly TimeSpan ReminderInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Runs the checks.</summary>
-    /// <param name="own">Identity of the log to start. It has no member id for an observer, which has no log.</param>
-    /// <param name="known">The last known members, including this node's previous address. Enumerated before this method returns,
-    /// so the log may be changed afterwards.</param>
-    /// <returns>The highest log index that this member has had on disk, or the maximum index if peers have seen higher start or
+    /// <summary>Runs the startup checks against the peers.</summary>
+    /// <param name="own">The ids of the local log. The member id is empty for an observer, which has no log.</param>
+    /// <param name="known">The last known members, including this node's previous address. The sequence is read before this
+    /// method returns.</param>
+    /// <returns>The highest log index that this member ever acknowledged, or the maximum index if peers have seen higher start or
     /// uptime counters.</returns>
     /// <exception cref="SessionException">This node must not start.</exception>
     public static Task<LogIndex> RunAsync(
@@ -56,8 +54,8 @@ internal static class StartCheck
         + $"To rejoin, {context.HowToRejoin}";
 
     /// <summary>
-    /// Checks that this node is not running at any of the addresses. Answers from this daemon itself or from an earlier epoch are
-    /// ignored.
+    /// Checks that no other machine runs as this node at any of the addresses. Answers from this process or from an earlier epoch
+    /// are ignored.
     /// </summary>
     /// <exception cref="SessionException">The node is running elsewhere, so this machine is a clone.</exception>
     public static async Task RequireAloneAsync(
@@ -145,7 +143,7 @@ internal static class StartCheck
             .OfType<LinkAnswer>()
             .ToList();
 
-        // Check for a clone first: following the advice of the other errors would make this machine displace the original.
+        // Check for a clone first. On a clone, following the advice in the other error messages would displace the original node.
         await RequireAloneAsync(
             context,
             own.Epoch,
@@ -210,12 +208,14 @@ internal static class StartCheck
     }
 
     /// <summary>
-    /// Creates separate channels that connect only to the given address, even if the node has been seen at another one.
+    /// Creates separate channels that connect only to the given address and ignore other known addresses of the node.
     /// </summary>
     private static PeerChannels CreateChannels(SessionContext context) =>
         new(() => context.Identity.Certificate, new PeerCertificates(context.Identity.Authority, _ => false), _ => { });
 
-    /// <summary>Returns null if the peer does not answer, which does not prevent the start.</summary>
+    /// <summary>
+    /// Sends a query to one peer. Returns null if the peer does not answer; a missing answer does not block startup.
+    /// </summary>
     public static async Task<LinkAnswer?> QueryPeerAsync(
         PeerChannels channels,
         LinkOpening question,

@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Stores how many times this node has started from this disk, and its total running hours. A disk with lower numbers than those
-/// reported to the cluster is an older copy.
+/// Stores the node's start count and total uptime in hours. If the stored counters are lower than the counters last reported to
+/// the cluster, the disk was restored from an older image.
 /// </summary>
 internal static class StartCount
 {

@@ -9,7 +9,10 @@ namespace Pryvd.Sessions;
 /// </summary>
 public sealed class StateAge
 {
-    /// <summary>Beyond this many samples the newest is overwritten, which can only overestimate the age.</summary>
+    /// <summary>
+    /// Maximum number of queued samples. When the queue is full, the newest sample is overwritten, so the age may be
+    /// overestimated but never underestimated.
+    /// </summary>
     private const int MaxSamples = 64;
 
     private readonly Lock _gate = new();
@@ -17,11 +20,9 @@ public sealed class StateAge
     private (LogIndex Commit, long At)? _newest;
     private long? _reachedAt;
 
-    /// <summary>
-    /// Records that <paramref name="commit"/> was the highest known commit index at time <paramref name="at"/>.
-    /// </summary>
-    /// <param name="commit">A value below an earlier one is raised to it, because a leader caps the commit index at the entries
-    /// that the follower has.</param>
+    /// <summary>Records the highest known commit index at a point in time.</summary>
+    /// <param name="commit">The commit index. A decrease is ignored, because the leader caps the reported index at the end of the
+    /// follower's log.</param>
     /// <param name="applied">The locally applied index.</param>
     /// <param name="at">A <see cref="Stopwatch"/> timestamp.</param>
     public void RecordCommit(LogIndex commit, LogIndex applied, long at)

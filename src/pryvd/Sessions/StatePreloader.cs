@@ -3,8 +3,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Opens the state store at startup in parallel with the ports, because loading a large state is the slowest step. The first
-/// session takes the store. Any step that runs before the session closes it, because that step may replace the state.
+/// Opens the state store in the background at startup, because loading a large state is the slowest step. The first session
+/// becomes the owner of the store. A startup step that may replace the state must close the preloaded store first.
 /// </summary>
 internal sealed class StatePreloader : IAsyncDisposable
 {

@@ -27,9 +27,10 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     private (LogPosition Position, long Id, long Size) _incomingKey;
 
     /// <summary>Creates the state machine.</summary>
-    /// <param name="store">Owned by the caller.</param>
+    /// <param name="store">The state store, which the caller owns.</param>
     /// <param name="tail">Receives the applied entries.</param>
-    /// <param name="folder">Directory for snapshots in transit. Leftovers of an earlier run are deleted.</param>
+    /// <param name="folder">Directory for snapshots being transferred. Temporary files from an earlier process are
+    /// deleted.</param>
     /// <param name="snapshotFailed">Called when a snapshot could not be created.</param>
     /// <param name="commandFailed">Called when an internal error caused a command to be rejected.</param>
     public StoreStateMachine(
@@ -46,7 +47,8 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     }
 
     /// <summary>
-    /// Deletes the temporary snapshots of an earlier run. Snapshots that users saved in the directory are kept.
+    /// Deletes temporary snapshots left by an earlier daemon process. Snapshots that operators saved in the directory are not
+    /// deleted.
     /// </summary>
     internal static void DeleteLeftovers(string folder) =>
         Directory
@@ -57,7 +59,7 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
 
     public LogIndex Applied => _store.Applied;
 
-    /// <summary>The most recently applied entries, for nodes that pull from this one.</summary>
+    /// <summary>The most recently applied entries, buffered for observers that replicate from this node.</summary>
     public AppliedTail Tail { get; }
 
     public IReadOnlyList<object?> Apply(IReadOnlyList<Entry> entries)

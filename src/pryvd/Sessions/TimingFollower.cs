@@ -4,10 +4,10 @@ using Pryvd.Model;
 
 namespace Pryvd.Sessions;
 
-/// <summary>Passes changes of the cluster's timing settings to the replica once they are applied on this node.</summary>
-/// <param name="initial">The settings that the replica started with. Entries applied since then may have changed them.</param>
-/// <param name="read">Returns the currently applied settings.</param>
-/// <param name="apply">Called when the timing has changed.</param>
+/// <summary>Applies changes of the heartbeat and election timeouts to the local Raft replica.</summary>
+/// <param name="initial">The settings at the time the replica started.</param>
+/// <param name="read">Returns the current settings.</param>
+/// <param name="apply">Called when the timeouts have changed.</param>
 internal sealed class TimingFollower(Settings initial, Func<Settings> read, Action<ReplicaOptions> apply)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);

@@ -74,7 +74,9 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
             Routes = [.. spec.Routes.Select(route => route.Port.Length == 0 ? route with { Port = port } : route)],
         };
 
-    /// <summary>Merges the hooks of all parts. A component has each hook only once, and each hook records its part.</summary>
+    /// <summary>
+    /// Merges the hooks of all parts and records which part defines each hook. Only the first definition of a hook name is used.
+    /// </summary>
     private static SortedDictionary<string, HookSpec> HooksOf(IReadOnlyList<ComponentSpec> parts) =>
         new(
             parts
@@ -127,7 +129,9 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
             .Select(item => (item.Outside!.Text("file"), item.At))
             .Concat(Parts().SelectMany(part => part.Templates().Select(item => (item.Path, $"parts.{part.Part}.{item.At}"))));
 
-    /// <summary>The SHA-256 hash by which the document refers to content that the cluster already has, or empty.</summary>
+    /// <summary>
+    /// The SHA-256 hash of an image or artifact that is already stored in the cluster; empty if the document specifies no hash.
+    /// </summary>
     public string Sha256 =>
         (document.Find("image") ?? document.Find("artifact")) is YamlMap described ? described.Text("sha256") : "";
 

@@ -80,7 +80,9 @@ internal static class SpecChanges
             .ToDictionary(entry => entry.Name, entry => entry.item, StringComparer.Ordinal);
     }
 
-    /// <summary>A check without a name is identified by its kind, which is its first key.</summary>
+    /// <summary>
+    /// Returns the display name of a list entry. An unnamed health check is identified by its first key, which is the check type.
+    /// </summary>
     private static string NameOf(YamlMap item) =>
         NameKeys.Select(item.Find).OfType<YamlText>().FirstOrDefault()?.Value ?? item.Entries[0].Key.Value;
 

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs;
 
-/// <summary>The differences between a spec and the cluster's current one.</summary>
+/// <summary>The differences between a submitted spec and the spec stored in the cluster.</summary>
 /// <param name="Change">"new", "changed" or "unchanged".</param>
 /// <param name="Fields">The changed fields, sorted by path. For a new component, the fields that differ from the
 /// defaults.</param>
@@ -62,7 +62,10 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
             .Select(path => new FieldChange(path, before.GetValueOrDefault(path, ""), after.GetValueOrDefault(path, "")))
             .Where(field => field.Old != field.New && !IsListAppearing(field));
 
-    /// <summary>Whether a list of named entries appears or disappears. The changes of its entries already show this.</summary>
+    /// <summary>
+    /// Whether the change only adds or removes an empty list. Such changes are hidden, because the list's entries are reported
+    /// individually.
+    /// </summary>
     private static bool IsListAppearing(FieldChange field) => (field.Old, field.New) is ("[]", "") or ("", "[]");
 
     private static SortedDictionary<string, string> Flat(string json)
@@ -75,7 +78,7 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
         return fields;
     }
 
-    /// <summary>Shows the spec's run-once check as `run: once`, the way it is written in the file.</summary>
+    /// <summary>Replaces the internal run-once check with `run: once`, as written in the component file.</summary>
     private static void ShowRun(SortedDictionary<string, string> fields)
     {
         var checkPaths = fields

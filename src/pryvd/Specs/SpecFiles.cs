@@ -14,7 +14,7 @@ public static class SpecFiles
 
     private const int MaxFaults = 100;
 
-    /// <summary>File name of an image's content. Users see only the image name.</summary>
+    /// <summary>Internal file name under which a container image is stored. Users see only the image name.</summary>
     private const string ImageFile = "image.tar";
 
     /// <summary>
@@ -216,7 +216,7 @@ public static class SpecFiles
             .Where(hook => hook.Count() > 1)
             .Select(hook => new SpecError(
                 $"parts.{hook.Last().Name}.hooks.{hook.Key}",
-                $"{string.Join(" and ", hook.Select(item => item.Name))} both have this hook; a component can have each hook only once"
+                $"{string.Join(" and ", hook.Select(item => item.Name))} both define this hook; a component can define each hook only once"
             ));
 
     private static SpecError MissingTemplateError((string Path, string At) template) =>

@@ -24,7 +24,7 @@ public static class TemplateVariables
         ];
 
     /// <summary>
-    /// Returns the key and its dot-separated prefixes. Templates access map entries with the same dots that keys contain.
+    /// Returns the key and all its dot-separated prefixes. In a template, a dot can be part of a key or can select a map entry.
     /// </summary>
     public static IEnumerable<string> Prefixes(string key)
     {
@@ -48,7 +48,7 @@ public static class TemplateVariables
 
         public HashSet<string> Needed { get; } = new(StringComparer.Ordinal);
 
-        /// <summary>Variables whose existence the template tests.</summary>
+        /// <summary>Variables that are optional, because the template checks whether they are set.</summary>
         public HashSet<string> Optional { get; } = new(StringComparer.Ordinal);
 
         protected override Expression VisitMemberExpression(MemberExpression memberExpression)

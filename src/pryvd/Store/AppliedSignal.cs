@@ -1,8 +1,8 @@
 namespace Pryvd.Store;
 
 /// <summary>
-/// Wakes all waiters when entries are applied. There is no queue per watcher: after waking, a watcher reads the state and the
-/// events after the last one it saw.
+/// Wakes all waiting tasks when log entries are applied. The signal carries no data, so each watcher must then read the state and
+/// any new events.
 /// </summary>
 internal sealed class AppliedSignal
 {

@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The newest events, in order: those of all entries after the index up to which events are on disk. Each value is an immutable
-/// view of an array that later values keep appending to, so only the newest value may be added to.
+/// An immutable list of the newest events, which may not be on disk yet. Successive lists share one array, so only the most
+/// recent list may be appended to.
 /// </summary>
 internal readonly struct EventTail
 {

@@ -6,8 +6,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The database that CURRENT names: its in-memory state and the pipeline that writes its rows to disk. Only one thread at a time
-/// may apply entries.
+/// The active state database, as named in the CURRENT file. Holds the in-memory state and writes changed rows to disk in the
+/// background. Only one thread at a time may apply entries.
 /// </summary>
 internal sealed class LiveDatabase : IDisposable
 {

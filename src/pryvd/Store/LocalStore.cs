@@ -10,7 +10,9 @@ namespace Pryvd.Store;
 /// </summary>
 public sealed class LocalStore : IDisposable
 {
-    /// <summary>Enough for the agent's records of a thousand instances with dozens of files each.</summary>
+    /// <summary>
+    /// Maximum size of a value. It fits the agent's records for a thousand instances with dozens of files each.
+    /// </summary>
     public const int MaxValueBytes = 8 << 20;
 
     private const int ApplicationId = 0x7072796c;
@@ -124,7 +126,7 @@ public sealed class LocalStore : IDisposable
         if (database.ReadNumber("PRAGMA application_id") is var found && found != 0 && found != ApplicationId)
         {
             throw new StoreException(
-                $"{database.Path} is not the local database of a node (its application id is {found}); put the right file there"
+                $"{database.Path} is not the local database of a node (its application id is {found}); replace it with the correct file"
             );
         }
 
@@ -148,8 +150,8 @@ public sealed class LocalStore : IDisposable
     }
 
     /// <summary>
-    /// Runs an action and retries it if SQLite cannot create an auxiliary file. A disk may have free space but no free inodes,
-    /// and each released chunk of the reserve frees one.
+    /// Runs a database action. If SQLite cannot create an auxiliary file, deletes one file of the disk reserve and retries,
+    /// because the disk may be out of inodes.
     /// </summary>
     private static T Guarded<T>(string path, Func<T> action)
     {
@@ -168,7 +170,7 @@ public sealed class LocalStore : IDisposable
             }
             catch (SqliteException)
             {
-                // One more file can be created now, so retry.
+                // A reserve file was deleted, which freed an inode. Retry.
             }
         }
     }

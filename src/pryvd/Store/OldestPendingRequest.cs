@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Tracks the oldest id among the requests that may not be on disk yet. Requests are grouped into two batches, and a batch counts
-/// until all of it is written. A written request may therefore count a little longer, but no pending one is missed.
+/// Tracks the oldest request id whose reply may not be on disk yet. Requests are tracked in two batches. The result is
+/// conservative: a request counts as pending until its whole batch is written.
 /// </summary>
 internal sealed class OldestPendingRequest
 {

@@ -1,31 +1,32 @@
 namespace Pryvd.Store;
 
 /// <summary>
-/// Caches the oldest rows of a table, read ahead in pages, so that checking them before each command is cheap. New rows are
-/// inserted in sort order, so every node sees the same oldest rows regardless of how far it has read ahead.
+/// Caches the oldest rows of a table, because they are checked before each command. Rows are read in pages and kept sorted, so
+/// all nodes see the same oldest rows.
 /// </summary>
-/// <param name="maxCached">Maximum number of rows in memory. Further rows are read from disk when they become the oldest, which
-/// blocks commands.</param>
-/// <param name="isAppendOnly">Whether each new row sorts after all others. The newest rows are then cached too, and once reading
-/// has closed the gap before them, no more reads are needed.</param>
-/// <param name="readPage">Returns up to <see cref="PageSize"/> rows, in order, after the given one. The default value sorts before
-/// all rows.</param>
+/// <param name="maxCached">Maximum number of rows in memory. Further rows are read from disk on demand, which blocks
+/// commands.</param>
+/// <param name="isAppendOnly">Whether each new row sorts after all others. If true, new rows are cached too, so disk reads stop
+/// once all older rows are loaded.</param>
+/// <param name="readPage">Returns up to <see cref="PageSize"/> rows, in order, after the given row. The default value sorts
+/// before all rows.</param>
 internal sealed class OldestRowCache<T>(int maxCached, bool isAppendOnly, Func<T, List<T>> readPage)
     where T : struct, IComparable<T>
 {
     /// <summary>
-    /// Kept small because reading a page blocks commands on all nodes at the same time. Reading 4,000 events took 10 ms.
+    /// Number of rows read from disk at once. The page is small because the read blocks commands on all nodes simultaneously;
+    /// reading 4,000 events took 10 ms.
     /// </summary>
     public const int PageSize = 1_024;
 
     private readonly List<T> _cached = [];
 
-    /// <summary>Index of the oldest row. The entries before it have been deleted.</summary>
+    /// <summary>Index of the oldest live row in the cache list. Earlier list entries are deleted rows.</summary>
     private int _first;
 
     /// <summary>
-    /// Index at which the newest rows start. Unless the cache is complete, the rows between them and the earlier entries are only
-    /// on disk.
+    /// Index in the cache list that separates the oldest rows from the newest rows. Unless the cache is complete, the rows in
+    /// between exist only on disk.
     /// </summary>
     private int _gap;
     private T _lastBeforeGap;

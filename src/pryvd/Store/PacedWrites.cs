@@ -6,9 +6,8 @@ using SQLitePCL;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Flushes SQLite's pages to disk in small steps as they are written. Otherwise the kernel would write tens of megabytes at the
-/// next flush, and the Raft log's flushes, which every writer waits for, would queue behind them. On a full disk, writes get
-/// space from the <see cref="DiskReserve"/>.
+/// Flushes SQLite's writes to disk in small steps. One large flush would delay the Raft log's flushes, and with them every
+/// cluster write. On a full disk, space is released from the <see cref="DiskReserve"/>.
 /// </summary>
 internal static unsafe class PacedWrites
 {
@@ -25,7 +24,7 @@ internal static unsafe class PacedWrites
 
     private static long _steps;
 
-    /// <summary>The urgency of the current thread's writes.</summary>
+    /// <summary>Determines whether the current thread's writes may use the disk reserve when the disk is full.</summary>
     [ThreadStatic]
     private static DiskReserve.Urgency _urgency;
 
@@ -45,7 +44,8 @@ internal static unsafe class PacedWrites
     public static long Steps => Volatile.Read(ref _steps);
 
     /// <summary>
-    /// Runs an action with the given urgency for this thread's writes, so that they can wait or fail on a full disk.
+    /// Runs an action with the given disk reserve priority. The priority decides whether this thread's writes may use reserved
+    /// space on a full disk.
     /// </summary>
     public static T With<T>(DiskReserve.Urgency urgency, Func<T> action)
     {
@@ -61,7 +61,9 @@ internal static unsafe class PacedWrites
         }
     }
 
-    /// <summary>Hooks the writes of all connections. Has no effect if SQLite does not write with pwrite.</summary>
+    /// <summary>
+    /// Installs the pwrite replacement for all SQLite connections. Has no effect if SQLite does not use pwrite.
+    /// </summary>
     public static void Install()
     {
         if (!OperatingSystem.IsLinux())
@@ -113,13 +115,15 @@ internal static unsafe class PacedWrites
             return written;
         }
 
-        // Report an I/O error, never a full disk. Callers continue after a full disk, but the lost pages were already reported as
-        // written.
+        // Report a failed sync as an I/O error, never as a full disk. Callers treat a full disk as recoverable, but pages that
+        // were reported as written may be lost.
         Marshal.SetLastSystemError(ErrnoIo);
         return -1;
     }
 
-    /// <summary>Releases space from the reserve and preallocates it to the file, before other processes can take it.</summary>
+    /// <summary>
+    /// Releases space from the disk reserve and preallocates it to the file, so that other processes cannot use the space first.
+    /// </summary>
     private static bool TryFreeSpace(int file, long offset)
     {
         try

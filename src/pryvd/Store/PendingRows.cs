@@ -15,7 +15,7 @@ internal sealed class PendingRows
         .. Tables.All.Select(_ => new Dictionary<byte[], RowChange>(RowKeyComparer.Instance)),
     ];
 
-    /// <summary>The progress of the state including these rows; null until an entry is added.</summary>
+    /// <summary>The log position that the database reaches once these rows are written; null until an entry is added.</summary>
     public StoreProgress? StoreProgress { get; private set; }
 
     /// <summary>Memory used by the rows, in bytes, including rows that newer ones replaced.</summary>
@@ -35,8 +35,8 @@ internal sealed class PendingRows
     public IReadOnlyDictionary<byte[], RowChange> ForTable(Table table) => _tables[table.Number];
 
     /// <summary>
-    /// The first change of a key determines whether the row exists on disk. A new row that is deleted before it is written is
-    /// dropped.
+    /// Adds a change, replacing any earlier change of the same key. A row that is inserted and deleted within the batch is never
+    /// written.
     /// </summary>
     private void Add(RowChange change)
     {

@@ -32,7 +32,8 @@ public sealed class ReadView
     public ClusterState State => _published.State;
 
     /// <summary>
-    /// The position after all events of this state. A watch that starts here neither misses nor repeats an event.
+    /// The event position just after the last event in this view. A watch that starts at this position neither misses nor repeats
+    /// an event.
     /// </summary>
     public EventPosition Now => EventPosition.EndOf(State.Cluster?.Epoch ?? Epoch.First, Position.Index);
 
@@ -86,7 +87,8 @@ public sealed class ReadView
             var isSecret = false;
             for (var version = newest.Version; version >= newest.OldestVersion; version--)
             {
-                // The variable may have been pruned and created again since this view, with versions starting at 1.
+                // Skip versions newer than this view. The variable may since have been pruned and recreated, which reuses version
+                // numbers.
                 if (
                     Find(history, VarRow.HistoryKey(name, version, buffer).ToString()) is { } item
                     && item.Index <= Position.Index
@@ -106,7 +108,8 @@ public sealed class ReadView
         NodeHistoryOnDisk(node).Where(item => item.Index <= Position.Index).ToList();
 
     /// <summary>
-    /// Resolves the variables that a component sees on a node. The group is the node's own, or the one recorded for its name.
+    /// Resolves the variables that apply to a component on a node. The node's group comes from the active node, or else from the
+    /// commissioning record for that name.
     /// </summary>
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {
@@ -115,7 +118,8 @@ public sealed class ReadView
     }
 
     /// <summary>Returns the events after a position, oldest first.</summary>
-    /// <param name="subjectPrefix">Empty for all subjects.</param>
+    /// <param name="subjectPrefix">Prefix of the object that the event is about, such as a node or variable; empty for all
+    /// events.</param>
     public EventPage EventsAfter(EventPosition after, string subjectPrefix, int limit)
     {
         var bound = Math.Clamp(limit, 1, MaxPage);
@@ -163,7 +167,7 @@ public sealed class ReadView
 
     private static EventPosition Max(EventPosition left, EventPosition right) => left > right ? left : right;
 
-    /// <summary>Masks the values in an event if its variable has since become a secret, or was one when it was deleted.</summary>
+    /// <summary>Masks the values in an event if the variable is now a secret, or was a secret when it was deleted.</summary>
     private Event Concealed(Event item) =>
         item.About.Variable is { } name
         && State.Vars.FindAny(name) is { } now
@@ -192,7 +196,7 @@ public sealed class ReadView
     private bool IsRetainedMatch(Event item, string subjectPrefix) =>
         item.Position > State.EventsPrunedTo && item.About.StartsWith(subjectPrefix);
 
-    /// <summary>Reads the events of this state that precede those in memory.</summary>
+    /// <summary>Reads the older events of this view, which are on disk but no longer in memory.</summary>
     private List<Event> EventsOnDisk(string direction, EventPosition after, string subjectPrefix, int limit) =>
         _store.ReadRows(database =>
         {

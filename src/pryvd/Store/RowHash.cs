@@ -9,7 +9,9 @@ namespace Pryvd.Store;
 /// </summary>
 internal static class RowHash
 {
-    /// <summary>Derived from the table names, so that adding tables does not change existing hashes.</summary>
+    /// <summary>
+    /// One hash seed per table. Seeds are derived from the table names, so adding a table does not change existing hashes.
+    /// </summary>
     private static readonly long[] Seeds =
     [
         .. Tables.All.Select(table => (long)XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(table.Name))),

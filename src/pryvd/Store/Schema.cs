@@ -16,8 +16,8 @@ internal static class Schema
     public const int Version = 2;
 
     /// <summary>
-    /// SQL expression for the subject of a row in table events. For a variable event it is derived from the key of the variable's
-    /// version (<see cref="EventRow"/>).
+    /// SQL expression that returns the object that an event is about. For a variable event, the name is derived from the history
+    /// key (<see cref="EventRow"/>).
     /// </summary>
     public const string EventSubject =
         "coalesce(json_extract(value, '$.subject'), 'var/' || replace(substr(json_extract(value, '$.history'), instr(json_extract(value, '$.history'), ':') + 1), ':', '/'))";
@@ -60,8 +60,8 @@ internal static class Schema
         """;
 
     /// <summary>
-    /// Rows are stored in key order, except in the history tables. There, rows written together would land on different pages, so
-    /// they are stored in insertion order with an index on the key.
+    /// Returns the storage options of a table. Most tables are stored in key order. History tables use insertion order with an
+    /// index on the key, so that rows written together share a page.
     /// </summary>
     private static string TableOptions(Table table) =>
         table == Tables.VarHistory || table == Tables.NodeHistory ? "" : "WITHOUT ROWID";
@@ -107,7 +107,7 @@ internal static class Schema
         var version = database.ReadNumber("PRAGMA user_version");
         if (version > Version)
         {
-            throw NewerVersionError(database, $"its schema is {version}, this build knows {Version}");
+            throw NewerVersionError(database, $"its schema version is {version}, but this build supports {Version}");
         }
 
         if (version < Version)
@@ -120,18 +120,22 @@ internal static class Schema
         CheckClusterVersion(database);
     }
 
-    /// <summary>Must run before any rows are parsed, because rows written by a newer version would look corrupt.</summary>
+    /// <summary>
+    /// Rejects a database whose cluster version is newer than this build supports. Must run before rows are parsed, because newer
+    /// rows would look corrupt.
+    /// </summary>
     private static void CheckClusterVersion(Database database)
     {
         var used = database.ReadNumber("SELECT json_extract(value, '$.cluster_version') FROM cluster");
         if (used > CommandVersions.Known)
         {
-            throw NewerVersionError(database, $"the cluster uses command set {used}, this build knows {CommandVersions.Known}");
+            throw NewerVersionError(database, $"the cluster uses command set {used}, but this build supports only up to {CommandVersions.Known}");
         }
     }
 
     /// <summary>
-    /// Creates the error, naming the release of the newest node. Every release keeps these node fields readable.
+    /// Creates the error for a database written by a newer release. The message names the release of the newest node, using
+    /// fields that stay readable in every release.
     /// </summary>
     private static StoreException NewerVersionError(Database database, string reason)
     {

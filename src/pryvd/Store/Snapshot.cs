@@ -12,8 +12,8 @@ internal static class Snapshot
     private const string Advice = "Take another snapshot";
 
     /// <summary>
-    /// Copies the current database to a new file, which is durable when this method returns. The copy is one read transaction on
-    /// its own connection, so writes continue. SQLite's backup API is not used because it restarts at each write and might never
+    /// Copies the database to a new file and flushes the file to disk. The copy uses one read transaction on a separate
+    /// connection, so writes are not blocked. SQLite's backup API is avoided because it restarts at each write and might never
     /// finish.
     /// </summary>
     public static SnapshotInfo Save(string database, string path, CancellationToken cancel)
@@ -67,7 +67,8 @@ internal static class Snapshot
         });
 
     /// <summary>
-    /// Whether the failure concerns writing the new file. Corruption errors concern the live state and are handled separately.
+    /// Whether the error came from writing the snapshot file. Corruption errors are excluded, because they come from the live
+    /// database.
     /// </summary>
     private static bool IsTargetFailure(Exception failure) =>
         failure is StoreException or IOException or UnauthorizedAccessException

@@ -7,8 +7,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Manages the state files: <c>state-INDEX.db</c>, and CURRENT, which names the active one. Other state files are leftovers of a
-/// crash and are removed. Copies that users saved under other names are kept.
+/// Manages the <c>state-INDEX.db</c> database files and the CURRENT file, which names the active database. Inactive databases
+/// left by a crash are deleted. Files with other names are not touched.
 /// </summary>
 internal sealed partial class StateFolder(string folder)
 {
@@ -39,7 +39,7 @@ internal sealed partial class StateFolder(string folder)
         return path;
     }
 
-    /// <summary>Makes a database the current one. This is the commit point and survives a crash.</summary>
+    /// <summary>Activates a database by writing its name to the CURRENT file. The switch is atomic and durable.</summary>
     public void MakeCurrent(string path) =>
         DurableFile.Write(Path.Combine(folder, CurrentName), Encoding.UTF8.GetBytes(Path.GetFileName(path) + "\n"), OwnerOnly);
 
@@ -81,8 +81,8 @@ internal sealed partial class StateFolder(string folder)
     }
 
     /// <summary>
-    /// Recovers from a crash between creating the first database and writing CURRENT. That leaves exactly one database, which is
-    /// complete because unfinished ones have another name.
+    /// Recovers from a crash between creating the first database and writing the CURRENT file. The single existing database
+    /// becomes active. It must be complete, because unfinished databases use a temporary name.
     /// </summary>
     private string? Adopt()
     {
@@ -90,7 +90,7 @@ internal sealed partial class StateFolder(string folder)
         if (found.Length > 1)
         {
             throw new StoreException(
-                $"{folder} contains {found.Length} state databases, but no {CurrentName} file that names the active one. Write its name to that file, or fetch the state again: {ResyncAdvice.HowTo(folder)}"
+                $"{folder} contains {found.Length} state databases, but no {CurrentName} file that names the active database. Write the active database's name to that file, or fetch the state again: {ResyncAdvice.HowTo(folder)}"
             );
         }
 

@@ -21,7 +21,9 @@ internal static class StateLoader
         return state with { Running = state.Running with { Assignments = LoadAssignments(database, state.Running) } };
     }
 
-    /// <summary>Variables make up most of a large state, so their rows are parsed directly from UTF-8 bytes.</summary>
+    /// <summary>
+    /// Loads the variables table. Rows are parsed directly from UTF-8 for speed, because variables are the bulk of a large state.
+    /// </summary>
     private static VarTable LoadVars(Database database)
     {
         var reader = new VarRowReader();

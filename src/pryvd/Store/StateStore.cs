@@ -43,8 +43,8 @@ public sealed class StateStore : IDisposable
     public LogPosition Position => RequireHealthy().StoreProgress.Position;
 
     /// <summary>
-    /// The data of the last applied configuration entry. Before the first one, the value passed to <see cref="SetInitialConfiguration"/>, or
-    /// empty.
+    /// The encoded Raft configuration from the last applied configuration entry. If no such entry was applied, the value passed
+    /// to <see cref="SetInitialConfiguration"/>, or empty.
     /// </summary>
     public ReadOnlyMemory<byte> Configuration => RequireHealthy().StoreProgress.Configuration;
 
@@ -72,7 +72,7 @@ public sealed class StateStore : IDisposable
     /// <summary>Like <see cref="InspectSnapshot"/>, but also checks every page and row.</summary>
     public static SnapshotInfo VerifySnapshot(string path) => Snapshot.Verify(path);
 
-    /// <summary>The current placement of users.</summary>
+    /// <summary>Looks up which instance stores each user's data.</summary>
     public StoredUsers Users => new(this);
 
     /// <summary>Returns an immutable view of the current state. This is cheap.</summary>
@@ -94,8 +94,8 @@ public sealed class StateStore : IDisposable
     }
 
     /// <summary>
-    /// Sets the Raft configuration that the log started with, which applies until the first configuration entry. It is included
-    /// in snapshots, so that a node starting from one knows its peers. Does nothing if there already is a configuration.
+    /// Sets the initial Raft configuration, which applies until the first configuration entry. Snapshots include it, so that a
+    /// node restored from a snapshot knows its peers. Does nothing if a configuration is already set.
     /// </summary>
     public void SetInitialConfiguration(ReadOnlyMemory<byte> configuration)
     {
@@ -133,8 +133,8 @@ public sealed class StateStore : IDisposable
     public Task WorkloadChanged => _running.Next;
 
     /// <summary>
-    /// Makes the database file durable and returns the index that it covers, up to which the log may be truncated. The index is
-    /// older if a reader blocks the checkpoint.
+    /// Flushes the state to the database file and returns the last durable index. The Raft log may be truncated up to this index.
+    /// The index lags behind if a reader blocks the checkpoint.
     /// </summary>
     public LogIndex Checkpoint()
     {
@@ -291,7 +291,8 @@ public sealed class StateStore : IDisposable
         _folder.MakeCurrent(target);
         _options.AfterStep?.Invoke(InstallStep.Switched);
 
-        // Readers use the old database until the new one is open, and must find in it everything they have seen applied.
+        // Flush first. Readers use the old database until the new database is open, so the old database must contain all applied
+        // entries.
         _live.Flush(waitIfDiskFull: true);
         _live.Abandon();
         _options.AfterStep?.Invoke(InstallStep.Closed);

@@ -62,14 +62,13 @@ internal sealed class StateWriter : IDisposable
                 _writer.RollBack();
             }
 
-            // A checkpoint lets the next attempt reuse the journal space of rows that are then in the database file.
+            // Run a checkpoint so that the retry can reuse space in the write-ahead log.
             Checkpoint();
             return false;
         }
         catch (SqliteException failure)
         {
-            // Add the context here, because a thread that waits for these rows may be the first to stop the daemon with this
-            // error.
+            // Wrap the error with context now, because a thread waiting for these rows may report it first and stop the daemon.
             throw StoreException.Failed(_writer.Path, "writing rows", failure);
         }
     }
@@ -93,11 +92,10 @@ internal sealed class StateWriter : IDisposable
     }
 
     /// <summary>
-    /// Moves the whole journal into the database file and flushes it, unless a reader still needs the old pages. Most of it is
-    /// moved while writes continue, and the rest with writes blocked. SQLite flushes the journal before and the file after, and
-    /// reports any failure.
+    /// Copies the write-ahead log into the database file and flushes both, unless a reader still needs the old pages. Writes are
+    /// blocked only for the last pages. SQLite reports any flush failure.
     /// </summary>
-    /// <returns>The index up to which the file is durable. On a full disk it may be unchanged.</returns>
+    /// <returns>The log index up to which the database file is durable. On a full disk the index may be unchanged.</returns>
     public LogIndex Checkpoint()
     {
         try

@@ -4,8 +4,8 @@ using SQLitePCL;
 namespace Pryvd.Store;
 
 /// <summary>
-/// A reusable prepared statement. SqliteCommand looks up parameters by name and creates a reader for each run, which costs more
-/// than SQLite's own work for one small row.
+/// A reusable prepared SQLite statement. It replaces SqliteCommand, whose parameter lookup and reader allocation cost more than
+/// the query itself for a small row.
 /// </summary>
 internal sealed class Statement : IDisposable
 {
@@ -71,7 +71,7 @@ internal sealed class Statement : IDisposable
         }
     }
 
-    /// <summary>Ends a run before its last row.</summary>
+    /// <summary>Resets the statement without reading its remaining rows.</summary>
     public void Reset() => raw.sqlite3_reset(statement);
 
     /// <summary>
@@ -80,8 +80,8 @@ internal sealed class Statement : IDisposable
     public string Text(int column) => raw.sqlite3_column_text(statement, column).utf8_to_string() ?? "";
 
     /// <summary>
-    /// Returns the text as UTF-8 bytes, valid until the next step. It is read as a blob because only that call provides the
-    /// length.
+    /// Returns a text column as UTF-8 bytes, valid until the next step. The column is read as a blob, because only the blob call
+    /// provides the length.
     /// </summary>
     public ReadOnlySpan<byte> Utf8(int column) => raw.sqlite3_column_blob(statement, column);
 

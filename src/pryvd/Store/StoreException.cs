@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The store cannot continue: the disk failed, a file is damaged, or a newer version wrote it. After this exception the store
-/// never answers again (invariant 3).
+/// A fatal store error: the disk failed, or a file is damaged or was written by a newer version. After this exception, every call
+/// to the store fails (invariant 3).
 /// </summary>
 public sealed class StoreException : Exception
 {
@@ -34,7 +34,7 @@ public sealed class StoreException : Exception
             return $"{mount}.";
         }
 
-        return "No more requests are answered from it, because the latest writes may be lost. "
+        return "No more requests are answered from this database, because the latest writes may be lost. "
             + $"Repair the disk and start pryvd again. If the file is damaged: {ResyncAdvice.HowTo(Path.GetDirectoryName(Path.GetFullPath(file))!)}";
     }
 }

@@ -17,8 +17,7 @@ public sealed record StoreOptions
     public TimeSpan MaxWriteDelay { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Rows are also written when no new ones have arrived for this long, so that an idle node that is killed has nothing to
-    /// replay.
+    /// Idle time after which pending rows are written. This ensures that an idle node has no log entries to replay after a crash.
     /// </summary>
     public TimeSpan IdleWriteDelay => MaxWriteDelay / 10;
 

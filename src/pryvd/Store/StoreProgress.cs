@@ -7,8 +7,7 @@ namespace Pryvd.Store;
 /// <param name="TimeMs">Time of the last command.</param>
 /// <param name="EventsPrunedTo">The position of the newest pruned event.</param>
 /// <param name="EventCount">Number of retained events.</param>
-/// <param name="Configuration">The encoded Raft configuration of the last applied configuration entry; before the first one, the
-/// configuration that the log started with.</param>
+/// <param name="Configuration">The encoded Raft configuration that is in effect at this position.</param>
 internal sealed record StoreProgress(
     LogPosition Position,
     long TimeMs,

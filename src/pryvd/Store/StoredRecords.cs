@@ -7,10 +7,12 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Store;
 
-/// <summary>Gives commands access to the rows that are not held in memory, whether they are on disk or pending.</summary>
+/// <summary>
+/// Lets commands read the rows that are not part of the in-memory state. Reads cover both the disk and the pending writes.
+/// </summary>
 internal sealed class StoredRecords : IRecords
 {
-    /// <summary>Covers the default number of retained events, and takes 4 MB.</summary>
+    /// <summary>Maximum number of cached events. The cache fits the default number of retained events and uses 4 MB.</summary>
     private const int MaxCachedEvents = 1 << 17;
 
     private const int MaxCachedRequests = 4_096;
@@ -131,8 +133,8 @@ internal sealed class StoredRecords : IRecords
             : throw new RowDamageException($"the key of row '{row.Text(0)}' in table events is not a valid position");
 
     /// <summary>
-    /// Reads a page from disk. If the page is not full or a pending row belongs in it, the pending rows are written first, which
-    /// is slow and blocks commands.
+    /// Reads a page of rows from disk. If pending rows may belong in the page, they are flushed first, which is slow and blocks
+    /// commands.
     /// </summary>
     /// <param name="isCompleteUpTo">Returns true if no pending row sorts before the given row.</param>
     private List<T> Read<T>(Statement rows, string after, Func<Statement, T> read, Func<T, bool> isCompleteUpTo)

@@ -53,11 +53,11 @@ public sealed class StoredUsers(StateStore store)
         });
     }
 
-    /// <summary>Returns the users that have left an instance, in the order in which they left.</summary>
+    /// <summary>Returns the users that were removed from an instance, in order of removal.</summary>
     /// <param name="after">A log position, as in <see cref="UserTombstone.RemovedAt"/>; empty to start at the beginning.</param>
     public IReadOnlyList<UserTombstone> Removed(InstanceId instance, string after)
     {
-        // Instances must be able to start on a full disk.
+        // Do not fail if the flush fails, because instances must be able to start on a full disk.
         store.TryFlush();
         var prefix = UserTombstoneRow.PrefixOf(instance);
         return store.ReadRows(database =>
@@ -65,7 +65,7 @@ public sealed class StoredUsers(StateStore store)
             using var rows = database.PrepareOnce("SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 ORDER BY key");
             rows.Bind(1, prefix + (after.Length > 0 ? after + UserRow.End : "")).Bind(2, prefix + UserRow.End);
 
-            // Sort again: the row without a user name has the last key, but stands for the users that left first.
+            // Sort by removal position. The unnamed row, which represents the earliest removals, is last in key order.
             return ReadRemoved(rows)
                 .Where(user => string.CompareOrdinal(user.RemovedAt, after) > 0)
                 .OrderBy(user => user.RemovedAt, StringComparer.Ordinal)
@@ -73,7 +73,7 @@ public sealed class StoredUsers(StateStore store)
         });
     }
 
-    /// <summary>Returns a record for each instance of a component that the user has left.</summary>
+    /// <summary>Returns one tombstone for each instance that the user was removed from.</summary>
     /// <param name="key">The key of a <see cref="UserName"/>.</param>
     public IReadOnlyList<UserTombstone> RemovalsOf(string component, string key)
     {
@@ -89,9 +89,10 @@ public sealed class StoredUsers(StateStore store)
     }
 
     /// <summary>
-    /// Returns a limited number of row keys of users that left before a time, oldest first within each instance.
+    /// Returns the row keys of user tombstones created before the given time, up to a limit. Within each instance, the oldest
+    /// come first.
     /// </summary>
-    /// <param name="timeMs">In cluster time.</param>
+    /// <param name="timeMs">The cutoff in cluster time.</param>
     public IReadOnlyList<string> RemovedBefore(long timeMs, int limit)
     {
         store.TryFlush();

@@ -24,7 +24,8 @@ internal sealed class TableWriter(Database database, Table table)
             {
                 digest = digest.Add(RowHash.Compute(table, row.Key, row.Value));
 
-                // A plain INSERT fails if a new row already exists. Replacing it would leave the old row in the digest forever.
+                // Use a plain INSERT for a new row, so that an unexpected duplicate fails. Replacing the duplicate would leave
+                // its hash in the digest forever.
                 (row.IsNew ? _add : _put).Bind(1, row.Key).Bind(2, row.Value).Run();
             }
         }

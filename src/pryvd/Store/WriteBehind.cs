@@ -118,11 +118,10 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>
-    /// Looks up the reply to a request in memory. Returns false if the disk must be checked. A request is never applied before
-    /// the index at which its id was created, and all replies after a certain index are in memory. So if a newer id is not found
-    /// here, it has no reply.
+    /// Looks up the reply to a request in memory. Returns false if the disk must be checked. A recently created request id needs
+    /// no disk lookup, because all recent replies are in memory and a reply cannot predate its id.
     /// </summary>
-    /// <param name="found">The row, or null if there is none.</param>
+    /// <param name="found">The reply row, or null if there is no reply.</param>
     public bool TryFindReply(Model.RequestId id, string key, out string? found)
     {
         found = null;
@@ -140,8 +139,8 @@ internal sealed class WriteBehind : IDisposable
         }
     }
 
-    /// <summary>Looks up a pending row. Returns false if the disk is up to date for this key.</summary>
-    /// <param name="found">The row, or null if it is being deleted.</param>
+    /// <summary>Looks up a row among the pending writes. Returns false if the key has no pending change.</summary>
+    /// <param name="found">The row, or null if the row is being deleted.</param>
     public bool TryFind(Table table, string key, out string? found)
     {
         found = null;
@@ -263,8 +262,8 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>
-    /// Marks the disk as full until the next attempt. Flushes fail meanwhile, and entries are applied until the buffer is full;
-    /// the log has them all. Returns false if the node is stopping.
+    /// Waits before retrying a write on a full disk. Meanwhile flushes fail, and entries are still applied until the buffer is
+    /// full; the Raft log retains them. Returns false if the node is stopping.
     /// </summary>
     private bool WaitForFreeSpace()
     {

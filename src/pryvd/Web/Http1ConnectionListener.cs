@@ -8,9 +8,8 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace Pryvd.Web;
 
 /// <summary>
-/// Receives the local socket's connections that do not speak HTTP/2. gRPC clients start with the HTTP/2 preface, but curl and
-/// browsers do not. Without TLS, Kestrel supports only one protocol per socket, so these connections are passed to a second
-/// server that accepts them from this listener.
+/// Passes HTTP/1.1 connections on the local socket, such as those from curl, to a second web server. This is needed because
+/// Kestrel supports only one protocol per socket without TLS. gRPC connections are recognized by the HTTP/2 preface.
 /// </summary>
 internal sealed class Http1ConnectionListener
     : IConnectionListenerFactory,
@@ -18,8 +17,8 @@ internal sealed class Http1ConnectionListener
         IConnectionListener
 {
     /// <summary>
-    /// Maximum number of connections queued while the second server starts. It serves no more than this at once, and further ones
-    /// are closed.
+    /// Maximum number of connections queued while the HTTP/1.1 server starts. Equals that server's connection limit. Further
+    /// connections are closed.
     /// </summary>
     private const int MaxQueued = 128;
 
@@ -27,7 +26,7 @@ internal sealed class Http1ConnectionListener
 
     public EndPoint EndPoint { get; } = new DnsEndPoint("local-socket", 1);
 
-    /// <summary>Returns a task that completes when the second server is accepting connections.</summary>
+    /// <summary>Starts the HTTP/1.1 server if needed. The task completes when the server accepts connections.</summary>
     public Func<Task> EnsureServerStarted { get; set; } = () => Task.CompletedTask;
 
     private static ReadOnlySpan<byte> Http2Preface => "PRI"u8;
@@ -109,7 +108,7 @@ internal sealed class Http1ConnectionListener
     private static bool BeginsWithHttp2(ReadOnlySequence<byte> bytes) => new SequenceReader<byte>(bytes).IsNext(Http2Preface);
 
     /// <summary>
-    /// Wraps a connection for the second server. Disposing it does not close the underlying connection, which the first server
+    /// Wraps a connection for the HTTP/1.1 server. Disposing the wrapper does not close the connection, which the gRPC server
     /// still owns.
     /// </summary>
     private sealed class BorrowedConnection(ConnectionContext inner) : ConnectionContext

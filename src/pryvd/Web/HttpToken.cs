@@ -5,9 +5,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Web;
 
-/// <summary>
-/// One line of http_token_file: the owner's name, the permission, and the token, of which only the hash is kept.
-/// </summary>
+/// <summary>One entry of http_token_file: the owner's name, the permission, and the hash of the token.</summary>
 internal sealed partial record HttpToken(string Name, bool MayOperate, byte[] Hash)
 {
     public const int MinTokenLength = 20;

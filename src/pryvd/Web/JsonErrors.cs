@@ -15,7 +15,8 @@ namespace Pryvd.Web;
 internal static partial class JsonErrors
 {
     /// <summary>
-    /// Keeps quotes readable. This is safe because the content type stops browsers from treating the response as HTML.
+    /// JSON options that use minimal escaping, so that quotes stay readable. This is safe because the content type stops browsers
+    /// from treating the response as HTML.
     /// </summary>
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 

@@ -11,7 +11,8 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     where T : class
 {
     /// <summary>
-    /// Request header that asks for an empty line every N seconds. Firewalls drop idle connections without notifying either side.
+    /// Request header that asks for an empty keep-alive line every N seconds, so that firewalls do not silently drop the idle
+    /// connection.
     /// </summary>
     private const string KeepAliveHeader = "Pryvd-Pulse";
 
@@ -67,8 +68,8 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     }
 
     /// <summary>
-    /// Sends empty lines. None are sent before the response has started, so that an error can still set the HTTP status, or while
-    /// the client is behind.
+    /// Sends empty keep-alive lines periodically. A line is skipped while a write is pending, and also before the response has
+    /// started, so that an error can still set the HTTP status.
     /// </summary>
     private async Task KeepAliveAsync()
     {

@@ -32,7 +32,9 @@ internal static class JsonRequest
         return Parse(json.ToJsonString(), type);
     }
 
-    /// <summary>Returns the query parameters of a request type: its fields, with those of nested messages after a dot.</summary>
+    /// <summary>
+    /// Returns the query parameters of a request type, one per field. Fields of nested messages use dotted names.
+    /// </summary>
     public static IEnumerable<(string Name, FieldDescriptor Field)> Parameters(MessageDescriptor type) =>
         type
             .Fields.InDeclarationOrder()

@@ -6,9 +6,8 @@ using Microsoft.AspNetCore.Http;
 namespace Pryvd.Web;
 
 /// <summary>
-/// Checks where a request comes from. Pages of other sites in a browser on this machine can send requests here, and can point
-/// their own host name at this machine (DNS rebinding). Only the dashboard's own page and non-browser clients are accepted. Over
-/// TLS, the certificate validates the host name.
+/// Protects against cross-site requests and DNS rebinding from a browser on this machine. Only requests from the dashboard and
+/// from non-browser clients are accepted. Over TLS, the certificate validates the host name.
 /// </summary>
 internal static class RequestOrigin
 {
@@ -33,7 +32,9 @@ internal static class RequestOrigin
     private static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
-    /// <summary>Navigating here through a link on another site is allowed.</summary>
+    /// <summary>
+    /// Whether the request comes from a page of another site. Following a link to the dashboard does not count.
+    /// </summary>
     private static bool IsCrossSite(HttpRequest request) =>
         request.Headers["Sec-Fetch-Site"].ToString() is "cross-site" or "same-site"
         && !(HttpMethods.IsGet(request.Method) && request.Headers["Sec-Fetch-Dest"] == "document");

@@ -12,16 +12,16 @@ using Pryvd.Rpc;
 namespace Pryvd.Web;
 
 /// <summary>
-/// Serves the dashboard and the JSON API over HTTP/1.1, on the local socket and on a TCP port if one is configured. Without a
-/// port it starts at the first request, so nodes that do not use it pay nothing for it.
+/// Serves the dashboard and the JSON API over HTTP/1.1, on the local socket and on an optional TCP port. Without a port, the
+/// server starts on the first request, to save resources.
 /// </summary>
 internal sealed class WebServer : IAsyncDisposable
 {
     public const int MaxBodyBytes = 8 * 1024 * 1024;
 
     /// <summary>
-    /// Limit per listener. At the limit, the connection that has been idle longest is closed. It is below the node's limit on
-    /// watches, so that the TCP port cannot use them all.
+    /// Maximum number of connections per listener. At the limit, the connection that has been idle longest is closed. The value
+    /// is below the node's watch limit, so that TCP clients cannot exhaust the watches.
     /// </summary>
     private const int MaxConnections = 128;
 
@@ -141,7 +141,7 @@ internal sealed class WebServer : IAsyncDisposable
         {
             await app.DisposeAsync();
             throw new StartupException(
-                $"The HTTP port {port} cannot be bound: {exception.Message} Stop what uses it, or choose another with --http.",
+                $"The HTTP port {port} cannot be bound: {exception.Message} Stop the program that uses the port, or choose another port with --http.",
                 exception
             );
         }

@@ -128,7 +128,7 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
         }
         catch (ArtifactException failure) when (writer.Offset == 0)
         {
-            // The content did not match its hash. Another peer may have the right one.
+            // The content did not match its hash. Another peer may store an intact copy of the artifact.
             failures.Add($"{peer.Name}: {failure.Message}");
             return false;
         }

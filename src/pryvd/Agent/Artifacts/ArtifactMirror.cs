@@ -5,8 +5,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>
-/// Keeps a copy of every artifact that a component references on each member. Otherwise an artifact would be lost together with
-/// the node that it was uploaded to.
+/// Replicates all referenced artifacts to every cluster member, so that an artifact survives the loss of the node that received
+/// the upload.
 /// </summary>
 internal static class ArtifactMirror
 {

@@ -31,7 +31,7 @@ internal sealed class ArtifactSender(ArtifactStore store)
         }
 
         var path = store.Find(request.Sha256)
-            ?? throw Errors.NotFound($"The artifact {request.Sha256[..12]} is not stored here.");
+            ?? throw Errors.NotFound($"The artifact {request.Sha256[..12]} is not stored on this node.");
         try
         {
             if (Interlocked.Increment(ref _count) > MaxConcurrentTransfers)

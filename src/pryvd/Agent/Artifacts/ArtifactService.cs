@@ -14,7 +14,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
         var path = ArtifactStore.IsHash(request.Sha256) ? store.Find(request.Sha256) : throw InvalidHash();
         if (path is not null)
         {
-            // The client will not send it, so it must stay until the component names it.
+            // The client will skip the upload, so protect the artifact from eviction until the component references it.
             store.Touch(request.Sha256);
         }
 
@@ -31,7 +31,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
         var cancel = context.CancellationToken;
         if (!await requestStream.MoveNext(cancel))
         {
-            throw Errors.Invalid("The request is empty; its first message must have the SHA-256 and the size of the artifact.");
+            throw Errors.Invalid("The request is empty; its first message must contain the SHA-256 and the size of the artifact.");
         }
 
         var first = requestStream.Current;
@@ -82,5 +82,5 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
     }
 
     private static RpcException InvalidHash() =>
-        Errors.Invalid("An artifact is named by the 64 lower-case hexadecimal digits of its SHA-256.");
+        Errors.Invalid("An artifact id must be a SHA-256 hash of 64 lower-case hexadecimal digits.");
 }

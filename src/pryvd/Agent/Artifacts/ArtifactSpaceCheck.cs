@@ -3,8 +3,7 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>
-/// Rejects an artifact that would use up the last free space of its disk. Instances and the node's log and state share that disk,
-/// so only the artifact should fail.
+/// Rejects an artifact that would fill the disk. This protects the instances and the node's log and state, which share the disk.
 /// </summary>
 /// <param name="folder">The target folder. Its disk is looked up for each check.</param>
 internal sealed class ArtifactSpaceCheck(string folder)

@@ -29,10 +29,12 @@ public sealed class ArtifactStore(
     /// <summary>New artifacts are not evicted for this long, because a component is about to reference them.</summary>
     private static readonly TimeSpan MinRetention = TimeSpan.FromHours(1);
 
-    /// <summary>An artifact that no version of any component names is deleted this long after its last use.</summary>
+    /// <summary>An artifact that no component version references is deleted this long after its last use.</summary>
     private static readonly TimeSpan MaxUnusedAge = TimeSpan.FromDays(7);
 
-    /// <summary>Below this much free space, or a tenth of the disk, such artifacts are deleted earlier.</summary>
+    /// <summary>
+    /// Unreferenced artifacts are deleted early when free space drops below this value or below a tenth of the disk size.
+    /// </summary>
     private const long MinFreeBytes = 512L << 20;
 
     private readonly Lock _gate = new();
@@ -132,7 +134,7 @@ public sealed class ArtifactStore(
         }
     }
 
-    /// <summary>Deletes artifacts that no version names, if they are old or the disk is getting full.</summary>
+    /// <summary>Deletes unreferenced artifacts if they are old or the disk is nearly full.</summary>
     public void DeleteUnused()
     {
         lock (_gate)
@@ -146,7 +148,7 @@ public sealed class ArtifactStore(
         }
     }
 
-    /// <summary>Runs a write of unknown size. Each time it finds the disk full, artifacts are deleted and it starts again.</summary>
+    /// <summary>Runs a write of unknown size. If the disk fills up, deletes unneeded artifacts and retries the write.</summary>
     /// <exception cref="ArtifactException">The write failed, and nothing more can be deleted.</exception>
     public async Task WithSpaceAsync(Func<Task> write)
     {
@@ -207,7 +209,10 @@ public sealed class ArtifactStore(
         }
     }
 
-    /// <summary>Artifacts that a rollback could need are deleted only when the new content would not fit otherwise.</summary>
+    /// <summary>
+    /// Deletes unneeded artifacts to free disk space. Artifacts that a rollback could need are deleted only if the new content
+    /// would not fit otherwise.
+    /// </summary>
     private void FreeDisk(long size)
     {
         foreach (var file in Deletable())

@@ -6,7 +6,7 @@ using Pryvd.Rpc;
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>
-/// Fetches the artifacts of a previous component version. Unlike an artifact that is being applied from a file, these may no
+/// Fetches the artifacts of a previous component version for a rollback. A rollback uploads nothing, so the artifacts may no
 /// longer exist in the cluster.
 /// </summary>
 internal sealed class RollbackArtifacts(NodeHost host, ArtifactStore store)

@@ -129,7 +129,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         var exists = _created.TryGetValue(path, out var existingKind);
         if (path.Length == 0 || (exists && (kind, existingKind) != (Kind.File, Kind.File)))
         {
-            throw Rejected(name, path.Length == 0 ? "it has no name" : "another entry has this name");
+            throw Rejected(name, path.Length == 0 ? "it has no name" : "another entry has the same name");
         }
 
         if (exists)
@@ -166,8 +166,9 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     }
 
     /// <summary>
-    /// A link target may contain ".." only at its start, and the link's own folder is never a link. The rest of the target
-    /// descends, through links that obey the same rule, so it always resolves inside the folder.
+    /// Rejects a symbolic link that could point outside the target folder. ".." is allowed only at the start of the link target,
+    /// and the link's parent folder is never a link. Because every link obeys these rules, chains of links also stay inside the
+    /// folder.
     /// </summary>
     private static void RequireInside(string name, string path, string target)
     {

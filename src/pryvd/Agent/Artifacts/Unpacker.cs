@@ -158,7 +158,7 @@ internal static class Unpacker
         var length = data.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         return length <= MaxLinkBytes
             ? System.Text.Encoding.UTF8.GetString(bytes, 0, length)
-            : throw UnpackTarget.Rejected(entry.FullName, "its link is too long");
+            : throw UnpackTarget.Rejected(entry.FullName, "its link target is too long");
     }
 
     private static string FormatName(ArtifactFormat format) =>

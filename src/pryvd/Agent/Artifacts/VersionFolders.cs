@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>
-/// Manages the folders of unpacked versions. The marker file next to a folder is written last, and a version without one is
-/// unpacked again. Unneeded versions are kept for a while in case of a rollback. They are deleted in the background, because that
+/// Manages the folders of unpacked versions. A marker file is written last, and a version that lacks the marker is unpacked
+/// again. Unneeded versions are retained for a while in case of a rollback, and then deleted in the background, because deletion
 /// can take minutes.
 /// </summary>
 internal sealed class VersionFolders(AgentPaths paths)
@@ -134,8 +134,8 @@ internal sealed class VersionFolders(AgentPaths paths)
     }
 
     /// <summary>
-    /// Running versions are matched by version number only. A folder that another version links to is in use until that link is
-    /// deleted.
+    /// Whether a version folder is still needed. Running versions are matched by version number only. The target of another
+    /// version's symbolic link counts as in use until the link is deleted.
     /// </summary>
     private bool IsInUse(string folder)
     {

@@ -27,8 +27,8 @@ internal sealed class VersionInstaller(
     public VersionFolders Folders { get; } = new(self.Paths);
 
     /// <summary>
-    /// The retention rule, as for <see cref="Prune"/>. If it is set, a nearly full disk is pruned before another version is
-    /// fetched.
+    /// Returns the retention of a version (see <see cref="Prune"/>). If set, old versions are pruned before a fetch when the disk
+    /// is nearly full.
     /// </summary>
     public Func<string, string, VersionRetention>? StayOf { get; init; }
 
@@ -162,7 +162,7 @@ internal sealed class VersionInstaller(
             }
         }
 
-        // Permissions are opened last, so that no other user can enter the folder while root writes to it.
+        // Permissions are relaxed last, so that no other user can enter the folder while root writes to it.
         File.SetUnixFileMode(staging, (UnixFileMode)0b111_101_101);
     }
 

@@ -29,7 +29,9 @@ internal sealed class CheckRunner(
     /// </summary>
     private const int ContainerStartupIntervalMs = 1_000;
 
-    /// <summary>Number of failure reasons per run that are reported immediately. Further reasons are rate-limited.</summary>
+    /// <summary>
+    /// Number of check failure reasons that are reported immediately for each process. Further reasons are rate-limited.
+    /// </summary>
     private const int MaxUnthrottledReports = 5;
 
     private const int ReportIntervalMs = 30_000;
@@ -68,7 +70,7 @@ internal sealed class CheckRunner(
         }
     }
 
-    /// <summary>The checks of one run.</summary>
+    /// <summary>The health checks of one instance process.</summary>
     private sealed class RunChecks(CheckRunner runner, DriverInstance run, List<CheckSpec> checks, ProbeTarget target)
     {
         private readonly CancellationTokenSource _stop = new();
@@ -110,7 +112,7 @@ internal sealed class CheckRunner(
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {
-                // The run has exited or is being stopped, so the result is not needed.
+                // The process has exited or is being stopped, so the result is not needed.
             }
         }
 
@@ -141,8 +143,8 @@ internal sealed class CheckRunner(
         }
 
         /// <summary>
-        /// An instance cannot respond while it is frozen for a copy of its files, so a check that fails during that time is
-        /// ignored.
+        /// Whether the instance was frozen for a data snapshot since the given time. A frozen instance cannot respond, so its
+        /// failed checks are ignored.
         /// </summary>
         private async Task<bool> WasFrozenSinceAsync(long bootMs)
         {
@@ -160,7 +162,8 @@ internal sealed class CheckRunner(
         }
 
         /// <summary>
-        /// Until an instance is known to be healthy, a check may be answered by another process that already had the port.
+        /// Detects whether an unrelated process owns the checked port and answered the check. Applies only until the instance is
+        /// known to be healthy.
         /// </summary>
         private async Task<string?> FindPortConflictAsync(int number)
         {
@@ -182,7 +185,7 @@ internal sealed class CheckRunner(
             }
             catch (DriverException)
             {
-                // The check itself passed. Driver failures are handled where the runs are listed.
+                // The health check passed. Driver failures are handled by the code that lists the processes.
                 return null;
             }
         }

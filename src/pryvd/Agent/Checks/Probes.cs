@@ -12,7 +12,7 @@ using HealthService = Grpc.Health.V1.Health;
 
 namespace Pryvd.Agent.Checks;
 
-/// <summary>The inputs for the checks of one run.</summary>
+/// <summary>The inputs for the health checks of one instance process.</summary>
 /// <param name="NodeAddress">Returns this machine's advertised address, which may change.</param>
 /// <param name="Environment">The instance's environment, for command checks.</param>
 internal sealed record ProbeTarget(
@@ -60,7 +60,7 @@ internal sealed record ProbeTarget(
     /// </summary>
     public bool CanQuoteOutput { get; init; }
 
-    /// <summary>The run in whose container the commands execute, or null to execute them on the host.</summary>
+    /// <summary>Identifies the container in which check commands execute. Null if they execute on the host.</summary>
     public (InstanceId Instance, long Run)? Container { get; init; }
 
     private static bool IsLoopback(string address) => IPAddress.TryParse(address, out var parsed) && IPAddress.IsLoopback(parsed);

@@ -4,7 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Checks;
 
 /// <summary>
-/// Verifies the version of a running instance once (R10). Works like a health check, but stops at the first verdict.
+/// Runs the verification check of a newly deployed version (R10). Unlike a health check, the verification ends as soon as it has
+/// passed or failed.
 /// </summary>
 internal static class VersionCheck
 {
@@ -24,7 +25,7 @@ internal static class VersionCheck
             }
             catch (DriverException)
             {
-                // An unresponsive container engine says nothing about the version, so the check is retried.
+                // An unresponsive container engine does not mean that the version is faulty, so the check is retried.
             }
         }
     }

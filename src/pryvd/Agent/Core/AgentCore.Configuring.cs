@@ -35,7 +35,7 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>Redacts the driver's messages about a run, because they may quote its command line.</summary>
+    /// <summary>Redacts the driver's messages about a process, because they may quote its command line.</summary>
     private DriverInstance Redact(DriverInstance run) =>
         run.Error.Length == 0 && run.End is not { Reason.Length: > 0 }
             ? run
@@ -53,12 +53,12 @@ public sealed partial class AgentCore
                 .RedactorFor(assignment, _self, _assignments.Epoch, configuration)
                 .Redact(reason),
             { Assignment: { } assignment } when !Configuration.IsNeededBy(assignment.Spec) => reason,
-            _ => "the reason will be shown once its variables have been read",
+            _ => "the reason will be shown once the instance's variables have been read",
         };
 
     /// <summary>
-    /// Notifies a run of files that changed since its start or the last notification. After a daemon crash the notification may
-    /// be repeated. A run that is still starting is skipped, because it may not handle signals yet.
+    /// Notifies a process of configuration files that changed since its start or the last notification. After a daemon crash the
+    /// notification may be repeated. A process that is still starting is skipped, because it may not handle signals yet.
     /// </summary>
     private void NotifyReload(InstanceRuntime runtime)
     {
@@ -107,7 +107,7 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>Records the configuration hashes that the current run has received.</summary>
+    /// <summary>Records the hashes of the configuration files that the current process has received.</summary>
     private void SetNotifiedHashes(InstanceId instance, ImmutableSortedDictionary<string, string> hashes)
     {
         Change(instance, runtime => runtime with { NotifiedHashes = hashes });

@@ -3,7 +3,9 @@ namespace Pryvd.Agent.Core;
 /// <summary>Handles the shutdown of the machine.</summary>
 public sealed partial class AgentCore
 {
-    /// <summary>Time that the leader, which may be this node, needs to reassign the instances that can run elsewhere.</summary>
+    /// <summary>
+    /// How long a shutdown waits for the leader to reassign this node's instances to other nodes. The leader may be this node.
+    /// </summary>
     private const int ReassignWaitMs = 1_000;
 
     /// <summary>When to start stopping instances. Null unless the machine is shutting down.</summary>
@@ -24,7 +26,7 @@ public sealed partial class AgentCore
         + ReassignWaitMs
         + _instances.Values.Where(runtime => !runtime.IsIdle).Select(runtime => StopOf(runtime).GraceMs).DefaultIfEmpty(0).Max();
 
-    /// <summary>Passes a changed stop policy to the driver. The instance does not need a restart for it.</summary>
+    /// <summary>Passes a changed stop policy to the driver without restarting the instance.</summary>
     private void SyncStopPolicy(InstanceRuntime runtime)
     {
         foreach (

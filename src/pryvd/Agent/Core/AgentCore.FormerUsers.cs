@@ -3,11 +3,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Data restored from a copy may include users who were removed since. The instance gets no traffic until their data is deleted.
+/// Deletes the data of removed users, which can reappear when an instance is restored from a backup or standby. The instance
+/// receives no traffic until this data is deleted.
 /// </summary>
 public sealed partial class AgentCore
 {
-    /// <summary>The flag is also persisted, in case the daemon restarts while the instance runs.</summary>
+    /// <summary>
+    /// Records whether the instance holds data of removed users. The flag is persisted so that it survives a daemon restart.
+    /// </summary>
     private void SetHasRemovedUsers(InstanceId instance, bool hasRemovedUsers)
     {
         Change(instance, runtime => runtime with { HasRemovedUsers = hasRemovedUsers, DeleteFailure = null });
@@ -20,7 +23,10 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>In an instance with several parts, the part that has the delete hook blocks traffic for all of them.</summary>
+    /// <summary>
+    /// Flags the parts that define the 'delete' hook. A flagged part blocks traffic to the whole instance until the data of
+    /// removed users is deleted.
+    /// </summary>
     private void OnRemovedUsersFound(InstanceId instance)
     {
         foreach (
@@ -52,7 +58,7 @@ public sealed partial class AgentCore
         };
         if (deleted.Error is { } error)
         {
-            Log(true, $"{deleted.Instance} has data of removed users and will not serve until that data is deleted: {error}");
+            Log(true, $"{deleted.Instance} contains data of removed users and will not serve requests until that data is deleted: {error}");
         }
         else if (runtime.Current?.Run == deleted.Run)
         {

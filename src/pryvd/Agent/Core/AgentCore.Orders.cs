@@ -38,8 +38,8 @@ public sealed partial class AgentCore
 
     /// <summary>Applies the assignment of one instance.</summary>
     /// <param name="assignment">Null if the instance is not assigned to this node.</param>
-    /// <param name="isNew">True if the agent has no persisted memory. Existing assignments were then issued to an earlier
-    /// incarnation of this node.</param>
+    /// <param name="isNew">True if the agent has no persisted state, which means that existing assignments were issued to an
+    /// earlier installation of this node.</param>
     private void AcceptAssignment(InstanceRuntime runtime, Assignment? assignment, bool isNew)
     {
         if (assignment is null)
@@ -103,8 +103,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// A stop only counts once this node reports that it has read the recorded stop. The node that takes the instance over waits
-    /// for that report.
+    /// Whether the cluster has just recorded the instance as stopped. This node must confirm the stop in a report before another
+    /// node can take over the instance.
     /// </summary>
     private static bool HasNowStopped(InstanceRuntime runtime, Assignment assignment, InstanceStatus? recorded) =>
         !assignment.Wanted
@@ -112,8 +112,8 @@ public sealed partial class AgentCore
         && runtime.Recorded is not { State: InstanceState.Stopped };
 
     /// <summary>
-    /// Returns the lease that an earlier incarnation of this node may still hold. Null if none was granted, or if the driver
-    /// knows the run.
+    /// Returns the lease that an earlier installation of this node may still hold. Null if no lease was granted, or if the driver
+    /// tracks the leased process.
     /// </summary>
     private InheritedLease? PreviousLeaseOf(InstanceRuntime runtime, Assignment assignment) =>
         assignment.IsLeased
@@ -144,7 +144,7 @@ public sealed partial class AgentCore
 
     private static bool IsCrash(DriverInstance run) => run.End!.Cause is not (RunEndCause.Stopped or RunEndCause.Fenced);
 
-    /// <summary>A changed assignment resets the crash history and start failures of the previous one.</summary>
+    /// <summary>Resets the crash history and start failures when the assignment has changed.</summary>
     private InstanceRuntime ApplyAssignmentChange(InstanceRuntime runtime, Assignment previous, Assignment assignment)
     {
         var isNewGeneration = previous.Generation != assignment.Generation;
@@ -181,7 +181,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Handles changed checks of a running instance. The instance keeps its health status until the new checks have a result.
+    /// Applies changed health check definitions to a running instance. The instance retains its health status until the new
+    /// checks return a result.
     /// </summary>
     private InstanceRuntime ApplyCheckChange(InstanceRuntime runtime, Assignment previous, Assignment assignment)
     {
@@ -208,7 +209,10 @@ public sealed partial class AgentCore
             : unwatched;
     }
 
-    /// <summary>An instance that has run since the machine booted may start again: its disk cannot have been exchanged since.</summary>
+    /// <summary>
+    /// Delays a start until the node has verified that its disk is not an outdated image. An instance that has already run since
+    /// boot is exempt, because the disk cannot have been replaced in the meantime.
+    /// </summary>
     private LocalStep? AwaitedDisk(InstanceRuntime runtime)
     {
         var hasRunSinceBoot =
@@ -232,7 +236,9 @@ public sealed partial class AgentCore
         _rejection = rejection;
     }
 
-    /// <summary>A lease is counted from the time at which the report was sent, not from the reply.</summary>
+    /// <summary>
+    /// Applies the leases in the leader's reply. A lease period starts when the report was sent, not when the reply arrived.
+    /// </summary>
     private void OnReportAnswered(AgentReportReply reply)
     {
         var sentAtMs = _reporting.SentAtMs;

@@ -3,7 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Orders the starts and stops of an instance's parts: a part waits for its dependencies and for runs of the previous version.
+/// Sequences the starts and stops of an instance's parts. A part waits for its dependencies to be ready and for the previous
+/// version's processes to exit.
 /// </summary>
 public sealed partial class AgentCore
 {
@@ -41,8 +42,8 @@ public sealed partial class AgentCore
         runtime.Assignment?.Parent is { } parent ? PartAssignments.For(parent).Select(part => RuntimeOf(part.Instance)) : [];
 
     /// <summary>
-    /// Parts switch to a new version together, so a part that is ready waits for the others while all keep running. Parts that do
-    /// not change are not waited for.
+    /// Returns the installation state of a part's version. Parts switch versions together, so a part counts as ready only when
+    /// all other changed parts are ready. The old processes keep running until then.
     /// </summary>
     private VersionInstallState VersionOf(InstanceRuntime runtime)
     {
@@ -56,7 +57,7 @@ public sealed partial class AgentCore
                 is { } failed
         )
         {
-            // Only the part whose version failed retries.
+            // Only the part whose installation failed retries the installation.
             return failed with { RetryAtMs = failed.RetryAtMs is null ? null : long.MaxValue };
         }
 
@@ -123,9 +124,9 @@ public sealed partial class AgentCore
             : null;
 
     /// <summary>
-    /// A container that shares another container's network becomes unreachable when that owner exits, and podman cannot remove
-    /// the owner while it is shared. Runs are numbered in start order, so a higher run number of the owner shows the same loss
-    /// after a daemon restart.
+    /// Whether the container that provides this part's network has exited or restarted. The part is then unreachable, and podman
+    /// cannot remove the providing container until the part stops. Process numbers increase with each start, so a higher number
+    /// reveals a restart of the provider even after a daemon restart.
     /// </summary>
     private bool HasLostNetwork(InstanceRuntime runtime) =>
         _stopsAtMs is null
@@ -153,7 +154,7 @@ public sealed partial class AgentCore
         );
 
     /// <summary>
-    /// Delays the stop of a part until the dependent parts that are also stopping have exited. A part that fails its checks is
+    /// Whether the stop of a part must wait for dependent parts that are also stopping. A part that fails its health checks is
     /// stopped immediately.
     /// </summary>
     private bool IsStillNeeded(InstanceRuntime runtime, long run) =>
@@ -166,7 +167,9 @@ public sealed partial class AgentCore
                 && (!assignment.Wanted || (other.Current is { } alive && !other.IsUpToDate(alive)))
             );
 
-    /// <summary>Once another part has stopped, clients of the instance have already been routed elsewhere.</summary>
+    /// <summary>
+    /// Whether another part of the instance has stopped, in which case clients have already been routed elsewhere.
+    /// </summary>
     private bool HasSiblingStopped(InstanceRuntime runtime) =>
         Parts(runtime).Any(other => other.Instance != runtime.Instance && other.IsIdle && !LocalDiff.IsDone(other));
 }

@@ -6,7 +6,9 @@ namespace Pryvd.Agent.Core;
 /// <summary>Handles the <c>release</c> hook, which runs once per version before that version starts.</summary>
 public sealed partial class AgentCore
 {
-    /// <summary>The hook uses the folder that its instance creates, so the folder is treated as ready.</summary>
+    /// <summary>
+    /// A folder status that is always ready. Used for the 'release' hook, which shares the folder that its instance creates.
+    /// </summary>
     private static readonly FolderStatus _sharedFolder = FolderStatus.Unknown with
     {
         Stage = FolderStage.Ready,
@@ -41,8 +43,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the version state while the release hook is pending, or null. During an update no part of the previous version
-    /// stops before the hook finishes. Otherwise only the part that has the hook waits.
+    /// Returns the version state while the 'release' hook is pending, and otherwise null. During an update, all parts of the
+    /// previous version keep running until the hook finishes. Outside an update, only the part that defines the hook waits.
     /// </summary>
     private VersionInstallState? PendingRelease(InstanceRuntime runtime)
     {
@@ -73,7 +75,8 @@ public sealed partial class AgentCore
             );
         }
 
-        // The update's timeout is paused only while the hook runs, because the hook may wait for a part that cannot become healthy before the update.
+        // The update timeout is paused only once the hook has started. Before that, the hook may be blocked by a part that cannot
+        // become healthy without the update.
         return VersionInstallState.Unknown with
         {
             Stage = release is { Current: null, Starting: null, LastEnd: null } ? VersionStage.Preparing : VersionStage.Releasing,
@@ -81,7 +84,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// The hook may depend on other parts, such as a database. Running parts of the previous version satisfy the dependency.
+    /// Delays the 'release' hook until the parts that it depends on, such as a database, are healthy. Parts of the previous
+    /// version satisfy the dependency.
     /// </summary>
     private LocalStep? WaitForReleaseDependencies(InstanceRuntime runtime)
     {

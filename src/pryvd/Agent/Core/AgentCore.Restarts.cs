@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Decides which runs a restart skips, and records unexpected exits so that operators can see them after the instance has
-/// recovered.
+/// Decides which processes can keep running when their instance is restarted. Also records unexpected exits, so that operators
+/// can see them after the instance has recovered.
 /// </summary>
 public sealed partial class AgentCore
 {

@@ -7,8 +7,8 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// A follower gets a practically unlimited lease, because the guard can shorten a lease but cannot add one to a run. This
-    /// lets a follower become the primary without a restart.
+    /// The practically unlimited lease of a follower replica. The guard can shorten a lease but cannot add a lease to a running
+    /// process, so this lease lets a follower become primary without a restart.
     /// </summary>
     private const long UnlimitedLeaseMs = 10L * 365 * 24 * 3_600 * 1_000;
 
@@ -23,8 +23,7 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Returns the configuration hashes that a new run starts with. If there is no primary, a follower keeps its previous role
-    /// and data.
+    /// Returns the configuration hashes for a new process. If there is no primary, a follower retains its previous role and data.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> StartHashesOf(InstanceRuntime runtime)
     {
@@ -47,7 +46,7 @@ public sealed partial class AgentCore
     {
         var (roleKey, end) = (runtime.Configuration!.Role!.Fingerprint, LeaseEndOf(runtime, runtime.Assignment!)!.Value);
 
-        // From now on the lease is renewed like any other.
+        // From now on, this lease is renewed in the normal way.
         _instances[runtime.Instance] = runtime.WithAlive(runtime.Current! with { LeaseEndBootMs = end }) with
         {
             PendingRole = roleKey,

@@ -3,19 +3,22 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Derives the next effects from the assignments and the current runs.</summary>
+/// <summary>Reconciles the running processes with the assignments and emits the necessary effects.</summary>
 public sealed partial class AgentCore
 {
     private const int RunsReserved = 64;
     private const int ShortenRetryMs = 2_000;
 
     /// <summary>
-    /// How long an instance with routes keeps running after the cluster learns that it will stop, so that proxies send requests
-    /// elsewhere first.
+    /// Delay before an instance with proxy routes is stopped, so that proxies can redirect requests first. The delay starts when
+    /// the cluster is notified of the stop.
     /// </summary>
     private const int DrainDelayMs = 1_000;
 
-    /// <summary>Exceeding this limit means that two rules contradict each other.</summary>
+    /// <summary>
+    /// Maximum number of reconciliation steps per instance in one pass. Exceeding the limit means that two rules contradict each
+    /// other.
+    /// </summary>
     private const int MaxStepsPerPass = 8;
 
     private void Reconcile()
@@ -60,7 +63,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// If a step throws unexpectedly, the instance is left unchanged and reports the error. It is retried like a failed start.
+    /// Executes the next step for an instance. If the step throws unexpectedly, the instance is left unchanged, the error is
+    /// reported, and the step is retried like a failed start.
     /// </summary>
     private bool TryAdvance(InstanceRuntime runtime)
     {
@@ -82,7 +86,7 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>Takes the next step for an instance. Returns false if there is none.</summary>
+    /// <summary>Executes the next reconciliation step for an instance. Returns false if there is nothing to do.</summary>
     private bool Advance(InstanceRuntime runtime)
     {
         var step = _stopsAtMs is { } stopsAt
@@ -177,7 +181,7 @@ public sealed partial class AgentCore
 
         var run = runtime.Current is { } current && !runtime.StopRequested.Contains(current.Run) ? current : null;
 
-        // "Done" describes one run and must not be carried over to a later one.
+        // The "Done" status applies to a single process and must not be carried over to the next process.
         var previous =
             runtime.Status is { } reported
             && reported.Generation == assignment.Generation
@@ -275,8 +279,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// A job that stops an instance first runs a hook that stops its writes. Clients then wait for the next start, so there is
-    /// nothing to drain.
+    /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. Draining is then unnecessary,
+    /// because clients wait for the next start.
     /// </summary>
     private static bool HasStoppedWrites(Assignment assignment) =>
         !assignment.Wanted
@@ -291,14 +295,15 @@ public sealed partial class AgentCore
             StoppedUnhealthy = IsUnhealthy(runtime, run) ? runtime.Health : runtime.StoppedUnhealthy,
         };
         _effects.Add(new AgentEffect.Stop(runtime.Instance, run, StopOf(runtime)));
-        Log(false, $"{runtime.Instance}: stopping run {run}: {StopReason(runtime, run)}.");
+        Log(false, $"{runtime.Instance}: stopping process #{run}: {StopReason(runtime, run)}.");
     }
 
     private StopPolicy StopOf(InstanceRuntime runtime) =>
         runtime.Assignment?.Spec.Stop ?? _memory.Accepted.GetValueOrDefault(runtime.Instance)?.Stop ?? StopPolicy.Default;
 
     /// <summary>
-    /// Whether the run matches its assignment but failed its checks. That is the only reason to stop such a run.
+    /// Whether a process is being stopped for failed health checks, which is the only reason to stop a process that matches its
+    /// assignment.
     /// </summary>
     private bool IsUnhealthy(InstanceRuntime runtime, long run) =>
         _stopsAtMs is null
@@ -314,7 +319,7 @@ public sealed partial class AgentCore
             _ when IsUnhealthy(runtime, run) => $"its checks failed: {runtime.Health!.Detail}",
             { Assignment: null } => "it is no longer assigned to this node",
             { Assignment.Wanted: false } => "it should not run",
-            { Current: { } current } when current.Run != run => "a newer run exists",
+            { Current: { } current } when current.Run != run => "a newer process exists",
             _ when HasLostNetwork(runtime) => $"it uses the network of {runtime.Assignment.Spec.Network}, which restarted",
             _ when runtime.RunToRestart == run => "a restart of only this part was requested",
             { Current: { } current } when !runtime.BelongsToAssignment(current) => "it was assigned to this node again",
@@ -354,8 +359,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// A run adopted after a planned stop still has the extended lease. Until the lease is shortened, no other node can take the
-    /// instance over, even if this node dies.
+    /// Shortens a lease that was extended for a planned daemon restart. While the extended lease lasts, no other node can take
+    /// over the instance, even if this node fails.
     /// </summary>
     private void ShortenLease(InstanceRuntime runtime)
     {
@@ -411,7 +416,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// The driver keeps the record of the last exit until a newer run exists, so that a restarted daemon can find it.
+    /// Tells the driver to discard the records of exited processes. The last record is retained until a newer process exists, so
+    /// that a restarted daemon can find the last exit.
     /// </summary>
     private void ForgetOldRuns(InstanceRuntime runtime)
     {
@@ -466,7 +472,9 @@ public sealed partial class AgentCore
         Wake(_reporting.DueAtMs);
     }
 
-    /// <summary>Returns the effects of this step. Persisting the memory comes first.</summary>
+    /// <summary>
+    /// Returns the effects of this step. If the agent's durable state changed, the first effect persists that state.
+    /// </summary>
     private List<AgentEffect> CollectEffects()
     {
         var effects = _effects.ToList();

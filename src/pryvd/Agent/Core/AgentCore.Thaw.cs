@@ -2,7 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <content>A copy may have been taken between the hooks freeze and thaw. The instance serves only after thaw has run.</content>
+/// <summary>
+/// Runs the 'thaw' hook for data that was copied after the 'freeze' hook and may still be frozen. The instance serves requests
+/// only after the hook has succeeded.
+/// </summary>
 public sealed partial class AgentCore
 {
     private void Thaw(InstanceRuntime facts)
@@ -27,6 +30,6 @@ public sealed partial class AgentCore
 
         var failure = NextFailure(facts with { StartFailure = facts.ThawFailure }, thawed.Error);
         _instances[thawed.Instance] = facts with { Thawing = null, ThawFailure = failure };
-        Log(true, $"{thawed.Instance} does not serve until its {HookNames.Thaw} hook succeeds: {thawed.Error}");
+        Log(true, $"{thawed.Instance} does not serve requests until its '{HookNames.Thaw}' hook succeeds: {thawed.Error}");
     }
 }

@@ -6,15 +6,15 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// The decision logic of a node's agent: events go in, effects come out. It is single-threaded and uses no I/O and no clock. It
-/// decides only what the assignments leave open: when to restart an instance (H5), and when not to start one that may be running
-/// elsewhere (invariant 7).
+/// The decision logic of a node's agent: a single-threaded state machine that turns events into effects, without I/O or a clock.
+/// The leader assigns instances. The agent decides only when to restart an instance (H5) and when to delay a start because the
+/// instance may be running elsewhere (invariant 7).
 /// </summary>
 public sealed partial class AgentCore
 {
     private const int ListRetryMs = 500;
 
-    /// <summary>Interval at which runs are listed even without an event, in case a message was lost.</summary>
+    /// <summary>Interval at which the driver is polled for its processes, in case an event was lost.</summary>
     private const int ListIntervalMs = 10_000;
 
     /// <summary>
@@ -56,7 +56,7 @@ public sealed partial class AgentCore
     /// <summary>The runtime state of each instance, for monitoring and tests.</summary>
     public IReadOnlyCollection<InstanceRuntime> Instances => _instances.Values;
 
-    /// <summary>Log index of the state whose assignments are in effect.</summary>
+    /// <summary>Raft log index of the cluster state from which the current assignments were read.</summary>
     public LogIndex AcceptedIndex => _assignments.Applied;
 
     /// <summary>Handles one event and returns the resulting effects.</summary>
@@ -64,8 +64,8 @@ public sealed partial class AgentCore
     public IReadOnlyList<AgentEffect> Step(AgentEvent agentEvent, long nowBootMs) => Step([agentEvent], nowBootMs);
 
     /// <summary>
-    /// Handles a batch of events in order before deciding. Batching matters because each decision visits all instances and
-    /// flushes the agent's memory to disk.
+    /// Handles a batch of events in order and then reconciles once. Batching matters because each reconciliation visits all
+    /// instances and flushes the agent's state to disk.
     /// </summary>
     /// <param name="nowBootMs">CLOCK_BOOTTIME, which is monotonic.</param>
     public IReadOnlyList<AgentEffect> Step(IReadOnlyList<AgentEvent> events, long nowBootMs)
@@ -87,7 +87,8 @@ public sealed partial class AgentCore
         }
         else
         {
-            // Leases are renewed anyway: the listing waits for all pending starts, which may take longer than a lease lasts.
+            // Renew leases even without a process list. Listing waits for all pending starts, which may take longer than a lease
+            // lasts.
             _instances.Values.ToList().ForEach(RenewLease);
         }
 
@@ -211,7 +212,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Requests a listing of the runs when one is due. A listing never overlaps a start, because it might miss the new run.
+    /// Requests the process list from the driver when a poll is due. The request waits for pending starts, because the list might
+    /// otherwise miss a new process.
     /// </summary>
     private void ListRunsIfDue()
     {
@@ -270,7 +272,7 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>Treats runs that the driver no longer lists as exited, in case the exit message was lost.</summary>
+    /// <summary>Treats processes that the driver no longer lists as exited, in case the exit message was lost.</summary>
     private void OnRunsVanished(InstanceId instance, IEnumerable<DriverInstance> runs)
     {
         foreach (var run in runs)
@@ -319,10 +321,12 @@ public sealed partial class AgentCore
                     runtime.StoppedUnhealthy is { WasHealthy: false } unhealthy && unhealthy.Run == run.Run
                 ),
         };
-        Log(!wasExpected, $"{run.Instance}: the run {run.Run} ended: {DescribeExit(run.End!)}.");
+        Log(!wasExpected, $"{run.Instance}: process #{run.Run} ended: {DescribeExit(run.End!)}.");
     }
 
-    /// <summary>An adopted run is assumed to have been healthy before.</summary>
+    /// <summary>
+    /// Records a health change. A process that was adopted from an earlier daemon is assumed to have been healthy before.
+    /// </summary>
     private void OnHealthChanged(AgentEvent.HealthChanged health) =>
         Change(health.Instance, f =>
             f with
@@ -346,7 +350,10 @@ public sealed partial class AgentCore
             }
         );
 
-    /// <summary>Ignores an unknown run, which will arrive with the reply to its start or with the next listing.</summary>
+    /// <summary>
+    /// Updates the status of a known process. An unknown process is ignored, because the start reply or the next process list
+    /// will report it.
+    /// </summary>
     private void OnChanged(DriverInstance run) =>
         Change(run.Instance, f =>
             f.Alive.Any(known => known.Run == run.Run)
@@ -387,7 +394,8 @@ public sealed partial class AgentCore
         );
 
     /// <summary>
-    /// Persists that a home was created, so that its loss is detected even before the cluster has recorded the home.
+    /// Persists that the instance's data folder was created, so that a loss of the folder is detected even before the cluster has
+    /// recorded it.
     /// </summary>
     private void OnFolderCreated(AgentEvent.FolderCreated made)
     {

@@ -13,7 +13,10 @@ public abstract record AgentEffect
 
     public sealed record PersistMemory(AgentMemory Memory) : AgentEffect;
 
-    /// <summary>Answered by <see cref="AgentEvent.RunsListed"/> or <see cref="AgentEvent.DriverFailed"/>.</summary>
+    /// <summary>
+    /// Requests the driver's process list. The result is <see cref="AgentEvent.RunsListed"/> or
+    /// <see cref="AgentEvent.DriverFailed"/>.
+    /// </summary>
     public sealed record ListRuns : AgentEffect;
 
     /// <summary>
@@ -33,39 +36,51 @@ public abstract record AgentEffect
     public sealed record KeepVersions(IReadOnlyList<VersionKey> Needed, IReadOnlyList<(string Component, long Version)> Running)
         : AgentEffect;
 
-    /// <summary>Answered by <see cref="AgentEvent.FolderCreated"/> or <see cref="AgentEvent.FolderFailed"/>.</summary>
+    /// <summary>
+    /// Creates an instance's data or scratch folder. The result is <see cref="AgentEvent.FolderCreated"/> or
+    /// <see cref="AgentEvent.FolderFailed"/>.
+    /// </summary>
     public sealed record CreateFolder(Assignment Assignment) : AgentEffect;
 
     /// <summary>
-    /// The instance is no longer assigned to this node. Its scratch folder is deleted; its home is kept and logged.
+    /// Cleans up after an instance that is no longer assigned to this node. The scratch folder is deleted. The data folder is
+    /// retained, and its path is logged.
     /// </summary>
     /// <param name="IsLast">False if other parts of the instance remain and still use the shared folder.</param>
     public sealed record CleanUp(InstanceId Instance, bool IsLast = true) : AgentEffect;
 
-    /// <summary>Answered by <see cref="AgentEvent.Started"/> or <see cref="AgentEvent.StartFailed"/>.</summary>
+    /// <summary>
+    /// Starts a process. The result is <see cref="AgentEvent.Started"/> or <see cref="AgentEvent.StartFailed"/>.
+    /// </summary>
     public sealed record Start(StartRequest Request) : AgentEffect;
 
     /// <summary>
-    /// Stops a run. The exit is reported as <see cref="AgentEvent.RunEnded"/>, and a failed call as
+    /// Stops a process. The exit is reported as <see cref="AgentEvent.RunEnded"/>, and a failed call as
     /// <see cref="AgentEvent.DriverFailed"/>.
     /// </summary>
     public sealed record Stop(InstanceId Instance, long Run, StopPolicy Policy) : AgentEffect;
 
-    /// <summary>Updates the stop policy that the driver uses when it has to stop the run on its own.</summary>
+    /// <summary>
+    /// Updates the stop policy that the driver applies when it stops the process without a request from the agent.
+    /// </summary>
     public sealed record SetStop(InstanceId Instance, long Run, StopPolicy Policy) : AgentEffect;
 
     public sealed record SetLease(InstanceId Instance, long Run, long LeaseEndBootMs) : AgentEffect;
 
-    /// <summary>Shortens a lease to the current grant after a planned stop. The next listing shows the result.</summary>
+    /// <summary>
+    /// Shortens a lease that was extended for a planned daemon restart. The next process list shows the result.
+    /// </summary>
     public sealed record ShortenLease(InstanceId Instance, long Run, long LeaseEndBootMs) : AgentEffect;
 
     public sealed record Forget(InstanceId Instance, long Run) : AgentEffect;
 
-    /// <summary>Starts the checks of a run. Health changes are reported as <see cref="AgentEvent.HealthChanged"/>.</summary>
+    /// <summary>
+    /// Starts the health checks of a process. Health changes are reported as <see cref="AgentEvent.HealthChanged"/>.
+    /// </summary>
     public sealed record Watch(DriverInstance Run, Assignment Assignment, Configuration Configuration) : AgentEffect;
 
     /// <summary>
-    /// Notifies a run of changed files, using the signals and commands that the files specify. Answered by
+    /// Notifies a process of changed configuration files, using each file's reload signal or command. The result is
     /// <see cref="AgentEvent.ReloadNotified"/>.
     /// </summary>
     public sealed record NotifyReload(
@@ -75,26 +90,31 @@ public abstract record AgentEffect
         IReadOnlyList<FileSpec> Changed
     ) : AgentEffect;
 
-    /// <summary>Verifies the version of this run; answered by <see cref="AgentEvent.Verified"/>.</summary>
+    /// <summary>
+    /// Runs the verification check of a newly deployed version. The result is <see cref="AgentEvent.Verified"/>.
+    /// </summary>
     public sealed record Verify(DriverInstance Run, Assignment Assignment, Configuration Configuration) : AgentEffect;
 
     /// <summary>
-    /// Has a run delete the data of users who were removed from the instance. Answered by
-    /// <see cref="AgentEvent.RemovedUsersDeleted"/>.
+    /// Tells an instance to delete the data of removed users. The result is <see cref="AgentEvent.RemovedUsersDeleted"/>.
     /// </summary>
     public sealed record DeleteRemovedUsers(DriverInstance Run, Assignment Assignment) : AgentEffect;
 
-    /// <summary>Runs the thaw hook; answered by <see cref="AgentEvent.Thawed"/>.</summary>
+    /// <summary>Runs the 'thaw' hook. The result is <see cref="AgentEvent.Thawed"/>.</summary>
     public sealed record Thaw(DriverInstance Run, Assignment Assignment) : AgentEffect;
 
-    /// <summary>Has a stopped replica copy its data from the primary. Answered by <see cref="AgentEvent.RoleTaken"/>.</summary>
+    /// <summary>
+    /// Tells a stopped replica to copy its data from the primary. The result is <see cref="AgentEvent.RoleTaken"/>.
+    /// </summary>
     public sealed record Follow(Assignment Assignment, string RoleKey) : AgentEffect;
 
-    /// <summary>Notifies a run of its new role or new primary. Answered by <see cref="AgentEvent.RoleTaken"/>.</summary>
-    /// <param name="LeaseEndBootMs">The new lease expiry. It is set before the run accepts writes.</param>
+    /// <summary>
+    /// Notifies a running replica of its new role or new primary. The result is <see cref="AgentEvent.RoleTaken"/>.
+    /// </summary>
+    /// <param name="LeaseEndBootMs">The new lease expiry, which is set before the replica accepts writes.</param>
     public sealed record ChangeRole(DriverInstance Run, Assignment Assignment, string RoleKey, long LeaseEndBootMs) : AgentEffect;
 
-    /// <summary>Records an unexpected exit for operators. A restarted daemon may count the same run again.</summary>
+    /// <summary>Records an unexpected exit for operators. A restarted daemon may count the same exit again.</summary>
     public sealed record CountRestart(InstanceId Instance, long Run, string ExitDescription) : AgentEffect;
 
     public sealed record Unwatch(InstanceId Instance, long Run) : AgentEffect;

@@ -17,11 +17,11 @@ public abstract record AgentEvent
     /// <summary>A new cluster state was applied.</summary>
     public sealed record AssignmentsChanged(NodeAssignments Assignments) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.ListRuns"/> with all runs that the driver knows.</summary>
+    /// <summary>The result of <see cref="AgentEffect.ListRuns"/>: all processes that the driver tracks.</summary>
     public sealed record RunsListed(IReadOnlyList<DriverInstance> Runs) : AgentEvent;
 
     /// <summary>
-    /// The connection to the driver was lost, or an effect failed. The runs are listed again after a short delay.
+    /// The connection to the driver was lost, or an effect failed. The agent requests the process list again after a short delay.
     /// </summary>
     public sealed record DriverFailed(string Reason) : AgentEvent;
 
@@ -30,10 +30,12 @@ public abstract record AgentEvent
     /// <summary>A container has started running, or its engine reports an error for it.</summary>
     public sealed record RunChanged(DriverInstance Run) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.Start"/>.</summary>
+    /// <summary>A process requested by <see cref="AgentEffect.Start"/> has started.</summary>
     public sealed record Started(DriverInstance Run) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.Start"/>. The next listing shows whether the run exists after all.</summary>
+    /// <summary>
+    /// <see cref="AgentEffect.Start"/> failed. The next process list shows whether the process was created anyway.
+    /// </summary>
     public sealed record StartFailed(InstanceId Instance, long Run, string Reason, StatusReason Note = StatusReason.None)
         : AgentEvent;
 
@@ -42,10 +44,10 @@ public abstract record AgentEvent
     /// </summary>
     public sealed record VersionStaged(VersionKey Key, VersionStage Stage) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.InstallVersion"/>.</summary>
+    /// <summary><see cref="AgentEffect.InstallVersion"/> succeeded.</summary>
     public sealed record VersionInstalled(VersionKey Key) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.InstallVersion"/>.</summary>
+    /// <summary><see cref="AgentEffect.InstallVersion"/> failed.</summary>
     /// <param name="IsPermanent">True if a retry cannot succeed.</param>
     public sealed record VersionFailed(VersionKey Key, string Reason, bool IsPermanent) : AgentEvent;
 
@@ -53,32 +55,34 @@ public abstract record AgentEvent
     /// <param name="HasRemovedUsers">Whether the folder may contain data of users who were removed from the instance.</param>
     public sealed record FolderCreated(InstanceId Instance, long Generation, bool HasRemovedUsers = false) : AgentEvent
     {
-        /// <summary>Whether the data may be frozen.</summary>
+        /// <summary>Whether the data was copied after the 'freeze' hook, so that the 'thaw' hook must run.</summary>
         public bool NeedsThaw { get; init; }
     }
 
-    /// <summary>Answers <see cref="AgentEffect.Thaw"/>. The error is null on success.</summary>
+    /// <summary>The 'thaw' hook has finished. The error is null on success.</summary>
     public sealed record Thawed(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
-    /// <summary>A running instance has data of removed users, which must be deleted before it serves again.</summary>
+    /// <summary>
+    /// A running instance contains data of removed users. The data must be deleted before the instance serves requests again.
+    /// </summary>
     public sealed record RemovedUsersFound(InstanceId Instance) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.DeleteRemovedUsers"/>.</summary>
-    /// <param name="Error">Null if all of their data was deleted.</param>
+    /// <summary>The result of <see cref="AgentEffect.DeleteRemovedUsers"/>.</summary>
+    /// <param name="Error">Null if all data of the removed users was deleted.</param>
     public sealed record RemovedUsersDeleted(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.CreateFolder"/>.</summary>
-    /// <param name="DataLost">The home was created earlier, but its marker is missing (invariant 11).</param>
+    /// <summary><see cref="AgentEffect.CreateFolder"/> failed.</summary>
+    /// <param name="DataLost">True if the data folder was created earlier but its marker file is missing (invariant 11).</param>
     public sealed record FolderFailed(InstanceId Instance, long Generation, string Reason, bool DataLost) : AgentEvent;
 
-    /// <summary>An operator replaced or reset the home's data, so the folder is checked again immediately.</summary>
+    /// <summary>An operator replaced or reset the instance's data, so the data folder is checked again immediately.</summary>
     public sealed record FolderChanged(InstanceId Instance) : AgentEvent;
 
     /// <summary>Follows <see cref="AgentEffect.Configure"/>: the instance's configuration was loaded or has changed.</summary>
     public sealed record Configured(InstanceId Instance, Configuration Configuration) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.NotifyReload"/>.</summary>
-    /// <param name="ContentHashes">Hashes of the files that the run was notified of.</param>
+    /// <summary>The result of <see cref="AgentEffect.NotifyReload"/>.</summary>
+    /// <param name="ContentHashes">Hashes of the files that the process was told to reload.</param>
     /// <param name="Error">Empty on success.</param>
     public sealed record ReloadNotified(
         InstanceId Instance,
@@ -87,18 +91,18 @@ public abstract record AgentEvent
         string Error
     ) : AgentEvent;
 
-    /// <summary>The checks of a run have not passed yet. Carries the reason.</summary>
+    /// <summary>Reports why the health checks of a process have not passed yet.</summary>
     public sealed record CheckFailing(InstanceId Instance, long Run, string Detail) : AgentEvent;
 
-    /// <summary>The combined result of a run's checks changed to healthy or unhealthy.</summary>
+    /// <summary>The combined result of a process's health checks changed to healthy or unhealthy.</summary>
     public sealed record HealthChanged(InstanceId Instance, long Run, bool Healthy, string Detail) : AgentEvent;
 
     /// <summary>Answers <see cref="AgentEffect.Verify"/>.</summary>
     /// <param name="Error">Null when the version passed.</param>
     public sealed record Verified(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.Follow"/> and <see cref="AgentEffect.ChangeRole"/>.</summary>
-    /// <param name="Run">Null if the instance has not started yet.</param>
+    /// <summary>The result of <see cref="AgentEffect.Follow"/> or <see cref="AgentEffect.ChangeRole"/>.</summary>
+    /// <param name="Run">The process number, or null if the instance has not started yet.</param>
     /// <param name="RoleKey">Identifies the requested role.</param>
     /// <param name="Error">Null on success.</param>
     public sealed record RoleTaken(InstanceId Instance, long? Run, string RoleKey, string? Error) : AgentEvent;
@@ -107,13 +111,15 @@ public abstract record AgentEvent
     /// <param name="IsAwaited">Whether the leader may be waiting for the position to choose a new primary.</param>
     public sealed record PositionRead(InstanceId Instance, ReplicaPosition Position, bool IsAwaited) : AgentEvent;
 
-    /// <summary>Answers <see cref="AgentEffect.Report"/>.</summary>
+    /// <summary>The leader replied to a report.</summary>
     public sealed record ReportAnswered(long Sequence, AgentReportReply Reply) : AgentEvent;
 
     /// <summary>Answers <see cref="AgentEffect.Report"/>: no leader accepted the report in time.</summary>
     public sealed record ReportFailed(long Sequence) : AgentEvent;
 
-    /// <summary>Work for a job has finished or changed its status. The leader is waiting for this report.</summary>
+    /// <summary>
+    /// A job's task on this node has finished or changed its status, and must be reported to the leader immediately.
+    /// </summary>
     public sealed record WorkChanged : AgentEvent;
 
     /// <summary>An operator requested a restart of this part only.</summary>
@@ -132,12 +138,13 @@ public abstract record AgentEvent
     public sealed record StopPlanned : AgentEvent;
 
     /// <summary>
-    /// The machine is shutting down. The cluster is notified first, then the instances are stopped as their files specify.
+    /// The machine is shutting down. The agent notifies the cluster and then stops the instances as their component files
+    /// specify.
     /// </summary>
     public sealed record MachineShutdown : AgentEvent;
 }
 
-/// <summary>The information about the node itself in each report.</summary>
+/// <summary>The node's capacity, placement score and tags, as sent in each report.</summary>
 /// <param name="Score">From 0 (place nothing on this node) to 100.</param>
 /// <param name="Tags">Tags reported by plugin executables (O7).</param>
 public sealed record NodeMeasure(

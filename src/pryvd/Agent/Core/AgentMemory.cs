@@ -4,10 +4,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Agent state that must survive a daemon restart. It is persisted before the agent acts on it.</summary>
-/// <param name="Through">The newest assignment ever accepted on this node. Older states are ignored.</param>
-/// <param name="RunsBelow">Run numbers below this may have been used.</param>
-/// <param name="Accepted">Instances that may be running or have data on this node.</param>
+/// <summary>Agent state that must survive a daemon restart. Changes are persisted before the agent acts on them.</summary>
+/// <param name="Through">The newest assignment ever accepted on this node. Older cluster states are ignored.</param>
+/// <param name="RunsBelow">Process numbers below this value may already have been used.</param>
+/// <param name="Accepted">Instances that may be running or storing data on this node.</param>
 public sealed record AgentMemory(
     AssignmentStamp Through,
     long RunsBelow,
@@ -45,10 +45,10 @@ public readonly record struct AssignmentStamp(Epoch Epoch, long Generation) : IC
 /// <summary>
 /// The last accepted assignment of an instance. Includes the stop policy, which is still needed after the assignment is removed.
 /// </summary>
-/// <param name="HomeMade">Whether the home was created on this node under this assignment, even if the cluster has not recorded
-/// that.</param>
-/// <param name="PreviousLease">An earlier lease under which the instance may still be running. Null once the instance was started
-/// here.</param>
+/// <param name="HomeMade">Whether the data folder was created on this node under this assignment, even if the cluster has not
+/// recorded the creation.</param>
+/// <param name="PreviousLease">An earlier lease under which the instance may still be running. Null once this node has started
+/// the instance.</param>
 public sealed record AcceptedAssignment(
     AssignmentStamp Stamp,
     StopPolicy Stop,
@@ -57,20 +57,20 @@ public sealed record AcceptedAssignment(
 )
 {
     /// <summary>
-    /// Whether the home may contain data of removed users. The instance does not serve until that data is deleted.
+    /// Whether the data folder may contain data of removed users. The instance serves no requests until that data is deleted.
     /// </summary>
     public bool HasRemovedUsers { get; init; }
 
-    /// <summary>The <see cref="Configuration.ContentHashes"/> that the last run has received.</summary>
+    /// <summary>The <see cref="Configuration.ContentHashes"/> that the most recent process has received.</summary>
     public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Configuration.NoHashes;
 }
 
 /// <summary>
-/// A lease granted to this node before it lost its data, or to the machine whose name it took. This daemon can neither see nor
-/// stop a run under that lease.
+/// A lease that was granted before this node lost its data, or to a previous machine with the same node name. This daemon can
+/// neither see nor stop a process that runs under such a lease.
 /// </summary>
 /// <param name="EndBootMs">When the lease has certainly expired, on CLOCK_BOOTTIME.</param>
-/// <param name="MaxDurationMs">Maximum duration of the lease. After a reboot it is counted from the start.</param>
+/// <param name="MaxDurationMs">Maximum duration of the lease. After a reboot, the full duration is counted again.</param>
 public sealed record InheritedLease(long EndBootMs, long MaxDurationMs)
 {
     public InheritedLease ClampTo(long nowBootMs) =>

@@ -13,7 +13,7 @@ public sealed record AgentPaths(string Data)
     public const string MovedSuffix = CopyPolicy.RetiredSuffix;
     public const string StandbySuffix = ".standby";
 
-    /// <summary>Marks data that was set aside because other data replaced it.</summary>
+    /// <summary>Name suffix of a data folder that was replaced and set aside.</summary>
     public const string RetiredSuffix = ".former-";
 
     /// <summary>The content-addressed artifact store.</summary>
@@ -29,7 +29,7 @@ public sealed record AgentPaths(string Data)
     /// <summary>Staging area for backups and restores of users' data, with one folder per job.</summary>
     public string UserBackups => $"{Data}/user-backups";
 
-    /// <summary>Rendered files.</summary>
+    /// <summary>Folder of the configuration files that are rendered from templates.</summary>
     public string Files => $"{Data}/files";
 
     /// <summary>Output of instances.</summary>
@@ -38,19 +38,19 @@ public sealed record AgentPaths(string Data)
     public string Version(VersionKey key) =>
         string.Create(CultureInfo.InvariantCulture, $"{Versions}/{key.Component}/{key.Version}-{key.Content}");
 
-    /// <summary>Parts share the home of their instance.</summary>
+    /// <summary>The data folder of an instance, which all of its parts share.</summary>
     public string Home(InstanceId instance) => $"{Homes}/{instance.Parent}";
 
-    /// <summary>The target of a move's copy, in a separate folder next to the future home.</summary>
+    /// <summary>The folder into which a move job copies the instance's data, next to the future data folder.</summary>
     public string Copied(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/home");
 
-    /// <summary>A link to the copy that a move creates.</summary>
+    /// <summary>A link to the folder into which a move job copies the instance's data.</summary>
     public string CopyLink(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}.copy-{job}");
 
     /// <summary>
-    /// Staging folder next to the home, into which a job restores a backup or an instance writes the data to back up.
+    /// Staging folder next to the data folder. Holds the data that a job restores or that an instance exports for a backup.
     /// </summary>
     public string Staging(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{StagingSuffix}{job}");
@@ -58,14 +58,16 @@ public sealed record AgentPaths(string Data)
     /// <summary>This node's record of the last backup of an instance.</summary>
     public string LastBackupInfo(InstanceId instance) => $"{Data}/saved/{instance.ToString().Replace('/', ':')}";
 
-    /// <summary>The file lists of a job's copy, stored next to the copy.</summary>
+    /// <summary>Folder of the file lists that a job uses while copying the instance's data.</summary>
     public string CopyLists(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingSuffix}{job}/files");
 
-    /// <summary>The standby of an instance whose home is on another node. The name cannot collide with that of a home.</summary>
+    /// <summary>
+    /// The folder of an instance's standby on this node. The name cannot collide with the name of a data folder.
+    /// </summary>
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
 
-    /// <summary>The old data that a job left on the node that had the home.</summary>
+    /// <summary>The folder in which the source node retains an instance's old data after a job has moved the instance.</summary>
     public string MovedAway(InstanceId instance, long job) =>
         string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{MovedSuffix}{job}");
 

@@ -8,13 +8,18 @@ namespace Pryvd.Agent.Core;
 /// </summary>
 public sealed record Configuration
 {
-    /// <summary>Key in <see cref="ContentHashes"/> for the hash of everything that is read only at start.</summary>
+    /// <summary>
+    /// Key in <see cref="ContentHashes"/> for the hash of all settings that the instance reads only at startup.
+    /// </summary>
     public const string StartKey = "";
 
     /// <summary>Key in <see cref="ContentHashes"/> for the role of a replica. It cannot collide with a file path.</summary>
     public const string RoleKey = "/role";
 
-    /// <summary>Key in <see cref="ContentHashes"/> for a restart that skipped the run because none of its inputs had changed.</summary>
+    /// <summary>
+    /// Key in <see cref="ContentHashes"/> that records a restart which was skipped because the process's configuration had not
+    /// changed.
+    /// </summary>
     public const string SkippedRestartKey = "/restart";
 
     public static readonly ImmutableSortedDictionary<string, string> NoHashes = ImmutableSortedDictionary.Create<string, string>(
@@ -33,14 +38,14 @@ public sealed record Configuration
     public IReadOnlyDictionary<string, string> Values { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// Names of all secrets that the instance reads, keyed by their JSON values. <see cref="Redactor"/> uses them to redact
-    /// messages.
+    /// Maps the JSON value of each secret that the instance reads to the secret's name. <see cref="Redactor"/> uses this map to
+    /// redact messages.
     /// </summary>
     public IReadOnlyDictionary<string, string> Secrets { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// Hashes for detecting changes that the instance must react to: one per file that has a reload signal or command, keyed by
-    /// path, and one for everything that requires a restart.
+    /// Hashes for detecting configuration changes. Each file with a reload signal or command has its own hash, keyed by path. One
+    /// further hash covers all settings that require a restart.
     /// </summary>
     public ImmutableSortedDictionary<string, string> ContentHashes { get; init; } = NoHashes;
 

@@ -5,33 +5,33 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Tracks the crashes of an instance under one assignment, and derives the backoff and the crash loop state from them (H5).
+/// Tracks the crashes of an instance under one assignment, to compute the restart backoff and detect crash loops (H5).
 /// </summary>
-/// <param name="Streak">Number of crashes since a run last survived the whole window.</param>
+/// <param name="Streak">Number of crashes since a process last stayed up for the whole crash loop window.</param>
 /// <param name="RecentCrashes">Times of the latest crashes within the window, on CLOCK_BOOTTIME.</param>
-/// <param name="IsLoop">Whether the instance is in a crash loop. Cleared when a run survives the whole window.</param>
+/// <param name="IsLoop">Whether the instance is in a crash loop. Cleared when a process stays up for the whole window.</param>
 /// <param name="NextAtMs">Earliest time of the next start.</param>
 public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes, bool IsLoop, long NextAtMs)
 {
     /// <summary>
-    /// This many consecutive runs that never pass their checks also count as a crash loop. Such runs fail too slowly to reach the
-    /// limit within the window.
+    /// Number of consecutive starts without a passing health check that counts as a crash loop. Such starts fail too slowly to
+    /// reach the normal crash limit within the time window.
     /// </summary>
     private const int MaxNeverHealthy = 2;
 
     public static readonly CrashHistory Empty = new(0, [], false, 0);
 
-    /// <summary>The history for a restarted daemon that finds a recorded crash loop.</summary>
+    /// <summary>Creates the history of an instance that was already in a crash loop when the daemon restarted.</summary>
     public static CrashHistory Looping(RestartPolicy policy) => new(policy.LoopCrashes, [], true, 0);
 
-    /// <summary>Number of consecutive runs that never passed their checks.</summary>
+    /// <summary>Number of consecutive starts that never passed their health checks.</summary>
     public int NeverHealthy { get; init; }
 
     /// <summary>Total number of crashes.</summary>
     public int Failures { get; init; }
 
     /// <summary>Returns the history with one more crash.</summary>
-    /// <param name="wasNeverHealthy">Whether the run was stopped because its checks never passed.</param>
+    /// <param name="wasNeverHealthy">Whether the process was stopped because its health checks never passed.</param>
     public CrashHistory Crashed(DriverInstance run, RestartPolicy policy, bool wasNeverHealthy = false)
     {
         var end = run.End!.EndedBootMs;

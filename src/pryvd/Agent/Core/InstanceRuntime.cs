@@ -23,45 +23,47 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public Configuration? Configuration =>
         LastConfiguration is { } last && (last == Configuration.None || last.IsFor(Assignment!)) ? last : null;
 
-    /// <summary>The <see cref="Core.Configuration.ContentHashes"/> that the last run has received.</summary>
+    /// <summary>The <see cref="Core.Configuration.ContentHashes"/> that the most recent process has received.</summary>
     public ImmutableSortedDictionary<string, string> NotifiedHashes { get; init; } = Core.Configuration.NoHashes;
 
-    /// <summary>The run that is currently being notified of changed files.</summary>
+    /// <summary>Id of the process that is currently being notified of changed files.</summary>
     public long? ReloadingRun { get; init; }
 
-    /// <summary>The reason why the current run could not be notified of changed files.</summary>
+    /// <summary>The reason why the current process could not be notified of changed files.</summary>
     public string ReloadError { get; init; } = "";
 
     /// <summary>The status that the cluster has recorded under this assignment.</summary>
     public InstanceStatus? Recorded { get; init; }
 
-    /// <summary>Live runs, the oldest first. More than one is an error, which the next steps correct.</summary>
+    /// <summary>The live processes, oldest first. More than one process is an error that reconciliation corrects.</summary>
     public ImmutableList<DriverInstance> Alive { get; init; } = [];
 
-    /// <summary>A run that an earlier daemon process started.</summary>
+    /// <summary>Id of a process that was started before the daemon restarted.</summary>
     public long? AdoptedRun { get; init; }
 
-    /// <summary>The run that is draining before its stop, and since when, on CLOCK_BOOTTIME.</summary>
+    /// <summary>
+    /// The process that is draining requests before it stops, and the start time of the drain on CLOCK_BOOTTIME.
+    /// </summary>
     public (long Run, long SinceMs)? Draining { get; init; }
 
-    /// <summary>Runs for which a stop was requested.</summary>
+    /// <summary>Ids of the processes that were asked to stop.</summary>
     public ImmutableSortedSet<long> StopRequested { get; init; } = [];
 
-    /// <summary>The latest runs known to have exited, so that a stale listing cannot mark them as alive again.</summary>
+    /// <summary>Ids of recently exited processes. Prevents a stale process list from marking them as alive again.</summary>
     public ImmutableList<long> Ended { get; init; } = [];
 
     /// <summary>
-    /// Exited runs whose records the driver still keeps. They are released only at the next start, so that a restarted daemon
-    /// still finds the last exit.
+    /// Ids of exited processes whose records the driver still stores. The records are released at the next start, so that a
+    /// restarted daemon can find the last exit.
     /// </summary>
     public ImmutableList<long> RetainedExits { get; init; } = [];
 
     public DriverInstance? LastEnd { get; init; }
 
-    /// <summary>The last run whose exit was evaluated for the restart counter.</summary>
+    /// <summary>Id of the last process whose exit was evaluated for the restart counter.</summary>
     public long? LastCountedRun { get; init; }
 
-    /// <summary>The run number of a start in progress.</summary>
+    /// <summary>Id of the process that is being started.</summary>
     public long? Starting { get; init; }
 
     public FolderStatus Folder { get; init; } = FolderStatus.Unknown;
@@ -73,7 +75,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public GrantedLease? Lease { get; init; }
 
     /// <summary>
-    /// A lease of an earlier incarnation of this node, under which the instance may still be running undetected.
+    /// A lease granted to an earlier installation of this node. The instance may still be running undetected under that lease.
     /// </summary>
     public InheritedLease? PreviousLease { get; init; }
 
@@ -85,48 +87,57 @@ public sealed record InstanceRuntime(InstanceId Instance)
 
     public HealthResult? Health { get; init; }
 
-    /// <summary>The reason why the checks of a starting run have not passed yet.</summary>
+    /// <summary>The reason why the health checks of a starting process have not passed yet.</summary>
     public string CheckError { get; init; } = "";
 
-    /// <summary>The failed check result of a run that was stopped because of it. That run's exit counts as a crash.</summary>
+    /// <summary>
+    /// The failed health check result that caused a process to be stopped. The exit of that process counts as a crash.
+    /// </summary>
     public HealthResult? StoppedUnhealthy { get; init; }
 
-    /// <summary>The role that is being applied to a run, or for which data is being copied from the primary.</summary>
+    /// <summary>
+    /// The replica role that is currently being applied, either to a running process or by copying data from the primary.
+    /// </summary>
     public string? PendingRole { get; init; }
 
-    /// <summary>The <see cref="RoleInfo.Fingerprint"/> for which data was already copied for the next start.</summary>
+    /// <summary>
+    /// Identifies the replica role (<see cref="RoleInfo.Fingerprint"/>) for which the data has already been copied from the
+    /// primary.
+    /// </summary>
     public string? SyncedRole { get; init; }
 
-    /// <summary>The run for which an operator requested a restart.</summary>
+    /// <summary>Id of the process that an operator asked to restart.</summary>
     public long? RunToRestart { get; init; }
 
-    /// <summary>A run that failed to change its role and is therefore restarted in the new role.</summary>
+    /// <summary>Id of a process that failed to change its replica role and must be restarted in the new role.</summary>
     public long? RoleChangeFailedRun { get; init; }
 
     public ReplicaPosition? Position { get; init; }
 
-    /// <summary>The run whose checks are running.</summary>
+    /// <summary>Id of the process whose health checks are active.</summary>
     public long? Watched { get; init; }
 
-    /// <summary>The run whose version is being verified.</summary>
+    /// <summary>Id of the process whose version is being verified.</summary>
     public long? Verifying { get; init; }
 
-    /// <summary>The run whose version was verified, and the result.</summary>
+    /// <summary>The result of the version verification, and the process that it applies to.</summary>
     public HealthResult? Verified { get; init; }
 
-    /// <summary>Whether the home may contain data of users who were removed from the instance.</summary>
+    /// <summary>Whether the data folder may contain data of users who were removed from the instance.</summary>
     public bool HasRemovedUsers { get; init; }
 
-    /// <summary>The run that is deleting the data of removed users.</summary>
+    /// <summary>Id of the process that is deleting the data of removed users.</summary>
     public long? Deleting { get; init; }
 
     /// <summary>The last failure to delete the data of removed users, or null.</summary>
     public FailedAttempt? DeleteFailure { get; init; }
 
-    /// <summary>Whether its data may be frozen, so that the thaw hook must run before it serves.</summary>
+    /// <summary>
+    /// Whether the instance's data may be frozen. If so, the 'thaw' hook must run before the instance serves requests.
+    /// </summary>
     public bool NeedsThaw { get; init; }
 
-    /// <summary>The run for which the thaw hook is running.</summary>
+    /// <summary>Id of the process for which the 'thaw' hook is running.</summary>
     public long? Thawing { get; init; }
 
     public FailedAttempt? ThawFailure { get; init; }
@@ -139,15 +150,15 @@ public sealed record InstanceRuntime(InstanceId Instance)
     public bool IsIdle => Alive.Count == 0 && Starting is null;
 
     /// <summary>
-    /// Whether the instance must run at each boot and has not run since this boot. The driver only has an exit time for runs that
-    /// exited during this boot.
+    /// Whether the instance must run once per boot and has not yet run since the last boot. The driver reports exit times only
+    /// for processes that exited since the last boot.
     /// </summary>
     public bool AwaitsBoot =>
         Assignment is { Spec.EachBoot: true } && LastEnd is not { End: { EndedBootMs: > 0, Cause: not RunEndCause.NotStarted } };
 
     /// <summary>
-    /// The latest time until which a run may continue, on CLOCK_BOOTTIME. Covers the driver's last listing, later requests and
-    /// earlier grants.
+    /// The latest lease expiry that may apply to the instance, on CLOCK_BOOTTIME. Considers the leases that the driver reported,
+    /// requested renewals and any inherited lease.
     /// </summary>
     public long LeasedUntilMs =>
         Math.Max(
@@ -175,10 +186,10 @@ public sealed record InstanceRuntime(InstanceId Instance)
             LastEnd = LastEnd is { } last && last.Run > run.Run ? last : run,
         };
 
-    /// <summary>Whether a run belongs to the current assignment, in any version.</summary>
+    /// <summary>Whether a process belongs to the current assignment, regardless of its version.</summary>
     public bool BelongsToAssignment(DriverInstance run) => Assignment is { } assignment && assignment.Covers(run.Generation);
 
-    /// <summary>Whether a run exactly matches the assignment.</summary>
+    /// <summary>Whether a process exactly matches the assignment.</summary>
     public bool IsUpToDate(DriverInstance run) =>
         Assignment is { } assignment
         && BelongsToAssignment(run)
@@ -186,7 +197,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
         && (run.Restart >= assignment.Restart || IsRestartSkipped(assignment));
 
     /// <summary>
-    /// Whether configuration that is read only at start has changed. A run without a recorded hash counts as up to date.
+    /// Whether settings that are read only at startup have changed. A process without a recorded hash counts as up to date.
     /// </summary>
     public bool NeedsRestart =>
         Configuration is { } configuration
@@ -195,7 +206,8 @@ public sealed record InstanceRuntime(InstanceId Instance)
         && hash != notified;
 
     /// <summary>
-    /// Whether the last restart skipped the current run. A later change of the run's inputs waits for the next restart.
+    /// Whether the current process was exempted from the last restart. Later configuration changes take effect at the next
+    /// restart.
     /// </summary>
     private bool IsRestartSkipped(Assignment assignment) =>
         assignment.RestartsChanged
@@ -230,15 +242,17 @@ public sealed record FailedAttempt(string Reason, int Failures, long RetryAtMs)
 /// <summary>A lease that the leader granted to this node.</summary>
 public sealed record GrantedLease(AssignmentStamp Stamp, long EndBootMs, long TtlMs)
 {
-    /// <summary>Whether enough of the lease remains for a start: the next report must be able to renew it.</summary>
+    /// <summary>
+    /// Whether the lease is valid long enough to start a process. The lease must last until the next report can renew it.
+    /// </summary>
     public bool IsFreshFor(AssignmentStamp stamp, long nowBootMs) =>
         Stamp == stamp && EndBootMs - nowBootMs >= Math.Max(1, TtlMs / 3);
 }
 
-/// <summary>The last result of a run's checks.</summary>
+/// <summary>The last result of a process's health checks.</summary>
 public sealed record HealthResult(long Run, bool Healthy, string Detail)
 {
-    /// <summary>Whether the run was healthy at any time.</summary>
+    /// <summary>Whether the process was ever healthy.</summary>
     public bool WasHealthy { get; init; } = Healthy;
 
     public StatusReason Note { get; init; }
@@ -258,7 +272,9 @@ public sealed record LocalStatus(
 
     public StatusReason Note { get; init; }
 
-    /// <summary>Whether the change must be reported immediately. A change of the detail alone can wait.</summary>
+    /// <summary>
+    /// Whether the status change must be reported immediately. A change that affects only the description text can wait.
+    /// </summary>
     public bool IsTransitionFrom(LocalStatus? previous) =>
         previous is null || this with { Detail = previous.Detail, Note = previous.Note } != previous;
 }

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>The next action for one instance. Only one is taken at a time.</summary>
+/// <summary>The next action for one instance. Only one action is executed at a time.</summary>
 public enum LocalAction
 {
     None,
@@ -14,24 +14,24 @@ public enum LocalAction
     Stop,
     Verify,
 
-    /// <summary>Has a run delete the data of users who were removed from the instance.</summary>
+    /// <summary>Tells the instance to delete the data of removed users.</summary>
     DeleteRemovedUsers,
 
-    /// <summary>Runs the thaw hook on data that may be frozen.</summary>
+    /// <summary>Runs the 'thaw' hook on data that may be frozen.</summary>
     Thaw,
 
-    /// <summary>Has a stopped replica copy its data from the primary.</summary>
+    /// <summary>Tells a stopped replica to copy its data from the primary.</summary>
     Follow,
 
-    /// <summary>Notifies a run of a new role or a new primary.</summary>
+    /// <summary>Notifies a running replica of its new role or new primary.</summary>
     ChangeRole,
     CleanUp,
 }
 
 /// <summary>The next action for an instance, and the status to report.</summary>
-/// <param name="State">Null to keep the previous status.</param>
+/// <param name="State">Null to retain the previous status.</param>
 /// <param name="WakeAtMs">When to evaluate again even without an event, on CLOCK_BOOTTIME.</param>
-/// <param name="Run">The run for <see cref="LocalAction.Stop"/>.</param>
+/// <param name="Run">Id of the process that <see cref="LocalAction.Stop"/> applies to.</param>
 public sealed record LocalStep(LocalAction Action, InstanceState? State, string Detail, long? WakeAtMs = null, long Run = 0)
 {
     public static readonly LocalStep Wait = new(LocalAction.None, null, "");
@@ -41,7 +41,9 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
 
     public static LocalStep Status(InstanceState state, StatusReason note) => Status(state, "").With(note);
 
-    /// <summary>The code for <see cref="Detail"/>, where other nodes or the CLI act on it.</summary>
+    /// <summary>
+    /// Machine-readable reason code for <see cref="Detail"/>. Set when other nodes or the CLI need to act on the reason.
+    /// </summary>
     public StatusReason Note { get; init; }
 
     public LocalStep With(LocalAction action) => this with { Action = action };
@@ -49,10 +51,7 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
     public LocalStep With(StatusReason note) => this with { Detail = note.Sentence(), Note = note };
 }
 
-/// <summary>
-/// Compares an instance's assignment with its actual runs and derives the next step. This is a pure function: the same input
-/// gives the same step.
-/// </summary>
+/// <summary>Compares an instance's assignment with its actual processes and computes the next step as a pure function.</summary>
 public static class LocalDiff
 {
     public const string PreviousRunStopping = "stopping the previous run first";
@@ -76,7 +75,9 @@ public static class LocalDiff
             _ => StepWhenStopped(runtime, runtime.Assignment, version, stamp, nowMs),
         };
 
-    /// <summary>The instance is no longer assigned to this node: stop its runs, then clean up.</summary>
+    /// <summary>
+    /// Returns the step for an instance that is no longer assigned to this node: stop its processes, then clean up.
+    /// </summary>
     private static LocalStep StepWhenUnassigned(InstanceRuntime runtime)
     {
         if (runtime.IsIdle)
@@ -88,8 +89,8 @@ public static class LocalDiff
     }
 
     /// <summary>
-    /// Data that a job delivered becomes the home even though the instance is stopped. If the instance is removed before it ever
-    /// starts here, its data is then found at the home's path.
+    /// Returns the step for an instance that should be stopped. Data that a job delivered is still moved into the data folder, so
+    /// that the data is in the usual place even if the instance never starts on this node.
     /// </summary>
     private static LocalStep StepWhenUnwanted(InstanceRuntime runtime) =>
         runtime.Alive.Count > 0
@@ -103,8 +104,8 @@ public static class LocalDiff
                 );
 
     /// <summary>
-    /// The instance is stopped until its data has been copied. That never happens if the data is lost, so the folder is checked
-    /// as before a start.
+    /// Returns the step for an instance that stays stopped until its data has been copied. The data folder is checked in the
+    /// meantime, because lost data would block the copy forever.
     /// </summary>
     private static LocalStep AwaitCopy(InstanceRuntime runtime, long nowMs)
     {
@@ -175,7 +176,7 @@ public static class LocalDiff
             && WaitForConfiguration(runtime) is { } missing
         )
         {
-            // A restart is due, but the run is kept because it could not start again.
+            // A restart is due, but the process is left running because it could not be started again.
             return missing.State is null ? missing : CannotRestart(Running(runtime, run, nowMs), runtime.Configuration!);
         }
 
@@ -191,7 +192,7 @@ public static class LocalDiff
             : Update(runtime, run, version, nowMs);
     }
 
-    /// <summary>Adds configuration errors and warnings to the status of a healthy run.</summary>
+    /// <summary>Adds configuration errors and warnings to the status of a healthy process.</summary>
     private static LocalStep WithConfigurationDetail(InstanceRuntime runtime, LocalStep step) =>
         runtime switch
         {
@@ -238,7 +239,9 @@ public static class LocalDiff
         };
     }
 
-    /// <summary>A healthy run does not serve until the data of removed users is deleted.</summary>
+    /// <summary>
+    /// Returns the step for a running process. A healthy process serves no requests until the data of removed users is deleted.
+    /// </summary>
     private static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs)
     {
         var step = RunStatus(runtime, run, nowMs);
@@ -264,7 +267,7 @@ public static class LocalDiff
             .With(runtime.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteRemovedUsers);
     }
 
-    /// <summary>A run whose checks pass is not reported as healthy while its data may be frozen.</summary>
+    /// <summary>Withholds the healthy status until the 'thaw' hook has run, if the instance's data may be frozen.</summary>
     private static LocalStep AfterThaw(InstanceRuntime runtime, DriverInstance run, LocalStep step, long nowMs)
     {
         if (step.State != InstanceState.Healthy || !runtime.NeedsThaw)
@@ -278,7 +281,7 @@ public static class LocalDiff
         }
 
         var action = runtime.Thawing == run.Run ? LocalAction.None : LocalAction.Thaw;
-        return LocalStep.Status(InstanceState.Starting, "running the thaw hook").With(action);
+        return LocalStep.Status(InstanceState.Starting, "running the 'thaw' hook").With(action);
     }
 
     private static LocalStep RunStatus(InstanceRuntime runtime, DriverInstance run, long nowMs)
@@ -324,8 +327,8 @@ public static class LocalDiff
     }
 
     /// <summary>
-    /// A version that fails verification is reported as unhealthy, so that it gets no traffic. It is not restarted, because the
-    /// result would be the same.
+    /// Returns the status according to the version verification. A version that fails is reported as unhealthy, so that it
+    /// receives no traffic. The process is not restarted, because the verification would fail again.
     /// </summary>
     private static LocalStep Verified(InstanceRuntime runtime, DriverInstance run) =>
         runtime switch
@@ -340,7 +343,7 @@ public static class LocalDiff
                 .With(runtime.Verifying == run.Run || runtime.Configuration is null ? LocalAction.None : LocalAction.Verify),
         };
 
-    /// <summary>Reaching the failure threshold of the checks is treated like a crash.</summary>
+    /// <summary>Converts a health check result into a step. Reaching the failure threshold is treated like a crash.</summary>
     private static LocalStep Checked(RestartPolicy policy, HealthResult health) =>
         health.Healthy
             ? LocalStep.Status(InstanceState.Healthy, health.Detail) with
@@ -353,7 +356,10 @@ public static class LocalDiff
                 Run = health.Run,
             };
 
-    /// <summary>An adopted run keeps its recorded status until its checks have a result.</summary>
+    /// <summary>
+    /// Whether to report the previously recorded status. This applies to a process that survived a daemon restart, until its
+    /// health checks return a result.
+    /// </summary>
     private static bool KeepsRecordedStatus(InstanceRuntime runtime, DriverInstance run) =>
         runtime.AdoptedRun == run.Run
         && runtime.Assignment!.Spec.IsProbed
@@ -362,8 +368,8 @@ public static class LocalDiff
         && (recorded.Restart == run.Restart || (recorded.Restart == runtime.Assignment.Restart && runtime.IsUpToDate(run)));
 
     /// <summary>
-    /// Nothing is running. Waits in this order: missing prerequisites, backoff, lease, a new check of the folder. Then starts the
-    /// instance.
+    /// Returns the step for an instance that is not running. Before starting the instance, waits for missing prerequisites, the
+    /// backoff, the lease and a fresh check of the data folder, in that order.
     /// </summary>
     private static LocalStep StepWhenStopped(
         InstanceRuntime runtime,
@@ -409,7 +415,7 @@ public static class LocalDiff
     }
 
     /// <summary>
-    /// Whether a run-once instance has completed. Falls back to the cluster's record if the driver no longer knows the run.
+    /// Whether a run-once instance has completed. Falls back to the cluster's record if the driver no longer tracks the process.
     /// </summary>
     public static bool IsDone(InstanceRuntime runtime) =>
         runtime.Assignment is { } assignment
@@ -461,7 +467,10 @@ public static class LocalDiff
             _ => LocalStep.Wait.With(LocalAction.CreateFolder),
         };
 
-    /// <summary>No wake-up time is needed, because a new configuration arrives as an event.</summary>
+    /// <summary>
+    /// Returns a waiting step if the configuration is not loaded or is invalid. No timer is needed, because a new configuration
+    /// arrives as an event.
+    /// </summary>
     private static LocalStep? WaitForConfiguration(InstanceRuntime runtime) =>
         runtime.Configuration switch
         {
@@ -530,7 +539,7 @@ public static class LocalDiff
         return runtime.LastEnd is { End.Cause: RunEndCause.Fenced } last && runtime.BelongsToAssignment(last)
             ? LocalStep.Status(
                 InstanceState.Fenced,
-                "its lease expired and it was killed; it starts again when the leader grants a new one"
+                "its lease expired and it was killed; it starts again when the leader grants a new lease"
             )
             : LocalStep.Status(InstanceState.Pending, "waits for the leader to grant its lease");
     }
@@ -548,7 +557,10 @@ public static class LocalDiff
             _ => "",
         };
 
-    /// <summary>The check error is not repeated if the last run failed with the same error.</summary>
+    /// <summary>
+    /// Describes an instance whose health checks have not passed yet. The check error is omitted if it repeats the previous
+    /// failure.
+    /// </summary>
     private static string ChecksAwaited(InstanceRuntime runtime)
     {
         var (failure, error) = (LastFailure(runtime), runtime.CheckError);
@@ -557,7 +569,10 @@ public static class LocalDiff
             : $"{(failure.Length > 0 ? $"{failure}; " : "")}its checks have not passed yet{(error.Length > 0 ? $": {error}" : "")}";
     }
 
-    /// <summary>Describes how the last run exited. The text is the same for each crash of the same kind, so that a crash loop is reported once.</summary>
+    /// <summary>
+    /// Describes how the last process exited. Crashes of the same kind produce the same text, so that a crash loop is reported
+    /// only once.
+    /// </summary>
     public static string DescribeLastExit(InstanceRuntime runtime)
     {
         if (

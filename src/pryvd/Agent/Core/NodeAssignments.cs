@@ -6,11 +6,11 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>The assignments of this node, according to its local state at one log index.</summary>
-/// <param name="IsNodeKnown">Whether that state includes the node. If not, the node is still catching up and its assignments are
-/// unknown.</param>
-/// <param name="Mine">The assignments. An instance with parts has one per part.</param>
-/// <param name="Recorded">Their recorded statuses under the current generation.</param>
+/// <summary>This node's assignments, read from the local copy of the cluster state at one log index.</summary>
+/// <param name="IsNodeKnown">Whether the cluster state includes this node. If false, the node is still catching up and its
+/// assignments are unknown.</param>
+/// <param name="Mine">The assignments. An instance with parts has one assignment per part.</param>
+/// <param name="Recorded">The statuses that the cluster has recorded for the current generation of each assignment.</param>
 /// <param name="MaxLeaseMs">Maximum time, on any clock, for which an earlier lease of this node can remain valid.</param>
 public sealed record NodeAssignments(
     Epoch Epoch,
@@ -30,10 +30,14 @@ public sealed record NodeAssignments(
         0
     );
 
-    /// <summary>Whether the cluster records the code of a status, which it does from command set 5 on.</summary>
+    /// <summary>
+    /// Whether the cluster stores reason codes with instance statuses. Requires command set version 5 or later.
+    /// </summary>
     public bool RecordsNotes { get; init; }
 
-    /// <summary>Instances that do not start yet, because this node's disk may be an older image.</summary>
+    /// <summary>
+    /// Instances that must not start yet, because this node's disk may have been restored from an outdated image.
+    /// </summary>
     public ImmutableHashSet<InstanceId> Unverified { get; init; } = [];
 
     public static NodeAssignments FromState(ClusterState state, NodeId self, Epoch epoch, LogIndex applied)
@@ -63,13 +67,18 @@ public sealed record NodeAssignments(
         };
     }
 
-    /// <summary>Expands an instance's assignment into one per part, plus one for the release hook.</summary>
+    /// <summary>
+    /// Expands an instance's assignment into one assignment per part, plus an assignment for the 'release' hook.
+    /// </summary>
     public static IEnumerable<Assignment> ProgramsOf(Assignment assignment) =>
         ReleaseAssignment.For(assignment) is { } release
             ? PartAssignments.For(assignment).Append(release)
             : PartAssignments.For(assignment);
 
-    /// <summary>The empty assignments of a node that was removed from the cluster. They override its local state.</summary>
+    /// <summary>
+    /// Creates an empty set of assignments for a node that was removed from the cluster. This set overrides the node's local copy
+    /// of the cluster state.
+    /// </summary>
     public static NodeAssignments ForRemovedNode(Epoch epoch, LogIndex applied) =>
         None with
         {
@@ -78,7 +87,9 @@ public sealed record NodeAssignments(
             IsNodeKnown = true,
         };
 
-    /// <summary>Whether both have the same assignments and recorded statuses. Other changes of the state are ignored.</summary>
+    /// <summary>
+    /// Whether both objects contain the same assignments and recorded statuses. Other changes in the cluster state are ignored.
+    /// </summary>
     public bool IsEquivalentTo(NodeAssignments other) =>
         Epoch == other.Epoch
         && IsNodeKnown == other.IsNodeKnown

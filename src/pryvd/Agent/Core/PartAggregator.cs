@@ -3,14 +3,15 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Combines the parts of an instance for the report to the cluster: one status, one lease and one position per instance.
+/// Merges the parts of an instance for the report to the leader, which contains one status, one lease and one replication
+/// position per instance.
 /// </summary>
 internal static class PartAggregator
 {
-    /// <summary>Prefix of the detail of a part that is waiting for something before it starts.</summary>
+    /// <summary>Prefix of the status text of a part that is waiting to start.</summary>
     private const string WaitingPrefix = "waits ";
 
-    /// <summary>Separates the details of two parts. It may also occur inside a detail.</summary>
+    /// <summary>Separates the status texts of two parts. The separator may also occur inside a status text.</summary>
     private const string Separator = "; ";
 
     /// <summary>States in ascending order of severity.</summary>
@@ -59,8 +60,8 @@ internal static class PartAggregator
     }
 
     /// <summary>
-    /// Derives a part's status from the recorded status of its instance. The part may be running since an earlier version. It
-    /// gets only its own share of the detail, and is not marked as having given up because another part did.
+    /// Derives a part's status from the recorded status of its instance. The part may have been running since an earlier version.
+    /// The result contains only this part's status text, and does not inherit a permanent failure from another part.
     /// </summary>
     public static InstanceStatus StatusOfPart(InstanceStatus status, Assignment assignment)
     {
@@ -88,7 +89,8 @@ internal static class PartAggregator
     }
 
     /// <summary>
-    /// Extracts one part's detail from the text that <see cref="DescribePart"/> produced. Empty if the part had no detail.
+    /// Extracts one part's status text from the combined text that <see cref="DescribePart"/> produced. Empty if the part is not
+    /// mentioned.
     /// </summary>
     private static string DetailOf(Assignment part, string all)
     {
@@ -107,7 +109,7 @@ internal static class PartAggregator
                 );
     }
 
-    /// <summary>Returns null if the instance is no longer assigned to this node.</summary>
+    /// <summary>Merges the parts of one instance. Returns null if the instance is no longer assigned to this node.</summary>
     private static InstanceRuntime? AggregateInstance(List<InstanceRuntime> group)
     {
         var (assigned, leftover) = (
@@ -124,8 +126,8 @@ internal static class PartAggregator
             ? parent
             : parent with
             {
-                // A leftover run may still write, so no other node may take over the instance or its data until that run has exited
-                // (invariant 7).
+                // A leftover process may still write, so no other node may take over the instance or its data until the process
+                // has exited (invariant 7).
                 Alive = [.. parent.Alive, .. leftover.SelectMany(runtime => runtime.Alive)],
                 Starting = parent.Starting ?? leftover.Select(runtime => runtime.Starting).FirstOrDefault(run => run is not null),
                 RequestedLeaseEndMs = Math.Max(parent.RequestedLeaseEndMs, leftover.Max(runtime => runtime.RequestedLeaseEndMs)),
@@ -154,10 +156,13 @@ internal static class PartAggregator
             Status = parts.TrueForAll(part => part.Status is not null) ? StatusOf(parts) : null,
         };
 
-    /// <summary>The instance takes the state of its worst part. The detail lists the parts that are not healthy.</summary>
+    /// <summary>
+    /// Returns the instance's status, which uses the most severe state of any part. The status text lists the parts that are not
+    /// healthy.
+    /// </summary>
     private static LocalStatus StatusOf(List<InstanceRuntime> parts)
     {
-        // Completed run-once parts are ignored. The instance is done when all parts are.
+        // Completed run-once parts are ignored. The instance is done when all of its parts have completed.
         var counted = parts.FindAll(part => part.Status!.Note != StatusReason.Done);
         var isDone = counted.Count == 0;
         counted = isDone ? parts : counted;
@@ -187,7 +192,7 @@ internal static class PartAggregator
                 LocalStatus.MaxDetail
             );
 
-    /// <summary>Returns the note of the first part that the instance's detail mentions.</summary>
+    /// <summary>Returns the reason code of the first part that is mentioned in the instance's status text.</summary>
     private static StatusReason NoteOf(List<LocalStatus> parts)
     {
         var unhealthy = parts.FindAll(part => part.State != InstanceState.Healthy);

@@ -17,7 +17,7 @@ internal static class PartNetworks
     /// <summary>Whether the part is a container that does not use the node's network.</summary>
     public static bool IsIsolated(Assignment assignment) => assignment.Parent is not null && IsIsolated(assignment.Spec);
 
-    /// <summary>Returns null if the part uses the node's network.</summary>
+    /// <summary>Returns the container network settings of a part, or null if the part uses the node's network.</summary>
     public static ContainerNetwork? For(Assignment assignment, AgentSelf self) =>
         !IsIsolated(assignment)
             ? null
@@ -72,21 +72,25 @@ internal static class PartNetworks
 
     private static bool IsIsolated(ComponentSpec part) => part is { Image: not null, Network: not PartNetwork.Node };
 
-    /// <summary>A port is published by the part that owns the network.</summary>
+    /// <summary>Returns the part that publishes a port, which is the part that owns the container network.</summary>
     private static string OwnerOf(Assignment assignment, PortSpec port) =>
         assignment.Parent!.Spec.Parts.First(part => part.Name == port.Part) is { Network: { Length: > 0 } other }
             ? other
             : port.Part;
 
     /// <summary>
-    /// Parts on the host listen on PRYVD_BIND. Containers can reach that address unless it is a loopback or IPv6 address.
+    /// Returns the address at which containers reach parts that run on the host (PRYVD_BIND). Empty for a loopback or IPv6
+    /// address, which containers cannot reach.
     /// </summary>
     private static string NodeOf(AgentSelf self) =>
         self.Bind.StartsWith(LoopbackPrefix, StringComparison.Ordinal) || self.Bind.Contains(':', StringComparison.Ordinal)
             ? ""
             : self.Bind;
 
-    /// <summary>The nodes of a development cluster share one machine, each with its own loopback address.</summary>
+    /// <summary>
+    /// Returns the host addresses on which a port is published. In a development cluster, all nodes share one machine and each
+    /// node uses its own loopback address.
+    /// </summary>
     private static string[] HostsOf(PortSpec port, AgentSelf self)
     {
         if (self.Bind.StartsWith(LoopbackPrefix, StringComparison.Ordinal))

@@ -13,7 +13,7 @@ namespace Pryvd.Agent.Core;
 /// </summary>
 public sealed class Redactor
 {
-    /// <summary>For programs without variables.</summary>
+    /// <summary>A redactor that replaces nothing, for programs that use no variables.</summary>
     public static readonly Redactor None = new(() => []);
 
     /// <summary>Shorter values are not redacted, because they would match in too many messages.</summary>
@@ -68,7 +68,7 @@ public sealed class Redactor
             return written;
         });
 
-    /// <summary>Returns the redacted message. Truncate only afterwards, so that no part of a value remains.</summary>
+    /// <summary>Returns the redacted message. Redact before truncating, so that no fragment of a secret value remains.</summary>
     public string Redact(string message)
     {
         var builder = new StringBuilder();
@@ -85,7 +85,9 @@ public sealed class Redactor
         return message.Length < MinTruncatedLength ? redacted : RedactTruncatedValue(redacted);
     }
 
-    /// <summary>A program or container engine may have truncated its own message in the middle of a value.</summary>
+    /// <summary>
+    /// Redacts a partial value at the end of a message, which occurs when a program or container engine truncates its output.
+    /// </summary>
     private string RedactTruncatedValue(string message)
     {
         foreach (var (filled, written) in _replacements.Value)

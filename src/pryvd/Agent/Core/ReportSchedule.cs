@@ -6,7 +6,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Schedules the reports to the leader. Only one is in flight at a time; changes in the meantime are sent right after its reply.
+/// Schedules the reports to the leader. Only one report is in flight at a time, and changes that occur meanwhile are sent right
+/// after the reply.
 /// </summary>
 /// <param name="Sequence">Number of the last report sent.</param>
 /// <param name="SentAtMs">When the last report was sent, on CLOCK_BOOTTIME. Leases are counted from this time.</param>
@@ -37,12 +38,12 @@ public sealed record ReportSchedule(
     private const int MinTimeoutMs = 500;
     private const int MaxTimeoutMs = 3_000;
 
-    /// <summary>Hash of the list of homes that the leader has, according to its last reply.</summary>
+    /// <summary>Hash of the leader's list of this node's data folders, from the leader's last reply.</summary>
     private long LeaderHomesHash { get; init; }
 
     /// <summary>
-    /// A report that no leader accepts within this time is abandoned, so that the next report's leases are counted from a later
-    /// time.
+    /// Timeout for one report. Leases are counted from the time of sending, so a slow report is abandoned in favor of a newer
+    /// report.
     /// </summary>
     public int TimeoutMs => Math.Clamp(2 * IntervalMs, MinTimeoutMs, MaxTimeoutMs);
 
@@ -71,8 +72,8 @@ public sealed record ReportSchedule(
 
     /// <summary>Applies the leader's reply.</summary>
     /// <param name="intervalMs">Time until the next report, as specified by the leader.</param>
-    /// <param name="leaderHomesHash">Hash of the leader's list of this node's homes. A new leader has none and cannot plan without it,
-    /// so the next report is sent immediately.</param>
+    /// <param name="leaderHomesHash">Hash of the leader's list of this node's data folders. A new leader lacks this list and
+    /// needs it for planning, so the next report is then sent immediately.</param>
     public ReportSchedule Answered(int intervalMs, long leaderHomesHash) =>
         this with
         {
@@ -92,7 +93,7 @@ public sealed record ReportSchedule(
         };
 
     /// <summary>Builds the report from the current state.</summary>
-    /// <param name="isListed">Whether the runs have been listed, so that lease expiries can be reported.</param>
+    /// <param name="isListed">Whether the driver's process list has been read, so that lease expiries can be reported.</param>
     public AgentReport Message(
         AgentSelf self,
         NodeMeasure measure,
@@ -137,8 +138,9 @@ public sealed record ReportSchedule(
     }
 
     /// <summary>
-    /// A running instance keeps its lease until it has exited, so that it is not reassigned during a slow stop. A wanted instance
-    /// also claims its lease, because it may start at any time, unless the machine is shutting down.
+    /// Whether the report requests a lease for the instance. A running instance retains its lease until it exits, so that it is
+    /// not reassigned during a slow stop. An instance that should start also requests a lease, unless the machine is shutting
+    /// down.
     /// </summary>
     private bool IsClaimed(InstanceRuntime runtime, bool isListed) =>
         runtime.Assignment is { IsLeased: true } assignment
@@ -149,8 +151,8 @@ public sealed record ReportSchedule(
         );
 
     /// <summary>
-    /// Without a record, the cluster assumes that the instance is pending and not running. A run of a previous assignment may
-    /// contradict that.
+    /// Whether the local status differs from the status that the cluster has recorded. A missing record means "pending and not
+    /// running", which is wrong if a process of a previous assignment is still alive.
     /// </summary>
     private static bool DiffersFromRecord(InstanceRuntime runtime) =>
         runtime.Status is { } status
@@ -179,7 +181,10 @@ public sealed record ReportSchedule(
             HomeMade = runtime.Status.HomeMade,
         };
 
-    /// <summary>Until 0.6: a cluster that may have nodes of 0.4 gets the note as the phrase that those nodes search for.</summary>
+    /// <summary>
+    /// Until 0.6: encodes the reason code as the phrase that 0.4 nodes search for, because the cluster may still contain such
+    /// nodes.
+    /// </summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
     {
         if (runtime.Status is not { Note: not StatusReason.None } status)

@@ -10,7 +10,7 @@ namespace Pryvd.Agent.Core;
 internal static class RoleDiff
 {
     /// <summary>
-    /// Returns the step for a run that is up to date except possibly for its role. Null if the role is correct.
+    /// Returns the step that switches a running replica to its assigned role, or null if the role is already correct.
     /// </summary>
     public static LocalStep? NextStep(InstanceRuntime runtime, DriverInstance run, AssignmentStamp stamp, long nowMs)
     {
@@ -21,7 +21,7 @@ internal static class RoleDiff
 
         if (runtime.Configuration is not { Role: { } role })
         {
-            // The run's health in its previous role says nothing about the new role.
+            // Health check results from the previous role do not apply to the new role.
             return runtime.Recorded is { } recorded && recorded.SpecVersion == run.SpecVersion
                 ? LocalStep.Status(recorded.State, recorded.Detail)
                 : LocalStep.Wait;
@@ -55,8 +55,8 @@ internal static class RoleDiff
     }
 
     /// <summary>
-    /// Returns the step that a follower needs before it starts, or null. Without a primary, it starts with the data that it
-    /// copied earlier, so that it can be promoted.
+    /// Returns the step that a follower needs before it starts, or null. If there is no primary, the follower starts with its
+    /// previously copied data, so that it can be promoted.
     /// </summary>
     public static LocalStep? BeforeStart(InstanceRuntime runtime)
     {

@@ -3,14 +3,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// The steps of an instance during a machine shutdown. The instance is first reported as unhealthy, so that routes exclude it,
-/// and is stopped once the cluster has recorded that. Nothing is started.
+/// Stops an instance during a machine shutdown. The instance is first reported as unhealthy, so that proxies stop routing to it,
+/// and is stopped once the cluster has recorded this status. No instance is started.
 /// </summary>
 public static class ShutdownSteps
 {
     public const string Reason = "its machine is shutting down";
 
-    /// <summary>Everything is stopped after this time, even without an answer from the cluster.</summary>
+    /// <summary>All instances are stopped after this timeout, even if the cluster has not responded.</summary>
     public const int TimeoutMs = 3_000;
 
     /// <summary>Returns the next shutdown step for an instance.</summary>

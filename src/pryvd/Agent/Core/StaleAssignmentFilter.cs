@@ -4,9 +4,8 @@ using Pryv.Consensus;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Decides whether this node may act on the assignments of a state. A state can be older than one that was already accepted: the
-/// node lost its data and is catching up, or the cluster was recovered from a survivor that was behind. Such a state must not
-/// stop running instances or create a home a second time.
+/// Rejects assignments from an outdated cluster state, which could stop running instances or create a data folder twice. The
+/// state can be outdated if the node lost its data and is catching up, or if the cluster was recovered from a lagging node.
 /// </summary>
 public static class StaleAssignmentFilter
 {

@@ -10,8 +10,8 @@ public static class StartRequestBuilder
 {
     private const string SearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-    /// <summary>Builds the start request for a run.</summary>
-    /// <param name="run">A run number higher than all earlier ones.</param>
+    /// <summary>Builds the request to start a process.</summary>
+    /// <param name="run">A process id higher than all earlier ids.</param>
     /// <param name="leaseEndBootMs">The lease expiry, for leased instances.</param>
     /// <returns>The request. Its executable may still be relative to the artifact, or a name to look up on the search
     /// path.</returns>
@@ -185,7 +185,10 @@ public static class StartRequestBuilder
         }
     }
 
-    /// <summary>Keeps only pryvd's own variables, because the image has its own search path, user and locale.</summary>
+    /// <summary>
+    /// Returns the environment for a container. Only pryvd's own variables are passed, because the image defines its own search
+    /// path, user and locale.
+    /// </summary>
     private static SortedDictionary<string, string> InContainer(SortedDictionary<string, string> all, ImageSpec image) =>
         new(
             all.Where(v =>

@@ -4,15 +4,15 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// The address to which an instance sends StatsD. UDP does not identify the sender, so each instance gets its own loopback
-/// address. The address is derived from the instance id and survives daemon restarts. There are 16 million addresses; if two
-/// instances on a node collide, their metrics are attributed to the first.
+/// The address to which an instance sends StatsD metrics. UDP does not identify the sender, so each instance gets its own
+/// loopback address, derived from the instance id. There are 16 million addresses. If two instances on a node get the same
+/// address, their metrics are attributed to the first instance.
 /// </summary>
 public static class StatsdAddress
 {
     public static string For(InstanceId instance)
     {
-        // FNV-1a.
+        // Computes the FNV-1a hash of the instance id.
         var hash = instance
             .ToString()
             .Aggregate(2_166_136_261u, (hash, character) => unchecked((hash ^ character) * 16_777_619u));

@@ -28,8 +28,8 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
     private const int LastDelayMs = 60_000;
 
     /// <summary>
-    /// Prepare steps have side effects, so their retries are limited. Fetching is retried indefinitely with backoff, because
-    /// peers return and disk space is freed.
+    /// Maximum number of attempts for prepare steps, which are limited because they have side effects. Fetching, in contrast, is
+    /// retried indefinitely with backoff, because its failures are usually temporary.
     /// </summary>
     private const int MaxPrepareFailures = 5;
 

@@ -5,10 +5,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Identifies a version, which a node fetches and prepares once for all instances. The number alone is not unique, because a
-/// component that is deleted and created again restarts at 1.
+/// Identifies a component version, which a node fetches and prepares once for all instances. The version number alone is not
+/// unique, because numbering restarts at 1 when a component is deleted and created again.
 /// </summary>
-/// <param name="Content">Hash of the artifact and its preparation, as 16 hexadecimal digits.</param>
+/// <param name="Content">Hash of the artifact and its prepare steps, as 16 hexadecimal digits.</param>
 public sealed record VersionKey(string Component, long Version, string Content)
 {
     public static VersionKey For(Assignment assignment) =>

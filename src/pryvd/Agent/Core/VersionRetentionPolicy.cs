@@ -7,10 +7,12 @@ public enum VersionRetention
 {
     None,
 
-    /// <summary>Kept briefly, because an instance that moves here or a manual rollback may need the version.</summary>
+    /// <summary>The version is retained briefly, in case an instance moves to this node or an operator rolls back.</summary>
     Short,
 
-    /// <summary>Kept until the update has settled, because it may be rolled back automatically.</summary>
+    /// <summary>
+    /// The version is retained until the update has finished and all instances are healthy, in case of an automatic rollback.
+    /// </summary>
     UntilSettled,
 }
 
@@ -43,7 +45,7 @@ public static class VersionRetentionPolicy
     private static bool IsContentOf(ComponentSpec spec, string content) =>
         spec.ProcessSpecs.Any(program => VersionKey.ContentOf(program) == content);
 
-    /// <summary>Whether the update has finished and all wanted instances are healthy on the current version.</summary>
+    /// <summary>Whether the update has finished and all instances that should run are healthy on the current version.</summary>
     private static bool IsSettled(ComponentTables running, Component component) =>
         component.Update is { Stage: UpdateStage.None, IsPaused: false }
         && running

@@ -5,16 +5,16 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The copy of a home that a move creates. Each file is owned by its user as soon as it arrives, while root is still writing next
-/// to it. The copy therefore stays below a folder that only root can enter until it becomes the home.
+/// Manages the copy of a data folder that a move creates on the target node. Files get their final owner as they arrive, while
+/// root is still writing to the same folders. The copy is therefore staged below a folder that only root can enter.
 /// </summary>
 internal static class CopiedHome
 {
-    /// <summary>Number of levels from a part's folder up to the home: HOME/FOLDER/PART.</summary>
+    /// <summary>Depth of a part's folder within the instance's data folder: HOME/FOLDER/PART.</summary>
     private const int LevelsOfPart = 3;
 
-    /// <summary>Creates the parent folder of the copy.</summary>
-    /// <returns>The path of the copy, which may not exist yet.</returns>
+    /// <summary>Creates the private parent folder for the copied data.</summary>
+    /// <returns>The path for the copied data, which may not exist yet.</returns>
     /// <exception cref="IOException">The folder could not be created.</exception>
     public static string CreateStaging(AgentPaths paths, InstanceId instance, long job)
     {
@@ -25,13 +25,13 @@ internal static class CopiedHome
             DurableFile.CreateFolder(folder);
         }
 
-        // The copy was started by a daemon of version 0.2.
+        // Migrate a transfer that a version 0.2 daemon started at the old path.
         if (Directory.Exists(legacyPath) && !Directory.Exists(copy))
         {
             CopyStore.Rename(legacyPath, copy);
         }
 
-        // The link lets an operator watch the copy's progress from the homes folder.
+        // The link lets an operator watch the progress of the transfer from the "homes" folder.
         if (FileStat.FromPath(paths.CopyLink(instance, job)) is null)
         {
             File.CreateSymbolicLink(
@@ -43,7 +43,7 @@ internal static class CopiedHome
         return copy;
     }
 
-    /// <summary>Returns the copy that becomes the home under this assignment, or null.</summary>
+    /// <summary>Returns the staged folder that becomes the instance's data folder under this assignment, or null.</summary>
     public static string? Find(AgentPaths paths, Assignment assignment) =>
         assignment.HomeJob == 0 || assignment.HomeFrom > 0
             ? null
@@ -55,8 +55,8 @@ internal static class CopiedHome
             }.FirstOrDefault(Directory.Exists);
 
     /// <summary>
-    /// Returns the snapshots that backups have made of the home that is or contains the folder. Files that have not changed for a
-    /// long time are hard links to the originals there.
+    /// Returns the backup snapshots of the data folder that contains the given path. In a snapshot, files that have not changed
+    /// for a long time are hard links to the originals.
     /// </summary>
     public static IEnumerable<string> BackupSnapshotsOf(string folder)
     {
@@ -73,7 +73,7 @@ internal static class CopiedHome
         }
     }
 
-    /// <summary>Deletes the remains of a copy, or its empty parent folder after the copy has become the home.</summary>
+    /// <summary>Deletes the staging folder of a move, including any partially copied data.</summary>
     public static void Delete(AgentPaths paths, InstanceId instance, long job)
     {
         CopyStore.Delete(paths.CopyLink(instance, job));

@@ -12,7 +12,9 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Data;
 
-/// <summary>Turns the folders below <c>homes</c> into records. Each folder gets one, as an orphan if nothing else fits.</summary>
+/// <summary>
+/// Builds one record for each data folder below <c>homes</c>. A folder that cannot be classified is recorded as orphaned.
+/// </summary>
 internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, NodeId node)
 {
     private const int IdBytes = 4;
@@ -22,7 +24,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     public static CopyCatalog Of(ClusterSession session) =>
         new(new AgentPaths(Path.GetFullPath(session.Context.Folder.Path)), session.ClusterId, new NodeId(session.NodeId));
 
-    /// <summary>Reads the role from the name of a folder alone.</summary>
+    /// <summary>Classifies a data folder (home, standby, staging and so on) by its name alone.</summary>
     /// <param name="folder">The path below <c>homes</c>.</param>
     public static DataCopy Classify(NodeId node, string folder)
     {
@@ -70,8 +72,8 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     public static IEnumerable<string> ComponentFolders(AgentPaths paths) =>
         Subfolders(paths.Homes).Where(folder => Path.GetFileName(folder) != "lost+found");
 
-    /// <summary>Lists all copies on this node, without their sizes.</summary>
-    /// <exception cref="IOException">The folder of all homes cannot be read.</exception>
+    /// <summary>Lists all copies of instance data on this node, without their sizes.</summary>
+    /// <exception cref="IOException">The <c>homes</c> folder cannot be read.</exception>
     public IReadOnlyList<DataCopy> Scan()
     {
         var folders = ComponentFolders(paths)
@@ -91,8 +93,10 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     /// <summary>Whether a new scan would still return this record.</summary>
     public bool IsUnchanged(DataCopy copy) => Read(copy.Folder, MountTable.Read()).Contains(copy);
 
-    /// <summary>Adds the size, and the time of the last write where no point in time is recorded.</summary>
-    /// <param name="cancel">Ends the measurement. The record is then returned as it was.</param>
+    /// <summary>
+    /// Adds the folder's size to the record. If the record has no timestamp, also adds the time of the last write.
+    /// </summary>
+    /// <param name="cancel">Cancels the measurement. The record is then returned unchanged.</param>
     public async Task<DataCopy> MeasureAsync(DataCopy copy, long nowMs, CancellationToken cancel)
     {
         var folder = copy.Role == CopyRole.PreUpdate ? copy.DataFolder : copy.Folder;
@@ -113,7 +117,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         var copy = Classify(node, folder) with { Id = IdOf(folder, 0) };
         try
         {
-            // A move keeps a link to its staging copy beside the homes. The staging copy has a record of its own.
+            // Skip the symbolic link that a move creates to its staging folder. The staging folder has its own record.
             if (FileStat.FromPath(path) is not { } facts || (!facts.IsFolder && CopyLinkName().IsMatch(folder)))
             {
                 return [];

@@ -7,13 +7,13 @@ namespace Pryvd.Agent.Data;
 /// <summary>Carries out the decisions of <see cref="CopyPolicy.PlanRetention"/> on the folders of this node.</summary>
 internal sealed class CopyRetention(CopyCatalog catalog)
 {
-    /// <summary>The folders whose failure has been reported, so that it is reported once.</summary>
+    /// <summary>Folders whose cleanup failure was already logged, so that each failure is logged only once.</summary>
     private HashSet<string> _failed = new(StringComparer.Ordinal);
 
-    /// <summary>Since when this node has run without a leap of the cluster's time.</summary>
+    /// <summary>The start of the period in which this node has been running without a jump in the cluster's clock.</summary>
     public DateTimeOffset RunningSince { get; set; } = DateTimeOffset.UnixEpoch;
 
-    /// <summary>The copies that may have an instance's last writes.</summary>
+    /// <summary>Returns warnings for retired data folders that may contain an instance's last writes.</summary>
     public static IReadOnlyList<NodeWarning> LeftBehind(IEnumerable<DataCopy> copies) =>
         [
             .. copies
@@ -21,7 +21,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
                 .Select(copy => new NodeWarning(NodeWarningKind.DataLeftBehind, copy.Folder, copy.ExpiresMs ?? 0)),
         ];
 
-    /// <summary>The mounts that prevent decisions from being applied.</summary>
+    /// <summary>Returns warnings for mounted file systems that block the cleanup of data folders.</summary>
     public static IEnumerable<NodeWarning> BlockingMounts(IEnumerable<RetentionDecision> decisions) =>
         decisions
             .Where(decision => decision.Action == RetentionAction.Blocked)
@@ -30,7 +30,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
     public IReadOnlyList<RetentionDecision> Plan(IReadOnlyList<DataCopy> copies, ClusterState state, DateTimeOffset now) =>
         CopyPolicy.PlanRetention(copies, state, now.ToUnixTimeMilliseconds(), RunningSince.ToUnixTimeMilliseconds());
 
-    /// <summary>Scans, plans and applies. The state must be current.</summary>
+    /// <summary>Scans the data folders and applies the retention policy. The cluster state must be current.</summary>
     /// <returns>Messages for the log.</returns>
     public IReadOnlyList<string> Run(ClusterState state, DateTimeOffset now) => Apply(Plan(catalog.Scan(), state, now));
 
@@ -65,7 +65,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
         return messages;
     }
 
-    /// <summary>Deletes a copy, unless its folder has changed since the scan.</summary>
+    /// <summary>Deletes a copy of instance data, unless its folder has changed since the scan.</summary>
     /// <returns>Whether the copy was deleted.</returns>
     /// <exception cref="IOException">The deletion failed.</exception>
     public bool Delete(DataCopy copy)
@@ -120,7 +120,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
         var cause = next.Reason switch
         {
             CopyReason.Moved => $"{next.Instance} has moved to another node",
-            CopyReason.FormerStandby => $"This node no longer keeps the standby of {next.Instance}",
+            CopyReason.FormerStandby => $"This node no longer stores the standby of {next.Instance}",
             _ => $"{next.Instance} continued without data that is on this node",
         };
         var end = next.ExpiresMs is { } ms ? $"{Format(ms, "yyyy-MM-dd HH:mm")} UTC" : "you delete it";

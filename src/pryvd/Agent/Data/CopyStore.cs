@@ -8,15 +8,15 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The only class that renames or deletes folders with data of instances. It refuses a folder in which a file system is
-/// mounted. All methods throw <see cref="IOException"/> when they fail.
+/// The only class that renames or deletes instance data folders. Folders that contain a mounted file system are rejected. All
+/// methods throw <see cref="IOException"/> on failure.
 /// </summary>
 internal static class CopyStore
 {
     /// <summary>Marks a folder whose deletion has started. Version 0.4 also deletes folders with this suffix.</summary>
     public const string TrashSuffix = ".purged-";
 
-    /// <summary>Held for each rename, and from the check of a folder until the rename that depends on the check.</summary>
+    /// <summary>Serializes renames. Callers also hold this lock while they check a precondition for a rename.</summary>
     public static Lock RenameLock { get; } = new();
 
     /// <summary>Renames a folder durably. The target must not exist.</summary>
@@ -32,7 +32,9 @@ internal static class CopyStore
         DurableFile.Flush(Path.GetDirectoryName(to)!);
     }
 
-    /// <summary>Deletes a working folder in place. For a copy that could be used later, call <see cref="Discard"/>.</summary>
+    /// <summary>
+    /// Deletes a temporary folder in place. For a folder whose data could still be used, call <see cref="Discard"/> instead.
+    /// </summary>
     public static void Delete(string folder) => DirectoryTree.Delete(folder);
 
     /// <summary>Renames a folder to the first free name that consists of the prefix and a number.</summary>
@@ -51,8 +53,11 @@ internal static class CopyStore
         }
     }
 
-    /// <summary>Renames a folder that is in the way. The retention policy later gives it an expiry if it has none.</summary>
-    /// <param name="home">The home beside which the folder is put. Null if the folder is the home.</param>
+    /// <summary>
+    /// Renames a folder to free its path. The retention policy later assigns an expiry time if the folder has none.
+    /// </summary>
+    /// <param name="home">The data folder next to which the renamed folder is placed. Null if the folder is itself the data
+    /// folder.</param>
     /// <returns>The new path, or null if the folder is empty or missing.</returns>
     public static string? PutAside(string folder, string? home = null)
     {
@@ -60,7 +65,10 @@ internal static class CopyStore
         return hasContent ? RenameToFree(folder, (home ?? folder) + AgentPaths.RetiredSuffix) : null;
     }
 
-    /// <summary>Renames a home and stores its retention. The retention is stored first, so a crash cannot lose it.</summary>
+    /// <summary>
+    /// Renames a data folder that is no longer in use and records how long to retain it. The retention period is written first,
+    /// so that a crash cannot lose it.
+    /// </summary>
     public static void Retire(string home, string to, RetentionTerms terms)
     {
         lock (RenameLock)
@@ -74,7 +82,7 @@ internal static class CopyStore
     /// <summary>Changes the retention of a retired folder.</summary>
     public static void SetTerms(string folder, RetentionTerms terms) => WriteTerms(folder, folder, terms);
 
-    /// <summary>Moves a folder into the place of a home and removes its marker, which may be from before a purge.</summary>
+    /// <summary>Moves a folder to an instance's data path and deletes the marker file in it, which may predate a purge.</summary>
     public static void Adopt(Action move, string home)
     {
         lock (RenameLock)
@@ -84,8 +92,10 @@ internal static class CopyStore
         }
     }
 
-    /// <summary>Turns a home into trash if its component was purged, so that a new instance of the name starts empty.</summary>
-    /// <returns>Whether the home was purged.</returns>
+    /// <summary>
+    /// Marks a data folder for deletion if its component was purged, so that a new instance with the same name starts empty.
+    /// </summary>
+    /// <returns>Whether the folder was marked.</returns>
     public static bool TrashIfPurged(AgentPaths paths, InstanceId instance, string clusterId, ClusterState state)
     {
         if (state.Running.EmptyFrom(instance.Component) == 0)
@@ -107,7 +117,9 @@ internal static class CopyStore
         }
     }
 
-    /// <summary>Starts to delete a copy by renaming it, so that a half-deleted folder is never taken for a copy.</summary>
+    /// <summary>
+    /// Renames a data folder before its deletion, so that a half-deleted folder is never mistaken for valid data.
+    /// </summary>
     /// <returns>The folder to pass to <see cref="Delete"/>, or null if nothing is left to delete.</returns>
     public static string? Discard(AgentPaths paths, DataCopy copy)
     {

@@ -6,8 +6,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Applies an operator's decision about a home whose data is missing (invariant 11). The marker is written last, and nothing
-/// starts before that.
+/// Applies an operator's decision about an instance whose data is missing (invariant 11). The marker file is written last, and
+/// the instance cannot start until the marker exists.
 /// </summary>
 internal sealed partial class HomeFolders
 {
@@ -17,9 +17,9 @@ internal sealed partial class HomeFolders
     /// </summary>
     private const int CrossDeviceError = 18;
 
-    /// <summary>Gives the instance an empty home.</summary>
+    /// <summary>Creates an empty data folder for the instance.</summary>
     /// <returns>The folder to which existing files without a marker were moved, or null if there were none.</returns>
-    /// <exception cref="IOException">The home has its data, or cannot be created.</exception>
+    /// <exception cref="IOException">The instance's data is not missing, or the folder cannot be created.</exception>
     public string? ResetToEmpty(Assignment assignment)
     {
         RequireLost(assignment);
@@ -28,11 +28,11 @@ internal sealed partial class HomeFolders
         return retired;
     }
 
-    /// <summary>Moves a local folder into place as the instance's home.</summary>
-    /// <param name="from">Absolute path. May be the home itself if only its marker is missing.</param>
-    /// <param name="isHome">Whether an instance has its home on this node.</param>
-    /// <param name="marker">The folder's marker from <see cref="MarkerOf"/>, which gives the age of the data.</param>
-    /// <exception cref="IOException">The home already has data, the folder cannot be adopted, or a disk operation
+    /// <summary>Moves a local folder into place as the instance's data folder.</summary>
+    /// <param name="from">Absolute path. May be the data folder itself if only its marker file is missing.</param>
+    /// <param name="isHome">Whether an instance's data belongs on this node.</param>
+    /// <param name="marker">The folder's marker from <see cref="MarkerOf"/>, which records the age of the data.</param>
+    /// <exception cref="IOException">The instance's data is not missing, the folder cannot be adopted, or a disk operation
     /// failed.</exception>
     public void Adopt(Assignment assignment, string from, Func<InstanceId, bool> isHome, HomeMarker? marker)
     {
@@ -41,7 +41,7 @@ internal sealed partial class HomeFolders
         {
             if (HomeMarker.Read(home) is not null)
             {
-                // An older copy of the instance's data.
+                // The existing folder contains an older copy of the instance's data, so it is moved aside.
                 CopyStore.PutAside(home);
             }
 
@@ -59,7 +59,7 @@ internal sealed partial class HomeFolders
 
     /// <summary>Checks that <see cref="Adopt"/> would accept the folder, without changing anything.</summary>
     /// <returns>The folder's normalized path.</returns>
-    /// <exception cref="IOException">The instance has its data, or the folder cannot be adopted.</exception>
+    /// <exception cref="IOException">The instance's data is not missing, or the folder cannot be adopted.</exception>
     public string RequireAdoptable(Assignment assignment, string from, Func<InstanceId, bool> isHome)
     {
         RequireLost(assignment);
@@ -82,8 +82,8 @@ internal sealed partial class HomeFolders
     }
 
     /// <summary>
-    /// Returns the folder's marker if it belongs to this instance, and otherwise null. A marker of another instance or cluster
-    /// says nothing about this instance's removed users.
+    /// Returns the folder's marker if it belongs to this instance, and otherwise null. Markers of other instances or clusters are
+    /// ignored, because they cannot be used to find this instance's removed users.
     /// </summary>
     public HomeMarker? MarkerOf(Assignment assignment, string folder) =>
         HomeMarker.TryRead(folder) is { } marker
@@ -93,7 +93,8 @@ internal sealed partial class HomeFolders
             ? marker
             : null;
 
-    /// <exception cref="IOException">The instance has its data or keeps none, so there is nothing to decide.</exception>
+    /// <summary>Checks that the instance's data is missing.</summary>
+    /// <exception cref="IOException">The data exists, or the instance stores no persistent data.</exception>
     public void RequireLost(Assignment assignment)
     {
         if (!assignment.Spec.KeepsData)
@@ -112,8 +113,8 @@ internal sealed partial class HomeFolders
     }
 
     /// <summary>
-    /// Rejects folders that the machine, this node or another instance uses. Within the data folder, only orphaned homes can be
-    /// adopted.
+    /// Rejects a folder that the operating system, pryvd or another instance uses. Inside pryvd's data directory, only orphaned
+    /// instance folders can be adopted.
     /// </summary>
     private void RequireUnused(string source, Func<InstanceId, bool> isHome)
     {
@@ -130,8 +131,8 @@ internal sealed partial class HomeFolders
     }
 
     /// <summary>
-    /// Several daemons can share a machine, and another daemon's instances may be running in its data folder. From such a folder
-    /// only this instance's own home can be adopted, which allows recovery from a previous data folder of this node.
+    /// Rejects a folder inside the data directory of another daemon on the same machine, whose instances may be running. This
+    /// instance's own folder is exempt, which allows recovery from a previous data directory of this node.
     /// </summary>
     private void RequireNotOwnedByOtherNode(Assignment assignment, string source)
     {

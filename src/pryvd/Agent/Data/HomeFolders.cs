@@ -7,12 +7,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Data;
 
-/// <summary>A home was created earlier, but its marker is now missing.</summary>
+/// <summary>An instance's data folder was created earlier, but its marker file is now missing.</summary>
 internal sealed class DataLostException(string message) : Exception(message);
 
 /// <summary>
-/// Manages the folders in which instances keep their data. A home is created only if the assignment says that it never existed,
-/// and this class never deletes one. A scratch folder is created and deleted with its instance.
+/// Manages the data folders of instances. A persistent folder (home) is created only if the assignment states that none has
+/// existed before, and this class never deletes persistent folders. A scratch folder is created and deleted with its instance.
 /// </summary>
 internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, TimeProvider clock)
 {
@@ -21,7 +21,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
     private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>The maximum that the leader accepts in a report.</summary>
+    /// <summary>Maximum number of data folders that the leader accepts in one report.</summary>
     private const int MaxListedHomes = 10_000;
 
     private List<string>? _marked;
@@ -42,8 +42,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         var isNew = !Directory.Exists(folder) && CopiedHome.Find(paths, assignment) is null;
         var retired = assignment.Spec.KeepsData ? EnsureHome(assignment, folder) : null;
 
-        // The user is looked up after the home exists, so that an instance whose user is missing here can still be moved to a
-        // node that has the user.
+        // The Unix account is looked up after the data folder is created, so that the instance can still be moved to another node
+        // if the account is missing on this node.
         var account = assignment.Spec is { User: { } user, Image: null } ? UserAccount.Find(user) : null;
         if (account is not null)
         {
@@ -73,8 +73,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// The home itself is owned by root, and each part has folders inside it. A container's folders are created at its start;
-    /// those of other parts are created here.
+    /// Ensures that a part's folder exists inside the instance's data folder, which root owns. The folders of container parts are
+    /// created later, when the container starts.
     /// </summary>
     private string? EnsurePart(Assignment assignment, Assignment parent)
     {
@@ -101,8 +101,9 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         return retired;
     }
 
-    /// <param name="isExclusive">False for a named folder, which other parts may write to as different users. Its owner is set
-    /// only at creation.</param>
+    /// <summary>Creates a part's folder and sets its owner.</summary>
+    /// <param name="isExclusive">False for a named folder, which other parts may write to as different users. The owner of such a
+    /// folder is set only at creation.</param>
     private static void EnsurePartFolder(string root, string folder, UserAccount? account, bool isExclusive)
     {
         var parent = Path.GetDirectoryName(folder)!;
@@ -132,7 +133,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Before the component had parts, its program could have placed links here. Root follows only links that root owns.
+    /// Rejects a symbolic link that root does not own. The component's program could have created such a link before the
+    /// component was split into parts.
     /// </summary>
     /// <exception cref="IOException">The path is a link owned by another user.</exception>
     private static void RequireNoForeignLink(string folder)
@@ -146,8 +148,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Lists the instances whose homes are on this node, according to this cluster's markers. A home with an unreadable marker is
-    /// included; the error is reported when the home is used.
+    /// Lists the instances whose data folders are on this node, according to this cluster's marker files. A folder with an
+    /// unreadable marker is included, and the error is reported when the folder is used.
     /// </summary>
     public HomeList All()
     {
@@ -204,9 +206,10 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Returns why a home lacks its instance's data and how to recover it, or null if the data is complete. Must be called before
-    /// starting on a home, copying it or backing it up.
+    /// Checks that a data folder contains the instance's complete data. Must be called before the instance is started, copied or
+    /// backed up.
     /// </summary>
+    /// <returns>An error message with recovery instructions, or null if the data is complete.</returns>
     /// <exception cref="IOException">The marker cannot be read.</exception>
     public static string? FindDataError(Assignment assignment, string folder) =>
         FindDataError(assignment, folder, HomeMarker.Read(folder));
@@ -244,7 +247,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Lets other users traverse the data folder to reach their own folders, without being able to list or read anything else.
+    /// Lets other Unix users traverse pryvd's data directory to reach their own folders, without permission to list or read
+    /// anything else.
     /// </summary>
     public static void AllowTraversal(string data, params ReadOnlySpan<string> below)
     {
@@ -268,8 +272,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     }
 
     /// <summary>
-    /// Root creates a container's folders inside the home, so no other user may enter it. The home may previously have belonged
-    /// to a program's user.
+    /// Restricts a data folder to root, because root creates container folders inside it. The folder may previously have belonged
+    /// to another Unix user.
     /// </summary>
     private static void RestrictToRoot(string folder)
     {
@@ -306,8 +310,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if ((assignment.HomeMade || marker is not null) && FindDataError(assignment, folder, marker) is { } lost)
         {
-            // A separately mounted disk may be newer than the node's disk, so this is not reported as data loss, which would let
-            // the standby take over automatically.
+            // Do not report data loss, which would trigger an automatic failover to the standby. A separately mounted data disk
+            // may be newer than the node's own disk.
             if (marker?.Generation < assignment.HomeFrom && FileStat.FromPath(folder) is { IsMountPoint: true })
             {
                 throw new IOException(lost);
@@ -335,12 +339,12 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         HomeMarker.Write(folder, clusterId, assignment, clock.GetUtcNow());
         return retired is null
             ? null
-            : $"{assignment.Instance}: files without a marker were in its way and are in {retired} now; 'pryvd data list' shows when they expire.";
+            : $"{assignment.Instance}: its data folder contained files without a marker, which were moved to {retired}; 'pryvd data list' shows when they expire.";
     }
 
     /// <summary>
-    /// Moves a copy that a job delivered into place, once the job has assigned the home to this node. Only then is the copy
-    /// marked as a home.
+    /// Moves the data that a job delivered into the instance's data folder and writes its marker file. This happens only after
+    /// the job has assigned the instance to this node.
     /// </summary>
     /// <returns>A warning about data that was moved aside, or null.</returns>
     private string? InstallCopiedHome(Assignment assignment)
@@ -351,13 +355,14 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             return null;
         }
 
-        // An older disk can still contain the copy after an operator has made a decision about the home.
+        // Ignore a stale staging folder. A restored older disk can still contain the folder after an operator has already chosen
+        // the instance's data.
         if (HomeMarker.TryRead(folder) is { } present && present.ClusterId == clusterId && present.Job >= assignment.HomeJob)
         {
             return null;
         }
 
-        // The copy may have been made between the hooks freeze and thaw.
+        // The data may have been copied between the 'freeze' and 'thaw' hooks.
         new PendingThaws(paths).Write(assignment.Instance);
         var marker = HomeMarker.Read(copied);
         var isOld =
@@ -383,6 +388,6 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         DurableFile.Flush(Path.GetDirectoryName(folder)!);
         return retired is null
             ? null
-            : $"{assignment.Instance}: an older copy of its data was in the way and is in {retired} now; 'pryvd data list' shows when it expires.";
+            : $"{assignment.Instance}: an older copy of its data was moved to {retired}; 'pryvd data list' shows when it expires.";
     }
 }

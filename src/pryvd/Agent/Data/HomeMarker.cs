@@ -9,12 +9,13 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The file in an instance's data folder that identifies its owner (invariant 11). It is stored inside the folder, so it is
-/// missing if a disk is not mounted or the folder was emptied.
+/// The marker file that identifies which instance a data folder belongs to (invariant 11). The file is stored inside the folder,
+/// so it is missing if a disk is not mounted or the folder was emptied.
 /// </summary>
-/// <param name="Generation">Generation of the assignment under which the home was created.</param>
-/// <param name="Job">Id of the job that moved the data here, or 0. Of two copies, the one with the lower id is older.</param>
-/// <param name="KeptUntil">When a copy left behind by a move will be deleted. Null for a home.</param>
+/// <param name="Generation">Generation of the assignment under which the folder was created.</param>
+/// <param name="Job">Id of the job that moved the data to this node, or 0. A folder with a lower job id contains older
+/// data.</param>
+/// <param name="KeptUntil">When a folder that a move left behind will be deleted. Null for the active data folder.</param>
 internal sealed partial record HomeMarker(
     string ClusterId,
     string Instance,
@@ -27,37 +28,40 @@ internal sealed partial record HomeMarker(
     public const string FileName = ".pryvd-home";
 
     /// <summary>
-    /// The generation of a home that is filled before it has an assignment. It is newer than any purge, and is replaced by the
-    /// generation of the first assignment.
+    /// Placeholder generation for a data folder that is populated before the instance is assigned. The value sorts after any
+    /// purge and is replaced by the generation of the first assignment.
     /// </summary>
     public const long NoAssignmentYet = long.MaxValue;
 
     private const int MaxBytes = 4_096;
 
     /// <summary>
-    /// The folder's owner before the component named a user. Null if the component names no user, or always did.
+    /// The folder's owner before the 'user' key was added to the component file. Null if the key is not set or has always been
+    /// set.
     /// </summary>
     public Owner? Before { get; init; }
 
     /// <summary>
-    /// Whether the folder's contents were also changed to the component's user. Until 0.3 only the folder itself was.
+    /// Whether the files in the folder are also owned by the component's Unix user. Versions up to 0.3 changed only the owner of
+    /// the folder.
     /// </summary>
     public bool IsGiven { get; init; }
 
     /// <summary>
-    /// Describes the operation that is still filling the home, or null if the data is complete. The instance is assigned here but
-    /// does not start.
+    /// Describes the operation that is still copying data into the folder, or null if the data is complete. The instance does not
+    /// start until the data is complete.
     /// </summary>
     public string? FilledBy { get; init; }
 
     /// <summary>
-    /// Whether the instance continued elsewhere without this data, so that its last writes may exist only here.
+    /// Whether the instance was restarted on another node without this data. If so, its last writes may exist only in this
+    /// folder.
     /// </summary>
     public bool IsLeft { get; init; }
 
     /// <summary>
-    /// Log position up to which the data of removed users has been deleted from this home, comparable to
-    /// <see cref="Model.Users.UserTombstone.RemovedAt"/>. Empty if unknown, as in markers of 0.3.
+    /// Log position up to which the data of removed users has been deleted from this folder, comparable to
+    /// <see cref="Model.Users.UserTombstone.RemovedAt"/>. Empty if unknown, as in markers written by version 0.3.
     /// </summary>
     public string Left
     {
@@ -65,12 +69,14 @@ internal sealed partial record HomeMarker(
         init;
     }
 
-    /// <summary>Whether the data was restored from a copy and may include users who were removed since.</summary>
+    /// <summary>
+    /// Whether the data was restored from an earlier copy and may therefore include users who have since been removed.
+    /// </summary>
     public bool IsReturned { get; init; }
 
     /// <summary>
-    /// Users created up to this log position (see <see cref="Model.Users.User.CreatedAt"/>) own the data stored under their names in
-    /// this home. Empty if unknown.
+    /// Log position that guards against reused user names. Data in this folder belongs to the current user of the same name if
+    /// that user was created at or before this position (see <see cref="Model.Users.User.CreatedAt"/>). Empty if unknown.
     /// </summary>
     public string Given
     {
@@ -82,20 +88,23 @@ internal sealed partial record HomeMarker(
     public DateTimeOffset? ReplacedAt { get; init; }
 
     /// <summary>
-    /// Identifies the data's history. It is the same for all copies across moves, and changes when the data is replaced.
+    /// A timestamp that identifies the data set. The value is preserved when the data is copied or moved, and changes when an
+    /// operator replaces the data.
     /// </summary>
     [JsonIgnore]
     public DateTimeOffset Lineage => ReplacedAt ?? MadeAt;
 
-    /// <summary>Whether this is the home that the assignment requires, rather than an older copy.</summary>
+    /// <summary>
+    /// Whether this marker belongs to the data folder that the assignment requires, rather than to an outdated copy of the
+    /// folder.
+    /// </summary>
     public bool IsHomeOf(Assignment assignment) =>
         Generation == NoAssignmentYet || CopyPolicy.MayStartFromHome(assignment, Job, Generation);
 
     /// <summary>
-    /// Adjusts the marker for a node that restarted with an older disk: a home that has not served since then is treated as a
-    /// restored copy.
+    /// Marks the data as restored if the node restarted from an older disk image and the instance has not served requests since.
     /// </summary>
-    /// <param name="disk">Null if the node never restarted with an older disk.</param>
+    /// <param name="disk">Null if the node never restarted from an older disk image.</param>
     public HomeMarker AdjustForOldDisk(OldDisk? disk) =>
         disk is not null && Generation < disk.Since.Value && UserTombstoneRow.IsBefore(Given, disk.Since)
             ? this with
@@ -116,7 +125,7 @@ internal sealed partial record HomeMarker(
 
         try
         {
-            // The instance can replace the marker with any kind of file.
+            // Read defensively, because the instance can replace the marker with any kind of file.
             return
                 RegularFile.Read(path, MaxBytes) is { } content
                 && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker)
@@ -147,10 +156,10 @@ internal sealed partial record HomeMarker(
         new(clusterId, assignment.Instance.ToString(), assignment.Generation, now, assignment.HomeJob);
 
     /// <summary>
-    /// Creates the marker for a copy that becomes the home. It keeps the copy's age and its record of which removed users were
+    /// Creates the marker for restored data. The marker preserves the age of the data and the record of which removed users were
     /// already deleted.
     /// </summary>
-    /// <param name="copied">The copy's own marker, or null.</param>
+    /// <param name="copied">The marker found in the restored data, or null.</param>
     public static HomeMarker ForRestoredCopy(string clusterId, Assignment assignment, DateTimeOffset now, HomeMarker? copied) =>
         Create(clusterId, assignment, copied?.MadeAt ?? now) with
         {

@@ -37,7 +37,7 @@ internal static class HomeOwnership
         }
         else if (account is null && (originalOwners.IsSaved || isRecorded))
         {
-            // The list of owners is not copied when a home moves, so it may have to be recreated.
+            // The list of original owners is not copied when an instance moves, so the list may have to be recreated.
             originalOwners.Save(marker?.Before);
             Change(folder, marker is null ? null : marker with { Before = null, IsGiven = false }, originalOwners.Restore);
         }

@@ -3,12 +3,12 @@ using Pryvd.Model.Users;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Determines whose data may be in a home (S9), from its marker and the record of removed users. A copy has the marker that the
-/// home had when the copy was taken.
+/// Determines which removed users may still have data in an instance's data folder (S9), based on the folder's marker and the
+/// cluster's removal records. Restored data carries the marker from the time when it was copied.
 /// </summary>
 /// <param name="Removed">Users removed from the instance since <see cref="HomeMarker.Left"/>, oldest first.</param>
 /// <param name="Find">Looks up the current user with a given name key.</param>
-/// <param name="HasCopy">Whether the instance keeps a read-only copy of that user's data.</param>
+/// <param name="HasCopy">Whether the instance stores a read-only copy of a user's data.</param>
 internal sealed record HomeUsers(
     HomeMarker Marker,
     IReadOnlyList<UserTombstone> Removed,
@@ -16,12 +16,12 @@ internal sealed record HomeUsers(
     Func<string, bool> HasCopy
 )
 {
-    /// <summary>The removed users whose data must be deleted before the instance serves, without duplicates.</summary>
+    /// <summary>The removed users whose data must be deleted before the instance serves requests, without duplicates.</summary>
     public IReadOnlyList<UserTombstone> UsersToDelete
     {
         get
         {
-            // A marker without a log position is either new or predates that field.
+            // A marker without a log position is either new or was written before the field existed.
             var createdMs = Marker.Left.Length > 0 ? 0 : Marker.MadeAt.ToUnixTimeMilliseconds();
             return
             [
@@ -34,20 +34,24 @@ internal sealed record HomeUsers(
     }
 
     /// <summary>
-    /// True if no current user with that name has data in the instance, or if that user got the name only later.
+    /// Whether the data stored under a removed user's name must be deleted. True if the instance holds no current user with that
+    /// name, or if the current user was created after the data was written.
     /// </summary>
     public bool ShouldDelete(UserTombstone removed) =>
         Find(removed.Key) is not { } current || !IsHere(current, removed) || WasCreatedLater(current, removed);
 
-    /// <summary>Whether the name now belongs to another user, who has data in the instance but not in this home.</summary>
+    /// <summary>
+    /// Whether a removed user's name was reused by a new user of this instance, whose data is not in this folder.
+    /// </summary>
     public bool IsNameReused(UserTombstone removed) =>
         Find(removed.Key) is { } current && IsHere(current, removed) && WasCreatedLater(current, removed);
 
     /// <summary>
-    /// Builds the record for a removed user whose name the cluster has forgotten, from a name that the component lists.
+    /// Builds a removal record from a user name that the component reports, for a removed user whose name the cluster no longer
+    /// stores.
     /// </summary>
-    /// <param name="unnamed">The record that stands for all forgotten users.</param>
-    /// <param name="key">The key of the name.</param>
+    /// <param name="unnamed">The record that represents all removed users whose names were discarded.</param>
+    /// <param name="key">The lookup key of the name.</param>
     public UserTombstone Named(UserTombstone unnamed, string key, string name) =>
         unnamed with
         {
@@ -56,8 +60,8 @@ internal sealed record HomeUsers(
             RemovedAt = Marker.Given.Length > 0 ? Marker.Given : unnamed.RemovedAt,
         };
 
-    /// <summary>Returns the marker for the home after the data of removed users was deleted.</summary>
-    /// <param name="until">Log position up to which removals have been applied. The marker never moves backwards.</param>
+    /// <summary>Returns the updated marker after the data of removed users was deleted.</summary>
+    /// <param name="until">Log position up to which removals have been applied. The recorded position never decreases.</param>
     /// <param name="servedUntil">See <see cref="MarkerAfterServing"/>.</param>
     public HomeMarker MarkerAfterCleanup(string until, string servedUntil) =>
         MarkerAfterServing(servedUntil) with
@@ -67,8 +71,8 @@ internal sealed record HomeUsers(
         };
 
     /// <summary>
-    /// Returns the marker for a home that is serving, even if data of removed users remains. New data under a name belongs to the
-    /// name's current owner.
+    /// Returns the updated marker for an instance that is serving requests, even if data of removed users remains. Data that is
+    /// written under a user name from now on belongs to the current user of that name.
     /// </summary>
     /// <param name="servedUntil">Users created after this log position may find another user's data under their name.</param>
     public HomeMarker MarkerAfterServing(string servedUntil) =>
@@ -77,7 +81,9 @@ internal sealed record HomeUsers(
             Given = string.CompareOrdinal(servedUntil, Marker.Given) > 0 ? servedUntil : Marker.Given,
         };
 
-    /// <summary>Whether users whose names are forgotten may have been removed since the home last served.</summary>
+    /// <summary>
+    /// Whether a user was possibly removed since this data was last in use, and the cluster no longer stores that user's name.
+    /// </summary>
     private bool HasForgotten(UserTombstone unnamed) => string.CompareOrdinal(unnamed.RemovedAt, Marker.Given) > 0;
 
     private bool IsHere(User current, UserTombstone removed) => current.Home == removed.Instance.Ordinal || HasCopy(current.Key);

@@ -6,10 +6,10 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Records the file owners in an instance's folder before everything is changed to the component's user. A program that starts as
-/// root and switches to its own user needs the original owners back when the component no longer names a user. The list is stored
-/// next to the folder, out of the instance's reach. Entries are NUL-terminated "USER GROUP PATH": first the folder itself, then
-/// each file with a different owner.
+/// Records the file owners in an instance's folder before ownership is changed to the component's Unix user. The owners are
+/// restored if the 'user' key is later removed, which matters for programs that start as root and then switch users. The list is
+/// stored next to the folder, where the instance cannot modify it. Entries are NUL-terminated "USER GROUP PATH": first the folder
+/// itself, then each file with a different owner.
 /// </summary>
 internal sealed class OriginalOwners(string folder)
 {
@@ -18,9 +18,10 @@ internal sealed class OriginalOwners(string folder)
     public bool IsSaved => File.Exists(_list);
 
     /// <summary>
-    /// Writes the list. An existing list is kept, because it has the owners from before the first change of user.
+    /// Writes the list of owners. An existing list is not overwritten, because it records the owners from before the first
+    /// ownership change.
     /// </summary>
-    /// <param name="owner">The folder's original owner, or null to use the current one.</param>
+    /// <param name="owner">The folder's original owner, or null to use the current owner.</param>
     /// <exception cref="IOException">The list could not be written.</exception>
     public void Save(HomeMarker.Owner? owner = null)
     {
@@ -98,7 +99,7 @@ internal sealed class OriginalOwners(string folder)
         DurableFile.Delete(_list);
     }
 
-    /// <summary>File names are arbitrary bytes, so each character represents one byte.</summary>
+    /// <summary>Reads one entry of the list. File names are arbitrary bytes, so each character represents one byte.</summary>
     private static Entry? ReadEntry(StreamReader list)
     {
         var text = new StringBuilder();

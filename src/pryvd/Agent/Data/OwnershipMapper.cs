@@ -10,7 +10,8 @@ namespace Pryvd.Agent.Data;
 /// </summary>
 internal static class OwnershipMapper
 {
-    /// <exception cref="IOException">This node does not have a user that the instance needs.</exception>
+    /// <summary>Checks that the instance's Unix users exist on this node.</summary>
+    /// <exception cref="IOException">A user is missing.</exception>
     public static void RequireUsers(Assignment assignment) =>
         PartsWithUser(assignment).ToList().ForEach(part => UserAccount.Find(part.Spec.User!));
 
@@ -23,7 +24,8 @@ internal static class OwnershipMapper
         {
             var (folder, account) = (home + AgentPaths.SubfolderOf(part), UserAccount.Find(part.Spec.User!));
 
-            // The folder's owner identifies the old id, because each start changes the folder's owner to the instance's user.
+            // The folder's owner reveals the user's id on the previous node, because each start sets the owner to the instance's
+            // Unix user.
             if (
                 FileStat.FromPath(folder) is { Owner: not 0 } previous
                 && (previous.Owner, previous.Group) != (account.User, account.Group)

@@ -5,9 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Tracks the instances on this node that may reject writes until their <c>thaw</c> hook has run: those being backed up, and
-/// those restored from a backup that was taken while writes were frozen. The list is stored on disk, so it survives crashes and
-/// downtime.
+/// Tracks the instances whose 'thaw' hook must run before they accept writes again. This applies to instances that are being
+/// backed up or were restored from a backup of frozen data. The list is stored on disk, so it survives crashes.
 /// </summary>
 internal sealed class PendingThaws(AgentPaths paths)
 {

@@ -6,26 +6,30 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// A file beside a retired folder with what its marker cannot hold. It also gives an expiry to a folder without a marker.
-/// Where there is a marker, the expiry is stored in the marker, because version 0.4 reads it from there.
+/// A file next to a retired data folder that stores the retention settings for which the folder's marker has no fields. The
+/// expiry time of a folder with a marker is stored in the marker, where version 0.4 reads it. For other folders, this file
+/// supplies the expiry time.
 /// </summary>
-/// <param name="Inode">Of the folder. The record does not apply to a later folder of the same name.</param>
+/// <param name="Inode">The folder's inode number, so that the record does not apply to a later folder with the same name.</param>
 internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms)
 {
     private const string Suffix = "~retention";
 
     private const int MaxBytes = 1_024;
 
-    /// <summary>The leading dot keeps the file out of shell patterns that match the folder.</summary>
+    /// <summary>
+    /// Returns the path of a folder's retention record. The name starts with a dot, so that shell patterns for the folder do not
+    /// match the record.
+    /// </summary>
     public static string PathOf(string folder) => $"{Path.GetDirectoryName(folder)}/.{Path.GetFileName(folder)}{Suffix}";
 
-    /// <summary>The records in the folder of a component whose own folder no longer exists.</summary>
+    /// <summary>Returns a component's retention records whose data folders no longer exist.</summary>
     public static IEnumerable<string> Stale(string componentFolder) =>
         Directory
             .GetFiles(componentFolder, $".*{Suffix}")
             .Where(file => !Path.Exists(Path.Combine(componentFolder, Path.GetFileName(file)[1..^Suffix.Length])));
 
-    /// <summary>Null if the folder has no valid record.</summary>
+    /// <summary>Reads a folder's retention terms. Returns null if the folder has no valid record.</summary>
     public static RetentionTerms? Read(string folder, ulong inode)
     {
         if (!File.Exists(PathOf(folder)) || RegularFile.Read(PathOf(folder), MaxBytes) is not { } json)
@@ -56,7 +60,9 @@ internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms
     private sealed partial class RetentionFormat : JsonSerializerContext;
 }
 
-/// <summary>How long a retired folder is kept, and why. The properties are those of <see cref="DataCopy"/>.</summary>
+/// <summary>
+/// How long a retired data folder is retained, and why. The properties have the same meaning as in <see cref="DataCopy"/>.
+/// </summary>
 internal sealed record RetentionTerms(CopyReason Reason, long? ExpiresMs, long TimeMs = 0, bool AwaitsHealth = false)
 {
     public static RetentionTerms From(DataCopy copy) => new(copy.Reason, copy.ExpiresMs, copy.TimeMs, copy.AwaitsHealth);

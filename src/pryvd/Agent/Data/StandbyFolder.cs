@@ -9,16 +9,16 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The on-disk standby of one instance: two trees, one of which is complete. A round updates the other tree and then records it
-/// as the complete one, so a crash during a round leaves the previous copy usable. A third tree may hold a pre-update copy. Only
-/// root can enter the folder.
+/// The on-disk standby of one instance, stored as two directory trees that are updated alternately. Each sync round updates the
+/// older tree and then marks it as complete, so a crash during a round leaves the other tree usable. A third tree may hold a
+/// pre-update snapshot. Only root can enter the folder.
 /// </summary>
 /// <param name="Path">Absolute path of the folder.</param>
 internal sealed partial record StandbyFolder(string Path)
 {
     private const int MaxStateFileBytes = 4_096;
 
-    /// <summary>A name in the note that no tree ever has.</summary>
+    /// <summary>Placeholder in the state file that matches no directory tree.</summary>
     private const string NoTree = "none";
 
     private static readonly string[] _trees = ["a", "b", "c"];
@@ -27,13 +27,18 @@ internal sealed partial record StandbyFolder(string Path)
 
     private string ExpiryFile => $"{Path}/former";
 
-    /// <summary>Folder for the temporary files of a round.</summary>
+    /// <summary>Folder for the temporary files of a sync round.</summary>
     public string Work => $"{Path}/work";
 
-    /// <summary>The complete copy. Null if there is none yet, or if it has become the home.</summary>
+    /// <summary>
+    /// The latest complete snapshot of the standby. Null if there is none yet, or if a failover has turned the snapshot into the
+    /// instance's data folder.
+    /// </summary>
     public CompleteCopy? Complete => Noted is { } recorded && Directory.Exists(TreeOf(recorded.Tree)) ? recorded : null;
 
-    /// <summary>The pre-update copy, or null. It remains when a failover has turned the whole tree into the home.</summary>
+    /// <summary>
+    /// The snapshot from before the last update, or null. This snapshot is retained after a failover to the standby.
+    /// </summary>
     public PreUpdateCopy? Kept => Noted?.Kept is { } preUpdate && Directory.Exists(TreeOf(preUpdate.Tree)) ? preUpdate : null;
 
     private CompleteCopy? Noted =>
@@ -41,7 +46,10 @@ internal sealed partial record StandbyFolder(string Path)
             ? JsonSerializer.Deserialize(json, StateFormat.Default.CompleteCopy)
             : null;
 
-    /// <summary>When the folder will be deleted because this node is no longer the standby node. Null while it is.</summary>
+    /// <summary>
+    /// When the folder will be deleted because this node no longer holds the instance's standby. Null while the standby is
+    /// active.
+    /// </summary>
     public DateTimeOffset? ExpiresAt =>
         File.Exists(ExpiryFile) ? DateTimeOffset.Parse(File.ReadAllText(ExpiryFile), CultureInfo.InvariantCulture) : null;
 
@@ -66,18 +74,18 @@ internal sealed partial record StandbyFolder(string Path)
     public string TreeOf(string name) => $"{Path}/{name}";
 
     /// <summary>
-    /// The sorted list of the source's files at the time the tree was complete. Each NUL-terminated entry identifies the file,
-    /// its change time and its name.
+    /// Path of the sorted list of source files from when the tree was last complete. Each NUL-terminated entry contains a file's
+    /// id, change time and name.
     /// </summary>
     public string FilesOf(string name) => $"{Path}/{name}.files";
 
     /// <summary>
-    /// The names that rounds have processed since the tree was complete. These files may be newer or older than the file list
-    /// says.
+    /// Path of the list of files that sync rounds have modified since the tree was last complete. These files may be newer or
+    /// older than the tree's file list states.
     /// </summary>
     public string TouchedOf(string name) => $"{Path}/{name}.touched";
 
-    /// <summary>The tree that the next round changes.</summary>
+    /// <summary>The directory tree that the next sync round updates.</summary>
     public string Next
     {
         get
@@ -88,8 +96,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Durably marks a tree as being modified, before a round changes it. If the machine crashes, copied data may be lost, so the
-    /// next round compares the entire tree.
+    /// Durably marks a directory tree as being modified, before a sync round changes it. After a machine crash, copied data may
+    /// be lost, so the next round compares the entire tree.
     /// </summary>
     /// <returns>True if an earlier round changed the tree and did not finish.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
@@ -101,7 +109,7 @@ internal sealed partial record StandbyFolder(string Path)
             File.Delete(TouchedOf(tree));
         }
 
-        // After a pre-update copy is released, one tree is left over.
+        // Delete the unused directory tree that remains after a pre-update snapshot is released.
         foreach (var spare in _trees.Where(name => name != tree && name != Complete?.Tree && name != Kept?.Tree))
         {
             File.Delete(FilesOf(spare));
@@ -141,7 +149,8 @@ internal sealed partial record StandbyFolder(string Path)
         File.SetUnixFileMode(Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         Directory.CreateDirectory(Work);
 
-        // After a failover the note names a tree that is gone. A new tree of that name must not count as complete.
+        // After a failover, the state file refers to a directory tree that no longer exists. Clear the reference, so that a new
+        // tree with the same name does not count as complete.
         lock (_gate)
         {
             if (Complete is null && Noted is { Tree: not NoTree } stale)
@@ -152,8 +161,8 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>Records a tree as the complete copy. The tree must already be flushed to disk.</summary>
-    /// <exception cref="IOException">The write failed, or a job is turning the current complete copy into the home.</exception>
+    /// <summary>Records a directory tree as the latest complete snapshot. The tree must already be flushed to disk.</summary>
+    /// <exception cref="IOException">The write failed, or a job has reserved the current snapshot for a failover.</exception>
     public void MarkComplete(CompleteCopy complete)
     {
         lock (_gate)
@@ -167,9 +176,9 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>Preserves the complete tree as the pre-update copy.</summary>
+    /// <summary>Preserves the latest complete snapshot as the pre-update snapshot.</summary>
     /// <param name="version">The component version that is about to be deployed.</param>
-    /// <param name="hasRun">Whether the previous version ran successfully. If not, the existing pre-update copy is kept
+    /// <param name="hasRun">Whether the previous version ran successfully. If false, an existing pre-update snapshot is retained
     /// instead.</param>
     public void KeepPreUpdateCopy(long version, bool hasRun)
     {
@@ -194,12 +203,13 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Returns the pre-update tree with this snapshot time, or null. A tree with a different time belongs to another update.
+    /// Returns the path of the pre-update snapshot with the given timestamp, or null. A snapshot with a different timestamp
+    /// belongs to another update.
     /// </summary>
     public string? PreUpdateTreeOf(long snapshotTimeMs) =>
         Kept is { } preUpdate && preUpdate.MomentMs == snapshotTimeMs ? TreeOf(preUpdate.Tree) : null;
 
-    /// <summary>Releases the pre-update copy, so that the next round may reuse its tree.</summary>
+    /// <summary>Releases the pre-update snapshot, so that the next sync round may reuse its directory tree.</summary>
     public void ReleasePreUpdateCopy()
     {
         lock (_gate)
@@ -211,8 +221,11 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>Reserves the complete copy for a job that makes it the home. Rounds no longer replace it.</summary>
-    /// <exception cref="IOException">There is no complete copy.</exception>
+    /// <summary>
+    /// Reserves the latest complete snapshot for a job that turns it into the instance's data folder. Sync rounds do not replace
+    /// a reserved snapshot.
+    /// </summary>
+    /// <exception cref="IOException">There is no complete snapshot.</exception>
     public CompleteCopy Take(long job)
     {
         lock (_gate)
@@ -223,16 +236,16 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>Returns the tree that the job reserved to become the home, or null.</summary>
+    /// <summary>Returns the path of the snapshot that the job has reserved, or null.</summary>
     public string? TakenBy(long job) => Complete is { } complete && complete.Job == job ? TreeOf(complete.Tree) : null;
 
     /// <summary>
-    /// Moves the spare tree out to seed a new copy of the home. That tree has the data of the second-to-last round, and the next
-    /// round recreates it.
+    /// Moves the older directory tree out of the standby, to seed a new copy of the instance's data. The next sync round
+    /// recreates the tree.
     /// </summary>
     /// <param name="to">Destination of the tree.</param>
     /// <param name="files">Destination of the tree's file list.</param>
-    /// <returns>False if there is no intact spare tree.</returns>
+    /// <returns>False if there is no intact older tree.</returns>
     public bool TryMoveOutSpare(string to, string files)
     {
         var tree = Next;
@@ -248,12 +261,12 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Moves aside the tree that the next round would overwrite, if it has the instance's data from before an operator replaced
-    /// that data. It may be the only copy.
+    /// Preserves the standby's older directory tree if an operator has since replaced the instance's data. The tree may be the
+    /// only copy of the replaced data, and the next sync round would overwrite it.
     /// </summary>
-    /// <param name="until">When the moved tree expires.</param>
+    /// <param name="until">When the preserved tree expires.</param>
     /// <param name="hasSpace">Whether the disk has space for another copy of a folder.</param>
-    /// <returns>The new path. Null if there is no such tree, or no space for the next round next to it.</returns>
+    /// <returns>The new path. Null if there is no such tree, or if the disk would lack space for the next round.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public string? MoveReplacedAside(DateTimeOffset until, Func<string, bool> hasSpace)
     {
@@ -268,7 +281,7 @@ internal sealed partial record StandbyFolder(string Path)
             return null;
         }
 
-        // A tree that already has an expiry was being moved aside when the daemon exited.
+        // If the tree already has an expiry time, the daemon exited while moving it aside, and the move is completed now.
         if (
             replaced.KeptUntil is null
             && (File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !hasSpace(TreeOf(complete.Tree)))
@@ -283,8 +296,8 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Releases the reservation of a job that did not succeed. The job may have changed owners, so the tree is fully compared the
-    /// next time it is used.
+    /// Releases the snapshot that an unsuccessful job had reserved. The job may have changed file owners, so the next sync round
+    /// into this directory tree compares all files.
     /// </summary>
     public void Release()
     {
@@ -308,21 +321,22 @@ internal sealed partial record StandbyFolder(string Path)
     private sealed partial class StateFormat : JsonSerializerContext;
 }
 
-/// <summary>The complete tree of a standby.</summary>
+/// <summary>Describes the latest complete snapshot of a standby.</summary>
 /// <param name="MomentMs">Time of the snapshot, in cluster time.</param>
 /// <param name="HeldMs">How long the instance was frozen for the snapshot.</param>
-/// <param name="Job">The job that is making this tree the home, or 0.</param>
-/// <param name="Kept">The pre-update copy, which rounds do not change. It may be the same tree.</param>
+/// <param name="Job">Id of the job that is turning this snapshot into the instance's data folder, or 0.</param>
+/// <param name="Kept">The pre-update snapshot, which sync rounds do not change. Both snapshots may use the same directory
+/// tree.</param>
 internal sealed record CompleteCopy(string Tree, long MomentMs, int HeldMs, long Job = 0, PreUpdateCopy? Kept = null)
 {
-    /// <summary>The lineage of the instance when the round began.</summary>
+    /// <summary>Identifies the instance's data set (its lineage) at the start of the sync round.</summary>
     public long Lineage { get; init; }
 
-    /// <summary>The term of the standby when the round began.</summary>
+    /// <summary>The standby's term number at the start of the sync round.</summary>
     public long Term { get; init; }
 }
 
-/// <summary>A tree preserved from before an update.</summary>
+/// <summary>A standby snapshot that is preserved from before an update.</summary>
 /// <param name="MomentMs">Time of the snapshot, in cluster time.</param>
 /// <param name="Version">The component version that the update deployed.</param>
 internal sealed record PreUpdateCopy(string Tree, long MomentMs, long Version);

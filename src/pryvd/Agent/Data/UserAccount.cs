@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Data;
 
-/// <summary>A user of this machine.</summary>
+/// <summary>A Unix account on this machine.</summary>
 internal sealed record UserAccount(string Name, uint User, uint Group)
 {
     public static readonly UserAccount Root = new("root", 0, 0);
@@ -13,7 +13,7 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
     /// <exception cref="IOException">There is no user of this name.</exception>
     public static UserAccount Find(string name)
     {
-        // The C library returns a record that its next call overwrites.
+        // The lookup is not thread-safe: the C library returns a buffer that the next call overwrites.
         lock (Gate)
         {
             return SystemUser.Find(name) is { } user
@@ -29,7 +29,8 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
         Hosting.FileStat.FromPath(folder)?.Owner ?? throw new IOException($"{folder} is gone.");
 
     /// <summary>
-    /// Makes the component's user the owner of the folder, if the component names one. The contents are not changed.
+    /// Sets the folder's owner to the component's Unix user, if the component specifies a user. Files in the folder are not
+    /// changed.
     /// </summary>
     public static void ChownToComponentUser(string folder, ComponentSpec spec)
     {

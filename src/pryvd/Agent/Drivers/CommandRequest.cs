@@ -20,8 +20,8 @@ public sealed record CommandRequest(
 )
 {
     /// <summary>
-    /// The run in whose container the command executes, using that container's executables and environment. Null to execute on
-    /// the host.
+    /// Identifies the container in which the command executes, using the container's executables and environment. Null to execute
+    /// on the host.
     /// </summary>
     public (InstanceId Instance, long Run)? Inside { get; init; }
 

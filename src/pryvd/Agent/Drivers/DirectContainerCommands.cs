@@ -7,8 +7,8 @@ using Pryvd.Guard.Containers;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Runs commands in containers directly while the guard is older than this daemon. An old guard would give them full privileges
-/// on the machine, or no terminal. A current guard runs them itself.
+/// Runs commands in containers from the daemon, as a fallback while the guard is an older version. An old guard would run such
+/// commands with full host privileges or without a terminal.
 /// </summary>
 internal sealed class DirectContainerCommands
 {
@@ -17,7 +17,7 @@ internal sealed class DirectContainerCommands
     // Commands that the engine has not answered yet.
     private readonly ConcurrentDictionary<ContainerCommand, string> _unanswered = [];
 
-    /// <summary>Runs the command in the container of the given run.</summary>
+    /// <summary>Runs the command in the given container.</summary>
     /// <exception cref="DriverException">The engine rejected the command or did not respond.</exception>
     public async Task<CommandExit> RunAsync(CommandRequest request, GuardRun run, CancellationToken cancel)
     {

@@ -79,7 +79,10 @@ internal static class EngineSettings
         return body.ToJsonString();
     }
 
-    /// <summary>Engines do not know systempaths=unconfined, so it is translated as the docker CLI does.</summary>
+    /// <summary>
+    /// Maps the security options. Container engines do not accept systempaths=unconfined, so this option is translated as the
+    /// docker CLI does.
+    /// </summary>
     private static void MapSecurityOptions(JsonObject body, JsonObject host, IReadOnlyList<string> values)
     {
         host["SecurityOpt"] = ToArray(values.Where(text => text != UnconfinedSystemPaths));

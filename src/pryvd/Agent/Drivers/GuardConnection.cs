@@ -9,8 +9,8 @@ using Pryvd.Guard.Protocol;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// One connection to a guard. It carries concurrent calls, which are answered in any order, and notifications of exited runs. A
-/// lost connection is not reopened, and all its calls fail.
+/// One connection to a guard. The connection carries concurrent calls, which are answered in any order, and process exit
+/// notifications. When the connection is lost, all pending calls fail and the connection is not reopened.
 /// </summary>
 internal sealed class GuardConnection : IAsyncDisposable
 {
@@ -42,7 +42,9 @@ internal sealed class GuardConnection : IAsyncDisposable
     /// <summary>The release of the guard's executable.</summary>
     public string Release { get; private set; } = "";
 
-    /// <summary>Exits of runs and changes of containers, after a watch request. Completes when the connection is lost.</summary>
+    /// <summary>
+    /// Process exits and container status changes, delivered after a watch request. Completes when the connection is lost.
+    /// </summary>
     public ChannelReader<GuardRun> Ends => _ends.Reader;
 
     /// <summary>Returns null if nothing listens on the socket.</summary>
@@ -72,7 +74,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
         catch (GuardLostException)
         {
-            // The guard was exiting: a process accepts connections until it is gone.
+            // The guard accepted the connection while it was exiting, so treat the guard as not running.
             await connection.DisposeAsync();
             return null;
         }
@@ -152,7 +154,8 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
     }
 
-    // Must not be cancelled halfway: the next message would be read as a part of this one.
+    // Writes one frame. If the write is cancelled halfway, the connection is closed, because the guard would read the next
+    // message as the rest of this frame.
     private async Task WriteAsync(byte[] frame, CancellationToken ct)
     {
         await _sending.WaitAsync(ct);
@@ -234,4 +237,4 @@ internal sealed class GuardConnection : IAsyncDisposable
 }
 
 /// <summary>The guard, or the connection to it, was lost.</summary>
-internal sealed class GuardLostException() : Exception("The guard was lost.");
+internal sealed class GuardLostException() : Exception("The connection to the guard was lost.");

@@ -13,7 +13,9 @@ namespace Pryvd.Agent.Drivers;
 /// </summary>
 public sealed class GuardDriver : IDriver, IAsyncDisposable
 {
-    /// <summary>How long a hold waits for another one to end. The guard ends every hold after a minute.</summary>
+    /// <summary>
+    /// How long a freeze request waits for another freeze to end. The guard ends every freeze after one minute.
+    /// </summary>
     private static readonly TimeSpan HoldQueueTimeout = TimeSpan.FromSeconds(90);
 
     private static readonly TimeSpan HoldRetryInterval = TimeSpan.FromMilliseconds(25);
@@ -43,8 +45,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     /// <summary>
-    /// The release of a guard that kept running through an upgrade or downgrade. Null if it matches this executable or is
-    /// unknown.
+    /// The guard's release if it differs from this daemon's release, as happens after an upgrade or downgrade. Null if the
+    /// releases match or the guard's release is unknown.
     /// </summary>
     public string? OtherRelease => _release == GuardProcess.Release ? null : _release;
 
@@ -62,7 +64,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         )
         {
             throw new DriverException(
-                "The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'."
+                "The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard when its leased instances may stop, or reboot the node: 'pryvd node roll --reboot'."
             );
         }
 
@@ -72,7 +74,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         )
         {
             throw new DriverException(
-                $"The guard of this node is older than its daemon and {unsupported}. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'."
+                $"The guard of this node is older than its daemon and {unsupported}. Restart pryvd-guard when its leased instances may stop, or reboot the node: 'pryvd node roll --reboot'."
             );
         }
 
@@ -277,7 +279,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (GuardLostException e)
         {
-            throw new DriverException("The guard was lost, and the processes that it had frozen have resumed.", e);
+            throw new DriverException("The connection to the guard was lost, and the frozen processes have resumed.", e);
         }
     }
 
@@ -308,7 +310,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    /// <summary>Disconnects from the guard. The guard and its runs keep running.</summary>
+    /// <summary>Disconnects from the guard. The guard and the instances keep running.</summary>
     public async ValueTask DisposeAsync()
     {
         foreach (var connection in new[] { _connection, _commands }.OfType<GuardConnection>())
@@ -327,22 +329,22 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         if (request.Unit.Count > 0)
         {
-            return "gives units no settings of their own";
+            return "does not support custom unit settings";
         }
 
         if (request.Container is { Network.Range.Length: > 0 })
         {
-            return "gives containers no fixed addresses";
+            return "does not support fixed container addresses";
         }
 
         if (request.Container?.Settings.ContainsKey(ContainerSettings.Terminal) == true)
         {
-            return "gives containers no terminal";
+            return "does not support terminals in containers";
         }
 
         if (request.Container?.Settings.ContainsKey(ContainerSettings.Shares) == true)
         {
-            return "gives containers nothing of file servers";
+            return "does not support network shares in containers";
         }
 
         return null;
@@ -381,7 +383,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (GuardLostException)
         {
-            // The channel of exits completes immediately, which tells the watcher that the guard was lost.
+            // No action is needed: the channel of exit events completes, which tells the watcher that the connection was lost.
         }
     }
 
@@ -406,7 +408,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (GuardLostException e)
         {
-            throw new DriverException($"The guard was lost twice within one call; {_folder.LogPath} may tell why.", e);
+            throw new DriverException($"The connection to the guard was lost twice during one call; see {_folder.LogPath} for the cause.", e);
         }
     }
 
@@ -473,7 +475,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
-            // Either the command ended with the connection or will end at its timeout, or the guard is too old for this request.
+            // The failure can be ignored. The command has ended with the connection or will end at its timeout, or the guard is
+            // too old to support this request.
         }
     }
 
@@ -522,7 +525,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             await _launcher.StartAsync(ct);
             return await GuardConnection.TryOpenAsync(_folder.Address(), ct)
                 ?? throw new DriverException(
-                    $"The guard was started but cannot be reached at {_folder.Address()}; {_folder.LogPath} may tell why."
+                    $"The guard was started but cannot be reached at {_folder.Address()}; see {_folder.LogPath} for the cause."
                 );
         }
         catch (ArgumentException e)

@@ -26,8 +26,8 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
     ];
 
     /// <summary>
-    /// Where the systemd units bind-mount the executable. Each unit keeps the file that it started with, so the guard's may be
-    /// outdated.
+    /// The folder into which the systemd units bind-mount the executable. Each unit continues to see the file that it started
+    /// with, so the guard's executable may be outdated.
     /// </summary>
     private const string MountedFolder = "/run/pryvd/program/";
 
@@ -110,7 +110,7 @@ internal sealed class GuardLauncher(IReadOnlyList<string> pryvdCommand, string d
             throw new DriverException(
                 output.Length > 0
                     ? output
-                    : $"The guard did not come up within {StartTimeoutMs / 1000} s; {Path.Combine(dataDir, "guard", "guard.log")} may tell why."
+                    : $"The guard did not start within {StartTimeoutMs / 1000} s; see {Path.Combine(dataDir, "guard", "guard.log")} for the cause."
             );
         }
     }

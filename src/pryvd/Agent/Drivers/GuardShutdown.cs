@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Stops a guard and all its runs. Instances normally outlive the daemon (invariant 9), but they should stop together with a
-/// development cluster.
+/// Stops a guard and all its instances when a development cluster shuts down. In a normal cluster, instances outlive the daemon
+/// (invariant 9).
 /// </summary>
 public static class GuardShutdown
 {
@@ -15,8 +15,8 @@ public static class GuardShutdown
     private static readonly StopPolicy Stop = new("SIGTERM", 3_000);
 
     /// <summary>
-    /// Stops all runs of the node's guard, then the guard itself. Does nothing if there is no guard. Returns a warning if
-    /// something may still be running, or null.
+    /// Stops all processes of the node's guard, then the guard itself. Does nothing if there is no guard. Returns a warning if a
+    /// process may still be running, and otherwise null.
     /// </summary>
     public static async Task<string?> RunAsync(string dataDir)
     {

@@ -8,37 +8,41 @@ namespace Pryvd.Agent.Drivers;
 /// </summary>
 public interface IDriver
 {
-    /// <summary>Lists all live runs, and all exited runs that have not been forgotten yet.</summary>
+    /// <summary>Lists all live processes, and all exited processes whose records have not been discarded yet.</summary>
     Task<IReadOnlyList<DriverInstance>> ListAsync(CancellationToken ct);
 
     /// <summary>
-    /// Starts a run unless it already exists. Fails while another run of the same instance is alive. A container starts
-    /// asynchronously; if that fails, the run ends with the reason.
+    /// Starts a process unless it already exists. Fails while another process of the same instance is alive. A container starts
+    /// asynchronously, and a failed container start is reported as an exit with a reason.
     /// </summary>
     Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct);
 
     /// <summary>
-    /// Sends the stop signal to a run, and kills its process group after the grace period. Returns immediately; the exit is
+    /// Sends the stop signal to a process, and kills its process group after the grace period. Returns immediately; the exit is
     /// reported as an event.
     /// </summary>
     Task StopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct);
 
     /// <summary>
-    /// Extends a lease to the given time on CLOCK_BOOTTIME. The run is killed when the lease expires, even without a daemon. This
-    /// call never shortens a lease.
+    /// Extends a lease to the given time on CLOCK_BOOTTIME. The process is killed when the lease expires, even if the daemon is
+    /// not running. This call never shortens a lease.
     /// </summary>
     Task SetLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct);
 
-    /// <summary>Shortens a lease. An older guard may not support this; a listing shows whether it worked.</summary>
+    /// <summary>
+    /// Shortens a lease. An older guard may not support this call, so check the result with <see cref="ListAsync"/>.
+    /// </summary>
     Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct);
 
     /// <summary>
-    /// Describes the process that was listening on the run's TCP port before the run started, such as "nginx (pid 17)". Null if
-    /// there is none or it is unknown.
+    /// Describes another process that was already listening on the instance's TCP port when the instance started, such as "nginx
+    /// (pid 17)". Null if no such process is known.
     /// </summary>
     Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct);
 
-    /// <summary>Updates the stop policy that the driver uses when it has to stop the run on its own.</summary>
+    /// <summary>
+    /// Updates the stop policy that the driver applies when it stops the process without a request from the agent.
+    /// </summary>
     Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct);
 
     /// <summary>
@@ -56,12 +60,12 @@ public interface IDriver
     /// <param name="ct">Cancels the freeze and resumes the processes.</param>
     Task<FrozenInstance?> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct);
 
-    /// <summary>Lets the driver discard its record of an exited run, after the exit was recorded.</summary>
+    /// <summary>Lets the driver discard its record of an exited process, after the exit was recorded.</summary>
     Task ForgetAsync(InstanceId instance, long run, CancellationToken ct);
 
     /// <summary>
-    /// Streams all exits that have not been forgotten yet, then new exits and container changes. An exit may be delivered twice.
-    /// Completes when the driver is lost; the caller should then watch and list again.
+    /// Streams the stored process exits, followed by new exits and container changes. An exit may be delivered twice. The stream
+    /// completes when the connection to the driver is lost; the caller should then watch and list again.
     /// </summary>
     IAsyncEnumerable<DriverInstance> WatchAsync(CancellationToken ct);
 }

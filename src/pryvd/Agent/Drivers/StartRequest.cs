@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
 
-/// <summary>Everything that a driver needs to start one run of an instance.</summary>
+/// <summary>Everything that a driver needs to start an instance's process.</summary>
 public sealed record StartRequest
 {
     public required InstanceId Instance { get; init; }
@@ -10,18 +10,18 @@ public sealed record StartRequest
     /// <summary>The generation of the assignment.</summary>
     public required long Generation { get; init; }
 
-    /// <summary>The run number on this node, higher than all earlier ones.</summary>
+    /// <summary>Sequence number of this process start on the node, higher than all earlier numbers.</summary>
     public required long Run { get; init; }
 
-    /// <summary>The last version that changed the process (<see cref="Assignment.RunVersion"/>).</summary>
+    /// <summary>The latest component version that required a process restart (<see cref="Assignment.RunVersion"/>).</summary>
     public required long SpecVersion { get; init; }
 
-    /// <summary>The <see cref="Assignment.Restart"/> that this start satisfies.</summary>
+    /// <summary>The restart counter (<see cref="Assignment.Restart"/>) of the assignment at the time of this start.</summary>
     public required long Restart { get; init; }
 
     public required Driver Driver { get; init; }
 
-    /// <summary>Null unless the run is a container.</summary>
+    /// <summary>Container settings. Null if the instance does not run in a container.</summary>
     public ContainerRequest? Container { get; init; }
 
     /// <summary>
@@ -29,12 +29,12 @@ public sealed record StartRequest
     /// </summary>
     public required IReadOnlyList<string> Command { get; init; }
 
-    /// <summary>The whole environment.</summary>
+    /// <summary>The complete set of environment variables.</summary>
     public required IReadOnlyDictionary<string, string> Environment { get; init; }
 
     public required string WorkingDirectory { get; init; }
 
-    /// <summary>Null for the daemon's own user.</summary>
+    /// <summary>The Unix user to run as, or null for the daemon's own user.</summary>
     public required string? User { get; init; }
 
     /// <summary>Additional Linux capabilities for the process.</summary>
@@ -50,23 +50,27 @@ public sealed record StartRequest
 
     public required ResourceLimits Limits { get; init; }
 
-    /// <summary>The folder for output, with current.log and older files. Output of units goes to the journal.</summary>
+    /// <summary>
+    /// The log folder, which contains current.log and the rotated files. Output of systemd units goes to the journal instead.
+    /// </summary>
     public required string LogFolder { get; init; }
 
     public required LogPolicy Logs { get; init; }
 
-    /// <summary>In milliseconds on CLOCK_BOOTTIME; null without a lease.</summary>
+    /// <summary>The lease expiry in milliseconds on CLOCK_BOOTTIME, or null if the instance has no lease.</summary>
     public required long? LeaseEndBootMs { get; init; }
 }
 
 /// <summary>The container-specific part of a start request.</summary>
 /// <param name="Version">Folder of the version on this node.</param>
-/// <param name="Home">The instance's own folder.</param>
-/// <param name="Data">Container paths that are stored in the home.</param>
+/// <param name="Home">The instance's data folder.</param>
+/// <param name="Data">Container paths that are stored in the data folder.</param>
 /// <param name="Files">Folder of the rendered files, mounted at the same path in the container. Null if there are none.</param>
 public sealed record ContainerRequest(string Version, string Home, IReadOnlyList<string> Data, string? Files = null)
 {
-    /// <summary>The subfolder of the home under which container paths are stored. Empty for the home itself.</summary>
+    /// <summary>
+    /// The subfolder of the instance's data folder in which container paths are stored. Empty for the data folder itself.
+    /// </summary>
     public string PartFolder { get; init; } = "";
 
     /// <summary>Names of the folders that parts can share, keyed by container path.</summary>
@@ -76,18 +80,19 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     public IReadOnlyList<ContainerMount> FileMounts { get; init; } = [];
 
     /// <summary>
-    /// Names of files that the container writes. Each is stored in the home and initialized from <see cref="Files"/>.
+    /// Names of files that the container may modify. Each file is stored in the instance's data folder and initialized from
+    /// <see cref="Files"/>.
     /// </summary>
     public IReadOnlyList<string> WritableFiles { get; init; } = [];
 
-    /// <summary>Null to use the node's network.</summary>
+    /// <summary>The container's network, or null to use the node's network.</summary>
     public ContainerNetwork? Network { get; init; }
 
     /// <summary>Additional engine settings, keyed by the names in <see cref="ContainerSettings"/>.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>> Settings { get; init; } =
         new Dictionary<string, IReadOnlyList<string>>();
 
-    /// <summary>Maps a container path to its path within the home.</summary>
+    /// <summary>Maps a container path to the corresponding path in the instance's data folder.</summary>
     public string HomePathOf(string target) => Folders.TryGetValue(target, out var name) ? $"/{name}" : PartFolder + target;
 
     /// <summary>Path of the engine's socket. This and the following properties are set just before the start.</summary>
@@ -118,14 +123,15 @@ public sealed record ContainerNetwork(
 )
 {
     /// <summary>
-    /// The address at which containers reach the parts on the host. Empty for the node's address in the shared network.
+    /// The address at which containers reach parts that run on the host. If empty, the node's address in the shared container
+    /// network is used.
     /// </summary>
     public string Node { get; init; } = "";
 
     /// <summary>Maps aliases to part names.</summary>
     public IReadOnlyDictionary<string, string> Names { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Fixed addresses by part name. They lie in <see cref="Range"/>, which is empty if any range will do.</summary>
+    /// <summary>Fixed IP addresses by part name. The addresses must lie within <see cref="Range"/>.</summary>
     public IReadOnlyDictionary<string, string> Addresses { get; init; } = new Dictionary<string, string>();
 
     public string Range { get; init; } = "";
@@ -137,9 +143,9 @@ public sealed record ContainerNetwork(
 /// <param name="Host">Node address to bind to, or empty for all.</param>
 public sealed record PublishedPort(int Node, int Inside, string Host, PortProtocol Protocol);
 
-/// <summary>One run of an instance as the driver knows it.</summary>
-/// <param name="Pid">0 when it is not known.</param>
-/// <param name="End">Null while it runs.</param>
+/// <summary>The driver's record of one process of an instance.</summary>
+/// <param name="Pid">0 if unknown.</param>
+/// <param name="End">Null while the process is running.</param>
 public sealed record DriverInstance(
     InstanceId Instance,
     long Generation,
@@ -153,30 +159,30 @@ public sealed record DriverInstance(
 )
 {
     /// <summary>
-    /// The policy that the driver uses when it has to stop the run on its own. Null if the driver does not know it.
+    /// The stop policy that the driver applies when it stops the process without a request from the agent. Null if unknown.
     /// </summary>
     public StopPolicy? Stop { get; init; }
 
-    /// <summary>Whether the run is a container that its engine has not started yet.</summary>
+    /// <summary>Whether the container engine has yet to start the container.</summary>
     public bool IsStarting { get; init; }
 
     /// <summary>The error that keeps a container from starting or stopping, or empty.</summary>
     public string Error { get; init; } = "";
 
     /// <summary>
-    /// Until when the run was frozen (<see cref="IDriver.FreezeAsync"/>), or will be at the latest, on CLOCK_BOOTTIME. 0 if it
-    /// never was. A frozen run cannot respond.
+    /// When the latest freeze of the process ended or will end at the latest, on CLOCK_BOOTTIME (see
+    /// <see cref="IDriver.FreezeAsync"/>). 0 if the process was never frozen. A frozen process cannot respond.
     /// </summary>
     public long FrozenUntilBootMs { get; init; }
 
-    /// <summary>Whether the run is a container whose process has exited. The engine reports the exit status later.</summary>
+    /// <summary>Whether the container's process has exited. The container engine reports the exit status later.</summary>
     public bool HasProcessExited { get; init; }
 }
 
-/// <summary>How a run ended.</summary>
-/// <param name="ExitCode">Null if the run was killed by a signal or the code is unknown.</param>
-/// <param name="Signal">0 for none.</param>
-/// <param name="Reason">Why the run could not be started.</param>
+/// <summary>Describes how a process ended.</summary>
+/// <param name="ExitCode">Null if the process was killed by a signal or the code is unknown.</param>
+/// <param name="Signal">The signal that killed the process, or 0.</param>
+/// <param name="Reason">Why the process could not be started.</param>
 public sealed record RunEnd(RunEndCause Cause, int? ExitCode, int Signal, long EndedBootMs, string Reason = "");
 
 public enum RunEndCause
@@ -184,26 +190,26 @@ public enum RunEndCause
     /// <summary>The process exited without being asked to.</summary>
     Exited,
 
-    /// <summary>The run was asked to stop.</summary>
+    /// <summary>The process exited after a stop request.</summary>
     Stopped,
 
-    /// <summary>The run was killed because its lease expired.</summary>
+    /// <summary>The process was killed because its lease expired.</summary>
     Fenced,
     OutOfMemory,
 
-    /// <summary>The driver died with the run or before it, so nothing more is known.</summary>
+    /// <summary>The exit status is unknown, because the driver died before or together with the process.</summary>
     Lost,
 
-    /// <summary>A container that never ran.</summary>
+    /// <summary>The container could not be started.</summary>
     NotStarted,
 }
 
 /// <summary>A driver call failed. The message gives the cause and the remedy.</summary>
 public sealed class DriverException(string message, Exception? inner = null) : Exception(message, inner)
 {
-    /// <summary>Whether the container engine did not respond, which says nothing about the instance's health.</summary>
+    /// <summary>Whether the container engine did not respond. The instance itself may still be healthy.</summary>
     public bool IsEngineUnresponsive { get; init; }
 
-    /// <summary>Whether a retry may succeed soon, for example after another pause has ended.</summary>
+    /// <summary>Whether a retry may succeed soon, for example after another freeze has ended.</summary>
     public bool IsBusy { get; init; }
 }

@@ -10,8 +10,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Agent.Exec;
 
 /// <summary>
-/// Builds the command for a program that an operator runs in an instance on this node: in its container, or on the host with the
-/// instance's user, folder, variables and limits.
+/// Builds the command line for an operator's exec session in an instance. The command runs in the instance's container, or on the
+/// host with the instance's user, folder, variables and limits.
 /// </summary>
 internal static class ExecCommandBuilder
 {
@@ -79,7 +79,8 @@ internal static class ExecCommandBuilder
         var state = context.Session.Store.Read().State;
         var loader = new ConfigurationLoader(assignment, new TemplateData(state, context.Self, null), context.Secrets);
 
-        // Variables without a value are omitted, because the operator may be here to investigate exactly that.
+        // Variables without a value are omitted instead of causing an error, because the operator may be debugging the missing
+        // variable.
         var (values, _) = await loader.ValuesAsync(cancel);
         var configuration = Configuration.None with
         {

@@ -10,8 +10,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Exec;
 
 /// <summary>
-/// A program that an operator runs in an instance on this node, with its standard streams connected to the client. When the
-/// client disconnects, the program gets SIGHUP and is killed if it keeps running.
+/// An operator's exec session: a program running in an instance, with its standard streams connected to the client. When the
+/// client disconnects, the program receives SIGHUP and is killed if it keeps running.
 /// </summary>
 /// <param name="to">The stream to the client.</param>
 internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOutput> to) : IDisposable
@@ -25,8 +25,8 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     private static readonly TimeSpan DrainIdleTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Upper limit for draining, because a leftover child process may also write forever. The program's own output has been read
-    /// by then, unless the client is slow.
+    /// Maximum time for reading the remaining output after the program exits, because a leftover child process may write forever.
+    /// This is enough for the program's own output unless the client is slow.
     /// </summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
@@ -34,7 +34,8 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     private const int KilledExitCode = 137;
 
     /// <summary>
-    /// Executes the program with the terminal as its controlling terminal, which a session acquires by opening it.
+    /// Shell script that runs the program with the pseudo-terminal as its controlling terminal. A session acquires a controlling
+    /// terminal by opening it.
     /// </summary>
     private const string EnterTerminal = "exec \"$@\" <>\"$0\" >&0 2>&0";
 
@@ -99,8 +100,8 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         }
     }
 
-    /// <summary>Asks the program to exit, as a closed connection does.</summary>
-    /// <param name="reason">Shown to the client. Empty if the client is gone.</param>
+    /// <summary>Sends SIGHUP to the program, and kills the program after the grace period.</summary>
+    /// <param name="reason">Shown to the client. Empty if the client has disconnected.</param>
     public void HangUp(string reason)
     {
         if (_kill.IsCancellationRequested)
@@ -140,7 +141,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
             && Libc.ChangeOwner(terminal.Path, owner.User, uint.MaxValue) != 0
         )
         {
-            throw new IOException($"The terminal of the program could not be given to user {user}: {Libc.LastError()}.");
+            throw new IOException($"The owner of the program's terminal could not be changed to user {user}: {Libc.LastError()}.");
         }
 
         return command with
@@ -243,8 +244,8 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
 
     private async Task FinishAsync(Task outputPump)
     {
-        // The program's ends of the pipes closed when it exited. Closing these copies lets the readers reach the end of its
-        // output.
+        // Close the daemon's copies of the pipes' write ends, so that the readers see end-of-file. The program's copies were
+        // closed when it exited.
         _output.DisposeLocalCopyOfClientHandle();
         _errors.DisposeLocalCopyOfClientHandle();
         var end = Deadline.In(DrainTimeout);

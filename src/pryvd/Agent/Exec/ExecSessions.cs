@@ -12,8 +12,8 @@ using Job = Pryvd.Model.Jobs.Job;
 namespace Pryvd.Agent.Exec;
 
 /// <summary>
-/// Tracks the programs that operators run in instances on this node. Such a program may write to the instance's data, so it is
-/// terminated when the instance is stopped or a job takes over that data.
+/// Tracks operators' exec sessions on this node. A session may write to the instance's data, so it is terminated when the
+/// instance stops or a job needs exclusive access to the data.
 /// </summary>
 internal sealed class ExecSessions
 {
@@ -23,7 +23,7 @@ internal sealed class ExecSessions
     private readonly ConcurrentDictionary<ExecSession, InstanceId> _running = new();
     private int _count;
 
-    /// <summary>Whether a program is still running in the instance.</summary>
+    /// <summary>Whether an exec session is still active in the instance.</summary>
     public bool AnyIn(InstanceId instance) => _running.Values.Contains(instance);
 
     /// <exception cref="RpcException">The program could not be started.</exception>
@@ -54,8 +54,8 @@ internal sealed class ExecSessions
             _running[session] = instance.Parent;
             try
             {
-                // Checked after the session is registered: a job waits for all sessions that it finds, and a later session finds
-                // the job.
+                // Check for a job only after registering the session, to avoid a race. Either the job sees the session and waits,
+                // or the session sees the job.
                 if (JobOf(context, instance.Parent) is { } job)
                 {
                     throw Errors.Conflict(
@@ -132,7 +132,8 @@ internal sealed class ExecSessions
         }
         catch (StoreException)
         {
-            // The cluster session has ended, so nothing else would stop the program if the instance moved.
+            // This node's cluster membership is changing, so a move of the instance could no longer be detected. End the program
+            // now.
             session.HangUp($"node {context.Self.Name} is changing its cluster membership");
         }
     }

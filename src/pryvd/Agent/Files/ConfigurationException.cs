@@ -1,6 +1,6 @@
 namespace Pryvd.Agent.Files;
 
-/// <summary>An instance cannot be configured; the message says why and what to do.</summary>
+/// <summary>The configuration of an instance could not be loaded. The message states the cause and the remedy.</summary>
 internal sealed class ConfigurationException(string message) : Exception(message)
 {
     /// <summary>The name that caused the error, as written in the template.</summary>
@@ -9,6 +9,6 @@ internal sealed class ConfigurationException(string message) : Exception(message
     /// <summary>Whether rendering timed out, possibly only because the machine is busy.</summary>
     public bool IsSlow { get; init; }
 
-    /// <summary>The template exceeds a limit of the renderer, so it fails again whatever variables are set.</summary>
+    /// <summary>Whether the template exceeds a limit of the renderer. If so, changing variables cannot fix the error.</summary>
     public bool ExceedsLimit { get; init; }
 }

@@ -16,7 +16,9 @@ namespace Pryvd.Agent.Files;
 /// </summary>
 internal sealed class ConfigurationLoader(Assignment assignment, TemplateData data, SecretCache secrets)
 {
-    /// <summary>Keeps a template that always times out from occupying the CPU.</summary>
+    /// <summary>
+    /// Retry interval after a template times out. The interval is long so that a slow template does not monopolize the CPU.
+    /// </summary>
     private static readonly TimeSpan SlowRetryInterval = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, ExtraVar?> _variables = new(StringComparer.Ordinal);
@@ -129,7 +131,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
     }
 
     /// <summary>
-    /// Returns the values of the variables that the spec references, and the error for the first one that has no value.
+    /// Returns the values of the variables that the component references, and an error message for the first variable that is not
+    /// set.
     /// </summary>
     public async Task<(IReadOnlyDictionary<string, string> Values, string Problem)> ValuesAsync(CancellationToken cancel)
     {
@@ -240,7 +243,10 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
         return hashes.ToImmutableSortedDictionary(StringComparer.Ordinal);
     }
 
-    /// <summary>A secret is identified by its ciphertext, because the hash of a short secret could be brute-forced.</summary>
+    /// <summary>
+    /// Returns the text that is hashed to detect changes of a variable. For a secret this is the ciphertext, because the hash of
+    /// a short plaintext could be brute-forced.
+    /// </summary>
     private static string Identity(ExtraVar? item) =>
         item switch
         {

@@ -8,8 +8,8 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// Keeps the configuration of this node's instances in sync with the state, and notifies the agent core of each change. It reads
-/// the local copy of the state, so it works without a leader.
+/// Keeps the configuration of this node's instances in sync with the cluster state, and notifies the agent core of each change.
+/// The watcher reads the local copy of the state, so it works without a leader.
 /// </summary>
 internal sealed class ConfigurationWatcher(
     StateStore store,
@@ -19,13 +19,13 @@ internal sealed class ConfigurationWatcher(
     Func<AgentEvent, ValueTask> notify
 )
 {
-    /// <summary>Changes often come in bursts, so a round waits this long for further changes.</summary>
+    /// <summary>Debounce delay before configurations are reloaded, because changes often come in bursts.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Retry interval after a transient failure, such as a secret that could not be decrypted.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>After a round, the watcher waits this many times the round's duration, which limits its CPU use.</summary>
+    /// <summary>Limits CPU use: after each reload pass, the watcher sleeps for this multiple of the pass's duration.</summary>
     private const int IdleFactor = 5;
 
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(200);
@@ -36,7 +36,7 @@ internal sealed class ConfigurationWatcher(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
     );
 
-    /// <summary>Starts keeping the instance configured for this assignment.</summary>
+    /// <summary>Starts watching the configuration for this assignment.</summary>
     public void Watch(Assignment assignment)
     {
         if (Configuration.IsNeededBy(assignment.Spec))
@@ -99,7 +99,7 @@ internal sealed class ConfigurationWatcher(
         secrets.KeepOnly(_loaders.Values.SelectMany(loader => loader.Secrets).ToHashSet());
     }
 
-    /// <summary>Waits until another round could produce a different result.</summary>
+    /// <summary>Waits until an assignment or the cluster state changes, or a retry is due.</summary>
     private async Task WaitForChangeAsync(TemplateData last, CancellationToken stop)
     {
         using var woken = CancellationTokenSource.CreateLinkedTokenSource(stop);

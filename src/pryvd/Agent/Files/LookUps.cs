@@ -25,8 +25,8 @@ internal abstract class TemplateLookup : FluidValue
 }
 
 /// <summary>
-/// Resolves <c>var.smtp.host</c> or <c>var["smtp.host"]</c>. Keys may contain dots, so a name that is not set may be the prefix
-/// of one that is.
+/// Resolves <c>var.smtp.host</c> or <c>var["smtp.host"]</c>. Keys may contain dots, so an unset name such as "smtp" is treated as
+/// the prefix of a longer key.
 /// </summary>
 /// <param name="path">The key prefix so far: empty, or ending with a dot.</param>
 /// <param name="find">Returns the value of a key as JSON, or null if it is not set.</param>

@@ -47,7 +47,7 @@ internal static class ReloadNotifier
             var run = new CheckSpec("on_change", CheckKind.Command, "", "", command, CommandTimeoutMs, CommandTimeoutMs, 1, 1, 0);
             errors.Add(
                 await RunAsync(run, target, cancel) is { } error
-                    ? $"'{command[0]}' failed after a change of its files: {error}"
+                    ? $"'{command[0]}' failed after the instance's files changed: {error}"
                     : ""
             );
         }
@@ -67,7 +67,10 @@ internal static class ReloadNotifier
         }
     }
 
-    /// <summary>Asks the driver for the current pid, because an earlier one may have been reused by another process.</summary>
+    /// <summary>
+    /// Sends the reload signal. The pid is fetched from the driver first, because a cached pid may have been reused by another
+    /// process.
+    /// </summary>
     private static async Task<string> SignalAsync(DriverInstance run, string signal, IDriver driver, CancellationToken cancel)
     {
         try
@@ -81,11 +84,11 @@ internal static class ReloadNotifier
                 return "";
             }
 
-            return $"{signal} could not be sent after a change of its files: {(found.Pid > 0 ? Sys.LastError() : "its process is not known")}";
+            return $"{signal} could not be sent after the instance's files changed: {(found.Pid > 0 ? Sys.LastError() : "its process is not known")}";
         }
         catch (DriverException failure)
         {
-            return $"{signal} could not be sent after a change of its files: {failure.Message}";
+            return $"{signal} could not be sent after the instance's files changed: {failure.Message}";
         }
     }
 

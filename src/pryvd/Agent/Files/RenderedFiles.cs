@@ -15,7 +15,10 @@ internal sealed class RenderedFiles(AgentPaths paths)
 {
     private const UnixFileMode Readable = (UnixFileMode)0b111_101_101;
 
-    /// <summary>Larger than the rendering limit, because the file's owner may have written more.</summary>
+    /// <summary>
+    /// Maximum size for reading a rendered file back. This exceeds the rendering limit, because the file's owner may have
+    /// appended to the file.
+    /// </summary>
     private const int MaxFileBytes = 4 * TemplateRenderer.MaxCharacters;
 
     /// <summary>Writes the file atomically, unless it is already up to date.</summary>
@@ -95,7 +98,10 @@ internal sealed class RenderedFiles(AgentPaths paths)
 
     private string PathOf(InstanceId instance, FileSpec file) => $"{paths.FilesOf(instance)}/{file.Path}";
 
-    /// <summary>Ensures that the instance's user can reach its files, even if the component did not name a user before.</summary>
+    /// <summary>
+    /// Lets the instance's Unix user traverse the folders above its rendered files, including folders created before the
+    /// component specified a user.
+    /// </summary>
     private void AllowTraversal(Assignment assignment, UserAccount? account)
     {
         var parent = Path.GetDirectoryName(paths.FilesOf(assignment.Instance))!;

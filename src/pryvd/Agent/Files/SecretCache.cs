@@ -12,12 +12,14 @@ namespace Pryvd.Agent.Files;
 /// </summary>
 internal sealed class SecretCache(Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> open)
 {
-    /// <summary>Returns masked values, for callers who may not see secrets.</summary>
+    /// <summary>A cache that returns masked values, for callers that are not allowed to see secrets.</summary>
     public static readonly SecretCache Masked = new(
         (items, _) => Task.FromResult<IReadOnlyList<string>>([.. items.Select(_ => ExtraVar.Mask)])
     );
 
-    /// <summary>After a failure no request is sent for this long, because without a leader each request takes seconds.</summary>
+    /// <summary>
+    /// How long decryption requests are suspended after a failure. Without a leader, each request would block for seconds.
+    /// </summary>
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<VarName, (ByteString Sealed, string Json, string? Former)> _opened = new();
@@ -50,7 +52,7 @@ internal sealed class SecretCache(Func<IReadOnlyList<ExtraVar>, CancellationToke
         }
     }
 
-    /// <summary>Returns the cached value and the previous one, which a running program may still have.</summary>
+    /// <summary>Returns the secret's current value and its previous value, which a running program may still be using.</summary>
     public IEnumerable<string> CachedValues(ExtraVar item) =>
         _opened.TryGetValue(item.Name, out var cached) ? new[] { cached.Former, cached.Json }.OfType<string>() : [];
 

@@ -5,10 +5,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// The cluster data available to the templates of this node's instances, for one state. Each list is built lazily and shared by
-/// all instances.
+/// The data that templates can read, for one snapshot of the cluster state. Each list is built lazily and shared by all instances
+/// on this node.
 /// </summary>
-/// <param name="previous">The data of the previous round, or null for the first.</param>
+/// <param name="previous">The data for the previous snapshot, or null if there is none.</param>
 internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateData? previous)
 {
     private readonly string _group = state.Nodes.Find(self.Node)?.Group ?? "";
@@ -27,7 +27,9 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
     /// <summary>Returns the role of a replica, or null if the instance is not replicated.</summary>
     public RoleInfo? RoleOf(Assignment assignment) => RoleInfo.From(state, assignment);
 
-    /// <summary>Returns the wanted instances of a component in order. Empty if the component does not exist.</summary>
+    /// <summary>
+    /// Returns a component's instances that should be running, in order. Empty if the component does not exist.
+    /// </summary>
     public TemplateList<TemplateInstance> Instances(string component)
     {
         if (!_instances.TryGetValue(component, out var list))
@@ -67,7 +69,7 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
             TemplateValues.From
         );
 
-    /// <summary>Host names with the healthy instances behind them.</summary>
+    /// <summary>The routing table, which maps host names to healthy instances.</summary>
     public TemplateList<Route> Routes =>
         _routes ??= _cache.Routes = TemplateList<Route>.CreateOrReuse(
             [.. RouteTable.Build(state)],
@@ -75,7 +77,7 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
             TemplateValues.From
         );
 
-    /// <summary>Whether this data is certainly still valid for the other state.</summary>
+    /// <summary>Whether the variables, nodes and instances are unchanged in the given cluster state.</summary>
     public bool IsCurrentFor(ClusterState other) =>
         ReferenceEquals(state.Vars, other.Vars)
         && ReferenceEquals(state.Nodes, other.Nodes)
@@ -97,7 +99,9 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
                 assignment.Role
             );
 
-    /// <summary>Caches the latest lists across rounds, so that an unchanged list keeps its object identity.</summary>
+    /// <summary>
+    /// Caches the latest lists between reloads, so that an unchanged list can be detected by reference equality.
+    /// </summary>
     private sealed class ListCache
     {
         public Dictionary<string, TemplateList<TemplateInstance>> Instances { get; } = new(StringComparer.Ordinal);

@@ -8,7 +8,7 @@ using Pryvd.Specs;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// Renders a template with limits on time, steps and size, so that a faulty template fails instead of running away.
+/// Renders a template with limits on time, steps and size, so that a faulty template cannot consume unbounded resources.
 /// </summary>
 internal static partial class TemplateRenderer
 {
@@ -16,8 +16,8 @@ internal static partial class TemplateRenderer
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Applies until a template has been rendered once. The library must be JIT-compiled first, which is slow on a small machine
-    /// that starts everything at once.
+    /// Longer timeout for the first render, which includes JIT compilation of the template library. Compilation is slow on a
+    /// small machine during startup.
     /// </summary>
     private static readonly TimeSpan FirstRenderTimeout = TimeSpan.FromSeconds(20);
 
@@ -77,7 +77,10 @@ internal static partial class TemplateRenderer
         }
     }
 
-    /// <summary>The template library has no exception type for its limits, only a common start of the message.</summary>
+    /// <summary>
+    /// Whether the exception reports an exceeded rendering limit. The template library has no exception type for this case, so
+    /// the message prefix is checked.
+    /// </summary>
     private static bool ExceedsLimit(Exception failure) => failure.Message.StartsWith(LimitErrorPrefix, StringComparison.Ordinal);
 
     private static string Cause(string template, Exception failure) =>
@@ -102,7 +105,10 @@ internal static partial class TemplateRenderer
                 ),
         };
 
-    /// <summary>A name that is not in the template may be the value of a variable, which must not appear in messages.</summary>
+    /// <summary>
+    /// Whether a name appears literally in the template. Other names may come from variable values, which must not appear in
+    /// messages.
+    /// </summary>
     private static bool AppearsIn(string template, string name) =>
         Regex.IsMatch(template, $@"(?<![\w-]){Regex.Escape(name)}(?![\w-])", RegexOptions.CultureInvariant);
 
@@ -111,7 +117,7 @@ internal static partial class TemplateRenderer
     {
         var expressions = Indexed().Matches(template).Select(found => found.Value).Distinct(StringComparer.Ordinal).ToList();
         return expressions.Count == 0
-            ? "a name that the template computes from values does not exist"
+            ? "the template refers to a computed name that does not exist"
             : WithLineNumber(
                 template,
                 expressions[0],

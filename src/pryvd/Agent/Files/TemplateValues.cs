@@ -14,7 +14,8 @@ internal static class TemplateValues
         Record([.. StableFields(instance), ("state", Text(instance.State)), ("healthy", BooleanValue.Create(instance.Healthy))]);
 
     /// <summary>
-    /// Omits fields that change when an instance restarts. Otherwise a file that triggers a restart would cause a restart loop.
+    /// Converts instances without the fields that change on a restart. Otherwise, a file that triggers a restart when it changes
+    /// would cause a restart loop.
     /// </summary>
     public static FluidValue StableFields(TemplateList<TemplateInstance> instances) =>
         ArrayValue.Create([.. instances.Items.Select(instance => Record([.. StableFields(instance)]))]);
@@ -142,7 +143,9 @@ internal static class TemplateValues
         }
     }
 
-    /// <summary>A nil that is a valid value. The library's own nil is treated as an undefined name.</summary>
+    /// <summary>
+    /// A nil value that templates may read without an error. The library's own nil is treated as an undefined name.
+    /// </summary>
     private sealed class Absent : FluidValue
     {
         public static readonly Absent Value = new();

@@ -11,12 +11,14 @@ internal static class HostWarnings
     /// <summary>Debian packages create this file when they need a reboot.</summary>
     private const string RebootFile = "/run/reboot-required";
 
-    /// <summary>A few standby rounds may fail or run long without harm.</summary>
+    /// <summary>Number of standby sync intervals that may be missed before a warning is raised.</summary>
     private const int MaxMissedRounds = 3;
 
     private static readonly TimeSpan MinStandbyAge = TimeSpan.FromMinutes(5);
 
-    /// <summary>A round may fail while the instance is still starting.</summary>
+    /// <summary>
+    /// Grace period before a missing standby is reported, because a sync may fail while the instance is still starting.
+    /// </summary>
     private static readonly TimeSpan FirstRoundGrace = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan CertificateWarningPeriod = TimeSpan.FromDays(14);
@@ -65,7 +67,10 @@ internal static class HostWarnings
         }
     }
 
-    /// <summary>The first copy of a large home may take hours, so only a failed round counts.</summary>
+    /// <summary>
+    /// Warns about standbys whose first sync has failed. A slow first sync is not reported, because copying a large data folder
+    /// may take hours.
+    /// </summary>
     private static IEnumerable<NodeWarning> MissingStandbys(ClusterSession session, AgentContext agent)
     {
         var state = session.Store.Read().State;
@@ -82,7 +87,9 @@ internal static class HostWarnings
             select new NodeWarning(NodeWarningKind.StandbyMissing, $"{standby.Key}");
     }
 
-    /// <summary>A crash loop has an alert of its own.</summary>
+    /// <summary>
+    /// Warns about instances that crash frequently. Instances in a crash loop are excluded, because a separate alert covers them.
+    /// </summary>
     private static IEnumerable<NodeWarning> CrashingInstances(ClusterSession session, AgentContext agent)
     {
         var running = session.Store.Read().State.Running;
@@ -93,7 +100,8 @@ internal static class HostWarnings
     }
 
     /// <summary>
-    /// Skips instances whose home node is unresponsive: they cannot be copied, and that node has its own alert.
+    /// Returns the instances whose standby is outdated. Instances on unresponsive nodes are excluded, because they cannot be
+    /// copied and a separate alert covers the node.
     /// </summary>
     private static IEnumerable<InstanceId> StaleStandbys(ClusterSession session, AgentContext context)
     {

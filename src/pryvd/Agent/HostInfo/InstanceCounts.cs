@@ -6,7 +6,8 @@ namespace Pryvd.Agent.HostInfo;
 internal sealed class InstanceCounts
 {
     /// <summary>
-    /// The maximum that a cluster can have. Deleted components accumulate, so all counters are reset at this limit.
+    /// Maximum number of components in a cluster. Counters of deleted components accumulate, so all counters are reset when this
+    /// limit is reached.
     /// </summary>
     private const int MaxComponents = 1_000;
 

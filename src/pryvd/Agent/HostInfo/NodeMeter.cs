@@ -11,7 +11,8 @@ internal sealed class NodeMeter(string dataDir)
     private const double SpareDisk = 0.05;
 
     /// <summary>
-    /// The lowest score caused by CPU load. CPUs can be shared, so a busy node still gets instances if there is no better one.
+    /// CPU load alone never lowers the placement score below this value. CPUs can be shared, so a busy node still receives
+    /// instances if no better node exists.
     /// </summary>
     private const double MinLoadScore = 0.1;
 

@@ -22,7 +22,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
     private readonly Dictionary<string, IReadOnlyDictionary<string, string>> _results = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _warned = new(StringComparer.Ordinal);
 
-    /// <summary>Runs the plugins. If null, the daemon runs them itself.</summary>
+    /// <summary>The driver that runs the plugins. If null, the daemon runs the plugins directly.</summary>
     public IDriver? Driver { get; init; }
 
     /// <summary>A plugin is killed after this time.</summary>
@@ -39,7 +39,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
             .Take(MaxTags)
             .ToDictionary(g => g.Key, g => g.Last().Value, StringComparer.Ordinal);
 
-    /// <summary>The lowest score of all plugins; null when none gave one.</summary>
+    /// <summary>The lowest score that any plugin reported, or null if no plugin reported a score.</summary>
     public int? Score =>
         _results
             .Values.Select(s =>
@@ -134,7 +134,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
             .Take(MaxTags)
             .ToDictionary(g => g.Key, g => g.Last().Groups[2].Value);
         return tags.Any(m => !m.Success)
-            ? "printed lines that are not key=value with a key of lower-case letters, digits and ._-; those were left out"
+            ? "printed lines that are not valid key=value pairs (keys may contain lower-case letters, digits and ._-); those lines were ignored"
             : null;
     }
 

@@ -8,8 +8,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// The image's initial contents of the persistent folders. A new home is populated with them, like a new docker volume. They are
-/// extracted once per version and stored in the version's folder as one small archive per layer.
+/// Populates a new data folder with the image's initial files, as Docker does for a new volume. The files are extracted once per
+/// version and stored in the version's folder as one small archive per layer.
 /// </summary>
 internal static class ImageData
 {
@@ -52,10 +52,10 @@ internal static class ImageData
         }
     }
 
-    /// <summary>Creates a folder in a home and populates it from the image.</summary>
+    /// <summary>Creates a subfolder in an instance's data folder and populates it from the image.</summary>
     /// <param name="version">Folder of the version.</param>
     /// <param name="target">Path of the folder in the image.</param>
-    /// <param name="folder">Path on this machine. It appears only when complete.</param>
+    /// <param name="folder">Path on this machine. The folder appears at this path only when it is complete.</param>
     /// <exception cref="IOException">The folder could not be written.</exception>
     public static void Fill(string version, string target, string folder)
     {
@@ -130,7 +130,10 @@ internal static class ImageData
         }
     }
 
-    /// <summary>A compressed archive cannot be rewound, so the layer's magic bytes are inspected in a buffer.</summary>
+    /// <summary>
+    /// Decompresses a layer if necessary. The magic bytes are inspected in a buffer, because the stream of a compressed archive
+    /// cannot be rewound.
+    /// </summary>
     private static Stream Decompress(Stream layer)
     {
         var buffered = PipeReader.Create(layer, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true));

@@ -26,7 +26,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
 
     /// <summary>Exports an image into the artifact store.</summary>
     /// <param name="name">For example redis:7.</param>
-    /// <param name="forcePull">Whether to pull even if the engine already has the image.</param>
+    /// <param name="forcePull">Whether to pull even if the engine already stores the image.</param>
     /// <exception cref="Guard.GuardException">The engine or the registry rejected the request.</exception>
     /// <exception cref="ArtifactException">There is no space.</exception>
     public async Task<ArtifactContent> ExportAsync(string name, bool forcePull, CancellationToken cancel)
@@ -51,8 +51,8 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     }
 
     /// <summary>
-    /// Returns the image id that the cluster currently runs under this name. If there are several, one that differs from the new
-    /// id is preferred.
+    /// Returns the id of the image that the cluster currently runs under this name. If several images match, an id that differs
+    /// from the new id is preferred.
     /// </summary>
     private string PresentId(string name, string id) =>
         ProcessSpecs
@@ -94,7 +94,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         }
         catch (EngineException failure) when (local is not null)
         {
-            // Falls back to the local image. A locally built image, for example, is in no registry.
+            // The pull failed, so use the local image, which may have been built locally and never pushed to a registry.
             return (local.Value, failure.Message);
         }
 
@@ -134,8 +134,8 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             : $"Check the name, and that this node can reach the registry. To work without a registry, run 'docker save -o image.tar {name}' where the image is, put the file next to the component file, and set 'image: ./image.tar'.";
 
     /// <summary>
-    /// Returns the artifact under which the cluster already has the image. A new export might not be byte-identical, which would
-    /// restart all instances.
+    /// Returns the existing artifact for an image, if any. The artifact is reused because a new export might differ byte for
+    /// byte, which would restart all instances.
     /// </summary>
     private (string Sha256, long Size)? FindExistingArtifact(string id) =>
         ProcessSpecs

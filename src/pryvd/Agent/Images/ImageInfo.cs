@@ -30,7 +30,9 @@ internal sealed partial record ImageInfo(
     /// </summary>
     public IReadOnlyDictionary<string, string>? Places { get; init; }
 
-    /// <summary>Returns null if the version has no image or is not completely installed.</summary>
+    /// <summary>
+    /// Reads the image metadata from a version folder. Returns null if the version uses no image or is not completely installed.
+    /// </summary>
     public static ImageInfo? Read(string version)
     {
         var path = Path.Combine(version, FileName);
@@ -41,7 +43,8 @@ internal sealed partial record ImageInfo(
     public UserAccount? Account => User == 0 ? null : new UserAccount($"{User}", User, Group);
 
     /// <summary>
-    /// Returns the stop signal from an image's configuration, such as SIGINT. Empty if it has none that components support.
+    /// Returns the stop signal from an image's configuration, such as SIGINT. Empty if the image specifies no signal or an
+    /// unsupported signal.
     /// </summary>
     public static string StopSignalOf(JsonElement config) =>
         config.ValueKind == JsonValueKind.Object

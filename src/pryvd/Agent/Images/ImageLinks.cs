@@ -3,15 +3,15 @@ using System.Formats.Tar;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Resolves the symbolic links of an image. An engine follows them when it mounts a folder, so a home is populated from the
-/// link's target.
+/// Resolves the symbolic links in an image. Container engines follow links when they mount a folder, so a new data folder must be
+/// populated from the link's target.
 /// </summary>
 internal sealed class ImageLinks
 {
-    // The same limit as the kernel's.
+    // Matches the Linux kernel's limit for resolving symbolic links.
     private const int MaxLinkDepth = 40;
 
-    // Sorted by layer, because an archive stores the layers in any order.
+    // The symbolic links of each layer, sorted by layer index because an archive may store the layers in any order.
     private readonly SortedDictionary<int, Dictionary<string, string?>> _layers = [];
 
     /// <summary>Records an entry of a layer.</summary>

@@ -14,7 +14,7 @@ internal sealed class LayeredFolder(string folder, string target)
     private const string WhiteoutPrefix = ".wh.";
     private const string OpaqueWhiteout = ".wh..wh..opq";
 
-    /// <summary>Whether an entry of a layer changes the folder at the path.</summary>
+    /// <summary>Whether a layer entry modifies the target folder.</summary>
     public static bool Affects(TarEntry entry, string target)
     {
         var path = PathOf(entry.Name);
@@ -148,7 +148,7 @@ internal sealed class LayeredFolder(string folder, string target)
         return name.StartsWith(WhiteoutPrefix, StringComparison.Ordinal) ? $"{parent}/{name[WhiteoutPrefix.Length..]}" : null;
     }
 
-    // Names begin with "./", "/" or neither.
+    // Converts an entry name to an absolute path. Entry names may start with "./", "/" or neither.
     public static string PathOf(string name) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(name, "/"));
 
     private static bool IsIn(string path, string parent) =>

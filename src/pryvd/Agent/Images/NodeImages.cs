@@ -17,17 +17,19 @@ internal sealed class NodeImages(string? enginePath)
 
     private const int MaxErrorLength = 300;
 
-    /// <summary>Folder in a home that stores the hashes of the initial contents of writable files.</summary>
+    /// <summary>Subfolder of the instance's data folder that stores the hash of each writable file's initial content.</summary>
     private const string HashFolder = ".pryvd-files";
 
     private const string NoSpace = "no space left on device";
 
     private static readonly string[] _defaultSockets = ["/run/docker.sock", "/run/podman/podman.sock"];
 
-    /// <summary>Looked up on each access, so that an engine installed later is found.</summary>
+    /// <summary>
+    /// The container engine. Its socket is looked up on each access, so that an engine installed later is found.
+    /// </summary>
     public Engine Engine => new(enginePath ?? _defaultSockets.FirstOrDefault(File.Exists) ?? _defaultSockets[^1]);
 
-    /// <summary>Whether the engine still has the version's image, which an operator may have removed.</summary>
+    /// <summary>Whether the version's image still exists in the engine. An operator may have removed the image.</summary>
     /// <param name="version">Folder of the version.</param>
     /// <exception cref="ArtifactException">The engine could not be queried.</exception>
     public bool Has(string version)
@@ -82,7 +84,7 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    /// <summary>Adds the image and the mounts of the home's folders to a start request.</summary>
+    /// <summary>Adds the image id and the data mounts to a start request.</summary>
     /// <exception cref="IOException">The image is missing, or a folder cannot be created.</exception>
     public StartRequest Complete(StartRequest request)
     {
@@ -91,7 +93,7 @@ internal sealed class NodeImages(string? enginePath)
             ?? throw new FileNotFoundException($"The image of {request.Instance} is not ready on this node.");
         var readOnly = container.Settings.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
 
-        // Outer folders come first, so that they are populated from the image before nested ones are created.
+        // Sort outer folders first, so that they are populated from the image before nested folders are created.
         var mounts = Targets(container.Data, image.Volumes, container.Folders)
             .OrderBy(target => container.HomePathOf(target).Length)
             .Select(target => new ContainerMount(FolderOf(container, target, image), target, readOnly.Contains(target)))
@@ -114,9 +116,8 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// Returns the container paths to mount: the component's data paths, and the image's volumes, which would otherwise be lost
-    /// with the container. A path below another one is not mounted separately, because the container could replace it with a link
-    /// that leads out of the home.
+    /// Returns the container paths to mount: the component's data paths and the image's declared volumes. Nested paths are not
+    /// mounted separately, because the container could replace them with links that point outside the data folder.
     /// </summary>
     /// <param name="folders">Folder names by container path. A folder whose name is a path is shared with other parts, so it gets
     /// its own mount.</param>
@@ -133,7 +134,9 @@ internal sealed class NodeImages(string? enginePath)
         return [.. all.Where(path => SpecRules.IsMount(path, all, folders))];
     }
 
-    /// <summary>The environment of a command in the container: the image's, with the instance's on top.</summary>
+    /// <summary>
+    /// Returns the environment for a command in the container. The instance's variables override the image's variables.
+    /// </summary>
     public static SortedDictionary<string, string> EnvironmentOf(string version, IReadOnlyDictionary<string, string> own)
     {
         var all = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -150,8 +153,8 @@ internal sealed class NodeImages(string? enginePath)
         return all;
     }
 
-    // The home stores each folder under its container path. The files are made owned by the container's user, regardless of who
-    // wrote them.
+    // Prepares and returns the host folder for a container path, inside the instance's data folder. The container's user becomes
+    // the owner of the files, regardless of who wrote them.
     internal static string FolderOf(ContainerRequest container, string target, ImageInfo image)
     {
         var homePath = container.HomePathOf(target);
@@ -176,7 +179,8 @@ internal sealed class NodeImages(string? enginePath)
 
         if (container.Folders.ContainsKey(target))
         {
-            // Other parts may write here as different users, so the owner is set only at creation, as engines do.
+            // Other parts may write to this shared folder as different users, so the owner is set only at creation, as container
+            // engines do.
             if (isNew)
             {
                 image.Account?.Chown(folder, recursive: true);
@@ -215,8 +219,8 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// A container can create a link inside a mounted folder. If a later version mounted a path below that link, it could reach
-    /// any folder of the host.
+    /// Rejects a mount path that passes through a symbolic link. A container can create links in its mounted folders, and
+    /// mounting through such a link could expose any folder of the host.
     /// </summary>
     private static void RequireNoLink(string home, string homePath, string target)
     {
@@ -227,7 +231,7 @@ internal sealed class NodeImages(string? enginePath)
             if (new DirectoryInfo(at).LinkTarget is { } elsewhere)
             {
                 throw new IOException(
-                    $"The container's folder {target} cannot be mounted: {at} is a link to {elsewhere}, which may lead out of its home. Replace the link with a folder, or name another one under 'data'."
+                    $"The container's folder {target} cannot be mounted: {at} is a link to {elsewhere}, which may point outside the instance's data folder. Replace the link with a folder, or specify another folder under 'data'."
                 );
             }
         }
@@ -252,19 +256,20 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    // podman tries several formats and buries the disk error among unrelated ones.
+    // Builds a concise disk-full error. podman tries several image formats and reports the disk error among unrelated errors.
     private static EngineException DiskFullError(Engine engine, string output)
     {
         var folder = engine.Find("/info") is { } info ? Text(info, "DockerRootDir") : "a folder of its own";
         return new EngineException(
-            $"the disk of the container engine is full ({ExtractDiskError(output)}). It keeps its images in {folder}; free some space there, and the node will retry."
+            $"the disk of the container engine is full ({ExtractDiskError(output)}). The engine stores its images in {folder}; free some space there, and the node will retry."
         );
     }
 
     internal static string ExtractDiskError(string output) =>
         output[..(output.IndexOf(NoSpace, StringComparison.Ordinal) + NoSpace.Length)].Split('(', ')', '\n')[^1].Trim(' ', ':');
 
-    // An engine with a different image store assigns a different id, and reports it in its output.
+    // Finds the loaded image by the name in the engine's output. An engine with a different image store assigns a different image
+    // id.
     private static JsonElement? FindLoadedImage(Engine engine, string output)
     {
         const string loaded = "Loaded image";
@@ -274,7 +279,8 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// Checked when an image is loaded, because switching docker's userns-remap on or off causes images to be loaded again.
+    /// Rejects a docker engine that uses userns-remap. Checking at image load is sufficient, because toggling the setting causes
+    /// all images to be loaded again.
     /// </summary>
     /// <param name="info">The engine's response to /info.</param>
     internal static void RequireNoUserRemapping(JsonElement? info)

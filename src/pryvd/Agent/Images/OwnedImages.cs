@@ -11,18 +11,21 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Records the images that pryvd itself pulled into this node's container engine, and removes them when no component needs them.
-/// Images that the engine had before, and images that a user has tagged since, are never removed.
+/// Tracks the images that pryvd pulled into this node's container engine, and removes them when no component needs them.
+/// Pre-existing images and images that a user has tagged since the pull are never removed. Each tracked image has a file, named
+/// after the image id, that lists its tags and, once a component has run the image, <see cref="Used"/>.
 /// </summary>
-/// <remarks>
-/// Each image has a file named after its id. It lists the image's tags, and <see cref="Used"/> once a component ran it.
-/// </remarks>
 internal sealed class OwnedImages(AgentPaths paths)
 {
-    /// <summary>No tag has a space.</summary>
+    /// <summary>
+    /// Marks an image as used in its tracking file. The text contains a space, so it cannot collide with an image tag.
+    /// </summary>
     private const string Used = "was used";
 
-    /// <summary>An image is pulled before the component that names it is stored, and a person may have to confirm that.</summary>
+    /// <summary>
+    /// How long a newly pulled image is protected from removal. The pull happens before the component is saved, and saving may
+    /// wait for an operator's confirmation.
+    /// </summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(10);
@@ -75,16 +78,17 @@ internal sealed class OwnedImages(AgentPaths paths)
         }
     }
 
-    /// <summary>Restarts the grace period of a recorded image, because a component is about to name it.</summary>
+    /// <summary>Restarts the grace period of a tracked image, because a component is about to reference the image.</summary>
     public void Renew(string id) => Update(id, lines => lines.Where(line => line != Used));
 
-    /// <summary>Ends the grace period of a recorded image, because a component has named it.</summary>
+    /// <summary>Ends the grace period of a tracked image, because a component now references the image.</summary>
     public void MarkUsed(string id) => Update(id, lines => lines.Union([Used]));
 
+    /// <summary>Removes the tracked images that are no longer needed.</summary>
     /// <param name="engine">This node's engine.</param>
-    /// <param name="isNeeded">Given the hexadecimal digits of an image's id.</param>
-    /// <param name="now">By this machine's clock.</param>
-    /// <exception cref="GuardException">The engine does not answer.</exception>
+    /// <param name="isNeeded">Whether the image with the given hexadecimal id is still needed.</param>
+    /// <param name="now">The current time on this machine's clock.</param>
+    /// <exception cref="GuardException">The engine does not respond.</exception>
     public void RemoveUnneeded(Engine engine, Func<string, bool> isNeeded, DateTime now)
     {
         foreach (var file in Directory.Exists(Folder) ? Directory.GetFiles(Folder) : [])
@@ -115,7 +119,10 @@ internal sealed class OwnedImages(AgentPaths paths)
         }
     }
 
-    /// <summary>The version before the current one counts, because a failed update returns to it.</summary>
+    /// <summary>
+    /// Whether a component references the image. The previous component version also counts, because a failed update rolls back
+    /// to that version.
+    /// </summary>
     private static bool IsNeeded(ComponentTables running, string id) =>
         running
             .Components.Values.SelectMany(component =>

@@ -3,10 +3,10 @@ using System.Security.Cryptography;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// A single file that a container may modify. It starts with the component's content. New content from the component replaces it
-/// only if the container has not changed it, as package managers treat configuration files.
+/// A file that is initialized from the component and that the container may modify. As with configuration files in package
+/// managers, an update replaces the file only if it is unmodified.
 /// </summary>
-/// <param name="file">Path of the file in the home.</param>
+/// <param name="file">Path of the file in the instance's data folder.</param>
 /// <param name="hashFile">File that stores the hash of the content that pryvd last wrote.</param>
 internal sealed class WritableFile(string file, string hashFile)
 {

@@ -12,7 +12,7 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Agent.Logs;
 
 /// <summary>
-/// Reads the journal output of a unit's processes, across all its runs. Retention is determined by journald's settings.
+/// Reads the journal output of a systemd unit, across restarts of the unit. Retention is determined by journald's settings.
 /// </summary>
 internal sealed class JournalReader(string unit)
 {
@@ -22,19 +22,22 @@ internal sealed class JournalReader(string unit)
     private const int MaxCursorLength = 1_024;
 
     /// <summary>
-    /// systemd assigns a new id to each start of a unit. journald looks it up when it processes a line, so it is missing if the
-    /// unit has already exited.
+    /// Journal field with the id that systemd assigns to each start of a unit. The field is missing if the unit exited before
+    /// journald processed the line.
     /// </summary>
     private const string RunField = "_SYSTEMD_INVOCATION_ID";
 
     /// <summary>
-    /// Each process that systemd starts writes to its own stream. Entries that reach the journal in other ways have no stream id.
+    /// Journal field that identifies the output stream of a process started by systemd. The field is missing from entries that
+    /// reach the journal in other ways.
     /// </summary>
     private const string StreamField = "_STREAM_ID";
 
     private const string UnitField = "_SYSTEMD_UNIT";
 
-    /// <summary>journald does not tell standard output and standard error apart.</summary>
+    /// <summary>
+    /// Stream name for all journal lines, because journald does not distinguish standard output from standard error.
+    /// </summary>
     private const string BothStreams = "journal";
 
     /// <summary>Streams the unit's log lines.</summary>
@@ -70,7 +73,7 @@ internal sealed class JournalReader(string unit)
         }
     }
 
-    /// <summary>Checks only the syntax of a cursor. Only systemd knows whether it exists.</summary>
+    /// <summary>Whether the text is a syntactically valid journal cursor. Does not check that the cursor exists.</summary>
     public static bool IsCursor(string text) =>
         text.Length is > 0 and <= MaxCursorLength && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '=' or ';' or '-' or '_');
 
@@ -116,7 +119,8 @@ internal sealed class JournalReader(string unit)
         bool includeLongEntries = true
     )
     {
-        // The match selects what the unit's own processes wrote; -u would add systemd's messages about it.
+        // The match selects only the output of the unit's processes. The -u option would also include systemd's messages about
+        // the unit.
         List<string> arguments =
         [
             "--quiet",
@@ -211,14 +215,14 @@ internal sealed class JournalReader(string unit)
     }
 }
 
-/// <summary>Identifies the run of a unit that wrote a journal line. Either id may be empty.</summary>
-/// <param name="Invocation">Id of the run.</param>
+/// <summary>Identifies which start of a unit wrote a journal line. Either id may be empty.</summary>
+/// <param name="Invocation">The systemd invocation id.</param>
 /// <param name="Stream">Id of one process's output stream.</param>
 internal readonly record struct JournalRun(string Invocation, string Stream)
 {
     /// <summary>
-    /// Whether the next line belongs to a different run. If an invocation id is missing, the stream ids are compared, because an
-    /// instance is a single program.
+    /// Whether the unit restarted between this line and the next line. If an invocation id is missing, the stream ids are
+    /// compared, which works because an instance is a single program.
     /// </summary>
     public bool DiffersFrom(JournalRun next) =>
         Invocation.Length > 0 && next.Invocation.Length > 0

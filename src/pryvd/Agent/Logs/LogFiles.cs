@@ -8,7 +8,9 @@ namespace Pryvd.Agent.Logs;
 /// </summary>
 internal sealed class LogFiles(string folder)
 {
-    /// <summary>Opens the file that follows the given number, or returns null if there is none yet.</summary>
+    /// <summary>
+    /// Opens the first log file whose rotation number is higher than the given number, or returns null if there is none yet.
+    /// </summary>
     public FileStream? OpenAfter(long number)
     {
         while (true)
@@ -26,7 +28,7 @@ internal sealed class LogFiles(string folder)
         }
     }
 
-    /// <summary>Returns the number of an open file, or 0 for the current file.</summary>
+    /// <summary>Returns the rotation number of an open log file, or 0 for the current file.</summary>
     public static long NumberOf(FileStream file)
     {
         var name = File.ResolveLinkTarget(
@@ -38,11 +40,13 @@ internal sealed class LogFiles(string folder)
     }
 
     /// <summary>
-    /// Returns the number of an open file. For the current file, returns the number that it will get when rotated.
+    /// Returns the rotation number of an open log file. For the current file, returns the number that the next rotation will
+    /// assign.
     /// </summary>
     public long FinalNumberOf(FileStream file)
     {
-        // Order matters: if the file is still the current one after the older files were listed, it is not among them.
+        // List the rotated files before checking this file's number. If this file is still current afterwards, it cannot be in
+        // the list.
         var last = LogFolder.Older(folder) is { Count: > 0 } older ? older[^1].Number : 0;
         return NumberOf(file) is > 0 and var number ? number : last + 1;
     }
@@ -64,7 +68,7 @@ internal sealed class LogFiles(string folder)
             + later.Select(path => new FileInfo(path)).Where(other => other.Exists).Sum(other => other.Length);
     }
 
-    /// <summary>Whether the position's file still exists and reaches that offset.</summary>
+    /// <summary>Whether the position is still valid: its log file exists and is at least as long as the offset.</summary>
     public bool Has(OutputPosition position)
     {
         using var file = OpenAfter(position.File - 1);
@@ -81,8 +85,8 @@ internal sealed class LogFiles(string folder)
             != LogFolder.CurrentName;
 
     /// <summary>
-    /// Finds where the last lines start: the number of the preceding file, and the offset. Returns (0, 0) if fewer lines are
-    /// retained.
+    /// Finds the start of the last N lines. Returns the rotation number of the preceding log file and a byte offset, or (0, 0) if
+    /// fewer lines are retained.
     /// </summary>
     public (long After, long Offset) StartOf(int lines)
     {
@@ -101,7 +105,7 @@ internal sealed class LogFiles(string folder)
         return (0, 0);
     }
 
-    // The file may be rotated between listing the folder and opening it.
+    // Opens the current log file. Handles a rotation that occurs between listing the folder and opening the file.
     private FileStream? OpenCurrent(long number)
     {
         var current = TryOpen(LogFolder.CurrentOf(folder));
@@ -133,7 +137,7 @@ internal sealed class LogFiles(string folder)
         }
     }
 
-    /// <summary>Counts lines backwards from the end. Returns null if the file has fewer lines than wanted.</summary>
+    /// <summary>Returns the offset at which the last N lines of the file start, or null if the file has fewer lines.</summary>
     private static long? LineStart(FileStream file, ref long wanted)
     {
         var buffer = new byte[64 << 10];

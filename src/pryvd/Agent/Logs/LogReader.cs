@@ -8,12 +8,14 @@ using Pryvd.Model;
 
 namespace Pryvd.Agent.Logs;
 
-/// <summary>Reads the output of an instance of this node in batches of bounded size, and follows it over rotations.</summary>
+/// <summary>Reads the log of a local instance in batches of bounded size, and follows the log across rotations.</summary>
 internal sealed class LogReader(string folder, TimeProvider clock)
 {
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A reader that follows the tail wants current output, so a larger backlog is skipped.</summary>
+    /// <summary>
+    /// When following the end of a log, a backlog larger than this is skipped, so that the output stays current.
+    /// </summary>
     private const long MaxBacklogBytes = 32 << 20;
 
     public bool Exists => Directory.Exists(folder);
@@ -100,8 +102,8 @@ internal sealed class LogReader(string folder, TimeProvider clock)
     }
 
     /// <summary>
-    /// Uses the fast parser, because with millions of lines the general one would take half of the reading time. The fast parser
-    /// requires seven fractional digits.
+    /// Parses a log timestamp with Utf8Parser, because the general parser would take half of the reading time. The text is padded
+    /// because Utf8Parser requires seven fractional digits.
     /// </summary>
     private static long? TimeOf(ReadOnlySpan<byte> text)
     {

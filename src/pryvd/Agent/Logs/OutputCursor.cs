@@ -47,7 +47,8 @@ internal sealed class OutputCursor : IDisposable
             var length = RandomAccess.Read(file.SafeFileHandle, buffer, _offset);
             var completeBytes = buffer.AsSpan(0, length).LastIndexOf((byte)'\n') + 1;
 
-            // The guard never writes a line this long, so the file was modified. The buffer is treated as one line.
+            // A full buffer without a newline is treated as one line. This happens only if the file was modified externally,
+            // because the guard never writes lines this long.
             completeBytes = completeBytes == 0 && length == buffer.Length ? length : completeBytes;
             if (completeBytes > 0)
             {

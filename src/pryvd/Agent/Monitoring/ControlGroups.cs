@@ -30,7 +30,7 @@ internal sealed class ControlGroups(ProcFile files, string root = "/sys/fs/cgrou
         return new Usage(cpu / Micro, memory - reclaimable, Transferred(files.Read($"{root}{path}/io.stat")));
     }
 
-    /// <summary>Returns the cgroup v2 path, from the line that starts with 0.</summary>
+    /// <summary>Returns the cgroup v2 path, which is on the line that starts with "0::".</summary>
     private static string PathOf(ReadOnlySpan<byte> groups)
     {
         var at = groups.IndexOf("0::"u8);

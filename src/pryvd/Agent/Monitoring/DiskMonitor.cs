@@ -10,8 +10,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
-/// Monitors the data folder's disk while the daemon runs. Refills the reserve, and reports when the disk is low on space or slow
-/// (M14).
+/// Monitors the disk that holds the data folder. Restores the reserved emergency space, and reports when the disk is nearly full
+/// or slow (M14).
 /// </summary>
 internal sealed class DiskMonitor(NodeHost host)
 {
@@ -28,7 +28,9 @@ internal sealed class DiskMonitor(NodeHost host)
     private Task<string>? _scan;
     private string _lastError = "";
 
-    /// <summary>Each check has its own thread, because a disk that hangs must not block a thread of the pool.</summary>
+    /// <summary>
+    /// The periodic disk check. Each check runs on a dedicated thread, so that a hung disk cannot block the thread pool.
+    /// </summary>
     public PeriodicTask Periodic =>
         new("disk monitoring", Interval, _ =>
             Task.Factory.StartNew(Check, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
@@ -75,7 +77,7 @@ internal sealed class DiskMonitor(NodeHost host)
 
     private NodeCondition? FindCondition()
     {
-        // With a quota or a small disk, the log may fail to create a file although much space seems free.
+        // With a quota or a small disk, the Raft log may fail to create a file even though the disk reports free space.
         if (_freeSpace.Kind != NodeConditionKind.DiskFull && (host.Session as MemberSession)?.Runner.LogRefusal is { } writeError)
         {
             return new(
@@ -94,8 +96,8 @@ internal sealed class DiskMonitor(NodeHost host)
     }
 
     /// <summary>
-    /// Scanning all files may take minutes, so it runs in the background. It must not delay a leader's handover or the refilling
-    /// of the reserve.
+    /// Describes what occupies the disk. The scan may take minutes, so it runs in the background, where it cannot delay a
+    /// leadership transfer or the restoring of reserved space.
     /// </summary>
     private string DescribeUsage()
     {
@@ -138,7 +140,7 @@ internal sealed class DiskMonitor(NodeHost host)
             ? null
             : new(
                 NodeConditionKind.DiskSlow,
-                $"The disk of {Name} is slow: a small write took {Age.Format((long)took.TotalMilliseconds)}. The node leads only if no other voter can. Check the kernel log for a failing disk, and check what else uses the disk."
+                $"The disk of {Name} is slow: a small write took {Age.Format((long)took.TotalMilliseconds)}. The node becomes the leader only if no other voter can. Check the kernel log for a failing disk, and check what else uses the disk."
             );
     }
 

@@ -54,7 +54,10 @@ internal sealed class DiskUsage(AgentPaths paths)
             .. backups.Length > 0 ? [(backups, "backups")] : ((string, string)[])[],
         ];
 
-    /// <summary>Besides homes, the folder may contain retired homes and copies made by jobs.</summary>
+    /// <summary>
+    /// Lists the instance folders below a parent folder, each with a display label. Includes standbys, retired data and staging
+    /// folders of jobs.
+    /// </summary>
     private static IEnumerable<(string Folder, string Name)> InstancesIn(string parent) =>
         from component in Entries(parent)
         from folder in Entries(component)
@@ -65,7 +68,7 @@ internal sealed class DiskUsage(AgentPaths paths)
             {
                 CopyRole.Home => name,
                 CopyRole.Standby => "standbys",
-                CopyRole.Staging => "copies that jobs make",
+                CopyRole.Staging => "temporary copies for jobs",
                 CopyRole.Orphaned => "orphaned folders",
                 _ => "former homes of instances",
             }

@@ -10,7 +10,7 @@ internal sealed class InstanceMeter(ProcFile files)
     private readonly ProcessTreeMeter _families = new(files);
     private readonly NetworkMeter _networks = new(files);
 
-    /// <summary>Returns the samples for the given runs.</summary>
+    /// <summary>Returns the metric samples for the given processes.</summary>
     /// <param name="isProcess">Whether an instance is a child process of the guard, rather than a container or unit.</param>
     public IEnumerable<MetricSample> Read(IReadOnlyList<DriverInstance> runs, Func<InstanceId, bool> isProcess, Rates rates)
     {

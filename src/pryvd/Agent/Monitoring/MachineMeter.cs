@@ -12,8 +12,8 @@ internal sealed class MachineMeter(ProcFile files, string dataDir)
     /// </summary>
     private static readonly int[] _busyColumns = [1, 2, 3, 6, 7, 8];
 
-    /// <summary>Returns the samples and the machine's capacity.</summary>
-    /// <param name="subject">The node's subject name.</param>
+    /// <summary>Returns the metric samples and the machine's capacity.</summary>
+    /// <param name="subject">The node's name in metrics, such as node/n1.</param>
     public (IEnumerable<MetricSample> Measured, (double Cpu, double Memory, double Disk) Most) Read(string subject, Rates rates)
     {
         var processors = files.Read("/proc/stat");

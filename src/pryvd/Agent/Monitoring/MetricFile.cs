@@ -5,8 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
-/// Stores this node's metric history on disk, with a checksum. A file that is damaged, or has another format or cluster, is
-/// ignored, because only charts depend on it.
+/// Stores this node's metric history on disk, with a checksum. A file that is damaged, uses another format or belongs to another
+/// cluster is ignored, because the history is used only for charts.
 /// </summary>
 internal static class MetricFile
 {
@@ -31,7 +31,7 @@ internal static class MetricFile
     }
 
     /// <summary>Loads the history from the file.</summary>
-    /// <returns>False if the file is damaged, or has another format or cluster.</returns>
+    /// <returns>False if the file is damaged, uses another format or belongs to another cluster.</returns>
     /// <exception cref="IOException">The read failed.</exception>
     public static bool Load(string path, string cluster, MetricHistory history)
     {

@@ -5,19 +5,22 @@ namespace Pryvd.Agent.Monitoring;
 /// <summary>The metrics that this node has collected during the last day. Thread-safe.</summary>
 internal sealed class MetricHistory
 {
-    /// <summary>Enough for 2,000 instances, in 10 MB. Series of instances that no longer run are evicted first.</summary>
+    /// <summary>
+    /// Maximum number of time series, which is enough for 2,000 instances and uses 10 MB. Series of instances that no longer run
+    /// are evicted first.
+    /// </summary>
     public const int MaxSeries = 8_000;
 
     /// <summary>The value of <see cref="GetFiguresRequest.Span"/> that selects the last day.</summary>
     public const string DaySpan = "day";
 
-    /// <summary>Subject prefix for nodes.</summary>
+    /// <summary>Prefix of the metric keys of nodes, as in node/n1.</summary>
     public const string NodePrefix = "node/";
 
-    /// <summary>Subject prefix for instances.</summary>
+    /// <summary>Prefix of the metric keys of instances, as in instance/core/0.</summary>
     public const string InstancePrefix = "instance/";
 
-    /// <summary>Subject prefix for host names.</summary>
+    /// <summary>Prefix of the metric keys of host names, as in host/example.com.</summary>
     public const string HostPrefix = "host/";
 
     /// <summary>Maximum number of host names whose history is returned in one reply.</summary>
@@ -65,7 +68,10 @@ internal sealed class MetricHistory
         }
     }
 
-    /// <summary>Returns the current values of all subjects, or the history of one subject.</summary>
+    /// <summary>
+    /// Returns either the current metrics of the node and all its instances, or the metric history of the requested node,
+    /// instance or host name.
+    /// </summary>
     public GetFiguresReply Read(GetFiguresRequest request)
     {
         lock (_gate)

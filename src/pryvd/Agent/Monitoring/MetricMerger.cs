@@ -4,16 +4,16 @@ using Pryv.V1;
 namespace Pryvd.Agent.Monitoring;
 
 /// <summary>
-/// Merges the metrics that several nodes report for one subject, such as an instance that moved or a host name with several
-/// proxies.
+/// Merges the metrics that several nodes report for the same instance or host name. This is needed when an instance has moved or
+/// several proxies serve a host name.
 /// </summary>
 internal static class MetricMerger
 {
     private static readonly MetricKind[] _measures = Enum.GetValues<MetricKind>();
 
-    /// <summary>Merges the replies into one.</summary>
-    /// <param name="replies">The nodes' clocks must be nearly in sync. A reply without metrics has no time.</param>
-    /// <param name="isCurrent">Whether each series has only its current value.</param>
+    /// <summary>Merges the replies into a single reply.</summary>
+    /// <param name="replies">The nodes' clocks must be nearly in sync. A reply without metrics has no timestamp.</param>
+    /// <param name="isCurrent">Whether each series contains only its current value.</param>
     public static GetFiguresReply Merge(IReadOnlyList<GetFiguresReply> replies, bool isCurrent)
     {
         var sum = new GetFiguresReply { EndMs = replies.Max(reply => reply.EndMs), StepMs = replies.Max(reply => reply.StepMs) };

@@ -10,8 +10,8 @@ internal sealed class NetworkMeter(ProcFile files)
     private const int SentBytesColumn = 8;
 
     /// <summary>
-    /// Network namespaces already counted in this round. Several processes may share one, and the node's own is not attributed to
-    /// any instance.
+    /// Network namespaces that were already counted in this sampling round. Several processes may share a namespace, and the
+    /// host's namespace is not attributed to any instance.
     /// </summary>
     private readonly HashSet<ulong> _counted = [];
 
@@ -21,7 +21,10 @@ internal sealed class NetworkMeter(ProcFile files)
         _counted.Add(FileStat.FromPath(HostDevicesFile)?.Inode ?? 0);
     }
 
-    /// <returns>Bytes received and sent. NaN if the process uses the node's network or one that was already counted.</returns>
+    /// <summary>
+    /// Returns the bytes received and sent in a process's network namespace. Returns NaN for the host's namespace or a namespace
+    /// that was already counted.
+    /// </summary>
     public double Read(int pid)
     {
         // The file's inode identifies the network namespace. Querying the namespace itself requires a capability that the daemon
@@ -33,8 +36,8 @@ internal sealed class NetworkMeter(ProcFile files)
     }
 
     /// <summary>
-    /// Bridges and tunnels are excluded, because their traffic also passes a physical device. If there is none, as in a
-    /// container, all devices except loopback count.
+    /// Whether a network device counts toward the node's traffic. Bridges and tunnels are excluded, because their traffic also
+    /// passes through a physical device. If no physical device exists, as in a container, all devices except loopback count.
     /// </summary>
     public static bool IsPhysicalDevice(string name) =>
         name != "lo" && (Directory.Exists($"/sys/class/net/{name}/device") || !_hasDevices.Value);

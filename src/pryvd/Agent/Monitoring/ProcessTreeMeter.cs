@@ -20,7 +20,10 @@ internal sealed class ProcessTreeMeter(ProcFile files)
             .ToDictionary(tree => tree.Key, tree => Sum(tree, processes));
     }
 
-    /// <summary>Shared memory is counted once. Disk I/O is not reported, because only a process's owner may read it.</summary>
+    /// <summary>
+    /// Sums the resource usage of a process tree, counting shared memory once. Disk I/O is not reported, because only a process's
+    /// owner may read its I/O counters.
+    /// </summary>
     private Usage Sum(IEnumerable<int> tree, Dictionary<int, Process> processes)
     {
         var (cpu, own, shared) = (0.0, 0L, 0L);
@@ -67,7 +70,8 @@ internal sealed class ProcessTreeMeter(ProcFile files)
     }
 
     /// <summary>
-    /// See proc_pid_stat(5). The program name may contain spaces and parentheses. CPU time includes exited children.
+    /// Parses /proc/PID/stat; see proc_pid_stat(5). The program name may contain spaces and parentheses. CPU time includes exited
+    /// children.
     /// </summary>
     internal static Process? Parse(ReadOnlySpan<byte> stat)
     {

@@ -25,7 +25,7 @@ internal sealed class Rates
     }
 
     /// <summary>
-    /// Returns the rate of a counter that is created by its first event, and was therefore 0 in the previous round.
+    /// Returns the rate of a counter, assuming that a counter seen for the first time was 0 in the previous sampling round.
     /// </summary>
     public double PerSecondFromZero(string key, MetricKind measure, double counter)
     {

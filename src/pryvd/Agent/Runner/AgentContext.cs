@@ -20,7 +20,7 @@ namespace Pryvd.Agent.Runner;
 /// <summary>The dependencies that the agent needs to carry out the effects of its core.</summary>
 internal sealed record AgentContext
 {
-    /// <summary>Returns the node's current description, because its address may change.</summary>
+    /// <summary>Returns the node's current description. This is a function because the node's address may change.</summary>
     public required Func<AgentSelf> GetSelf { get; init; }
 
     public AgentSelf Self => GetSelf();
@@ -29,7 +29,7 @@ internal sealed record AgentContext
 
     public required IDriver Driver { get; init; }
 
-    /// <summary>Programs that operators run in instances on this node.</summary>
+    /// <summary>Operators' exec sessions in instances on this node.</summary>
     public required ExecSessions ExecSessions { get; init; }
 
     public required MemoryFile Memory { get; init; }
@@ -53,7 +53,7 @@ internal sealed record AgentContext
 
     public required HookRunner Hooks { get; init; }
 
-    /// <summary>The results of work done for jobs.</summary>
+    /// <summary>The results of the job tasks that this node has executed.</summary>
     public required WorkJournal Work { get; init; }
 
     /// <summary>Whether the daemon runs under systemd and is therefore started again after a reboot.</summary>
@@ -61,11 +61,13 @@ internal sealed record AgentContext
 
     public required RestartHistory Restarts { get; init; }
 
-    /// <summary>Receives the compose projects that are running on this node again although pryvd took them over.</summary>
+    /// <summary>
+    /// Receives the compose projects that were migrated to pryvd but have since been started again outside pryvd on this node.
+    /// </summary>
     public required Action<IReadOnlyList<ReturnedProject>> ReportReturnedProjects { get; init; }
 
     /// <summary>
-    /// Describes the data of instances that continued on another node without it, for
+    /// Data that remains on this node after its instance was restarted elsewhere without it. Reported as
     /// <see cref="NodeWarningKind.DataLeftBehind"/>.
     /// </summary>
     public OrphanedDataList OrphanedData { get; } = new();
@@ -74,7 +76,7 @@ internal sealed record AgentContext
 
     public ServedCertificates Certificates { get; } = new();
 
-    /// <summary>The standbys that this node keeps.</summary>
+    /// <summary>The standbys that are stored on this node.</summary>
     public StandbyRegistry Standbys { get; } = new();
 
     /// <summary>Takes a running instance out of service until the data of removed users is deleted from it.</summary>
@@ -117,7 +119,8 @@ internal sealed record AgentContext
     }
 
     /// <summary>
-    /// Returns the nodes that may have an artifact: first those whose instances use it, then members, then all others.
+    /// Returns the nodes to ask for an artifact. Nodes whose instances use the artifact come first, then Raft members, then all
+    /// other nodes.
     /// </summary>
     public static IReadOnlyList<ArtifactPeer> PeersFor(ClusterSession session, string sha256)
     {

@@ -26,7 +26,7 @@ internal sealed class AgentRunner(
     /// <summary>Maximum number of events per step of the core.</summary>
     private const int MaxBatchSize = 256;
 
-    /// <summary>Timeout for a query to the loop, which is never busy for long.</summary>
+    /// <summary>Timeout for a query to the agent's event loop, which normally responds quickly.</summary>
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan DriverRetryDelay = TimeSpan.FromMilliseconds(250);
@@ -36,7 +36,9 @@ internal sealed class AgentRunner(
     /// <summary>Extra time after the longest grace period, for killing remaining processes and sending the last report.</summary>
     private static readonly TimeSpan ShutdownMargin = TimeSpan.FromSeconds(5);
 
-    /// <summary>Interval at which the core receives states that do not change its assignments.</summary>
+    /// <summary>
+    /// Minimum interval for passing cluster state updates to the agent core when the assignments have not changed.
+    /// </summary>
     private static readonly TimeSpan StateRefreshInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly Channel<AgentEvent> _inbox = Channel.CreateBounded<AgentEvent>(
@@ -75,7 +77,7 @@ internal sealed class AgentRunner(
             Repeat(new PeriodicTask("the tag plugins", PluginInterval, RunPluginsAsync)),
             RunWithRestart("rendering the files of instances", effectRunner.ConfigureAsync),
             RunWithRestart("deleting unused versions", effectRunner.PruneVersionsAsync),
-            RunWithRestart("reading the positions of copies", () => new PositionPoller(context, PostAsync).RunAsync(_stop.Token)),
+            RunWithRestart("reading the replication positions of replicas", () => new PositionPoller(context, PostAsync).RunAsync(_stop.Token)),
             RunWithRestart("prefetching artifacts", () => context.Mirror(_stop.Token)),
             operations(_stop.Token),
             effectRunner.Fault.Task
@@ -89,7 +91,7 @@ internal sealed class AgentRunner(
     }
 
     /// <summary>
-    /// Asks the leader for leases that outlast a stop of the daemon. Returns when they are set, or after the timeout.
+    /// Asks the leader for extended leases that outlast a daemon restart. Returns when the leases are set, or after the timeout.
     /// </summary>
     public async Task PrepareStopAsync(TimeSpan timeout)
     {
@@ -102,8 +104,8 @@ internal sealed class AgentRunner(
     }
 
     /// <summary>
-    /// Stops all instances for a machine shutdown, as their files specify. Returns when they have stopped and the cluster knows
-    /// it, or after a timeout.
+    /// Stops all instances for a machine shutdown, as their component files specify. Returns when the instances have stopped and
+    /// the cluster has been notified, or after a timeout.
     /// </summary>
     /// <param name="extendTimeout">Receives the time that the shutdown may take.</param>
     public async Task ShutDownMachineAsync(Action<TimeSpan> extendTimeout)
@@ -119,7 +121,7 @@ internal sealed class AgentRunner(
     }
 
     /// <summary>
-    /// Applies an operator's decision about a home whose data is missing. The instance then continues immediately.
+    /// Applies an operator's decision about an instance whose data is missing. The instance then starts immediately.
     /// </summary>
     public async Task<DecideDataReply> DecideDataAsync(DecideDataRequest request, CancellationToken cancel)
     {
@@ -165,8 +167,8 @@ internal sealed class AgentRunner(
     private ValueTask PostAsync(AgentEvent answer) => _inbox.Writer.WriteAsync(answer, _stop.Token);
 
     /// <summary>
-    /// The loop has a dedicated thread because it blocks on the disk. A small machine has only two pool threads, and the leader's
-    /// replies need one of them.
+    /// Runs the event loop on a dedicated thread, because the loop blocks on disk writes. A small machine has only two pool
+    /// threads, which must stay free for the leader's replies.
     /// </summary>
     private Task LoopAsync(EffectRunner effectRunner) =>
         Task.Factory.StartNew(() => Loop(effectRunner), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -241,7 +243,9 @@ internal sealed class AgentRunner(
         }
     }
 
-    /// <summary>Passes a state to the core immediately if it changes the assignments, and otherwise periodically.</summary>
+    /// <summary>
+    /// Forwards cluster state updates to the agent core: immediately if the assignments changed, and otherwise periodically.
+    /// </summary>
     private async Task FollowStateAsync()
     {
         var (session, self) = (context.Session, context.Self.Node);
@@ -254,7 +258,8 @@ internal sealed class AgentRunner(
             var unverified = session.Context.Trust.Waiting(view.State, self);
             if (trustChanged.IsCompleted)
             {
-                // The disk may have been verified with a newer state than this one.
+                // The disk verification status has just changed and may be based on a newer cluster state, so read the state
+                // again.
                 continue;
             }
 
@@ -283,12 +288,15 @@ internal sealed class AgentRunner(
         await Task.Delay(Timeout.Infinite, _stop.Token);
     }
 
-    /// <summary>Forwards exits and changes of runs to the core. If the driver is lost, all runs are listed again.</summary>
+    /// <summary>
+    /// Forwards process exits and status changes to the agent core. If the connection to the driver is lost, all processes are
+    /// listed again.
+    /// </summary>
     private async Task FollowDriverAsync()
     {
         while (true)
         {
-            var reason = "the driver was lost";
+            var reason = "the connection to the driver was lost";
             try
             {
                 await foreach (var ended in context.Driver.WatchAsync(_stop.Token).Where(run => !JobWork.IsRun(run.Instance)))
@@ -314,7 +322,7 @@ internal sealed class AgentRunner(
             await PostAsync(new AgentEvent.AddressChanged(self));
         }
 
-        // Scanning a thousand homes on a busy disk is slow, so it must not block the small thread pool.
+        // Scanning many data folders on a busy disk is slow, so the scan must not block the small thread pool.
         var homes = await Task.Factory.StartNew(
             context.Folders.All,
             _stop.Token,

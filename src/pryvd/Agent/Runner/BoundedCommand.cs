@@ -42,18 +42,18 @@ internal sealed record BoundedCommand(
     /// <summary>Time for reading the pipes after the command has ended.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Runs the command. If null, the daemon runs it itself.</summary>
+    /// <summary>The driver that runs the command. If null, the daemon runs the command directly.</summary>
     public IDriver? Driver { get; init; }
 
-    /// <summary>The run in whose container the command executes, or null to execute on the host.</summary>
+    /// <summary>Identifies the container in which the command executes. Null to execute on the host.</summary>
     public (InstanceId Instance, long Run)? Inside { get; init; }
 
-    /// <summary>Null for the daemon's own user.</summary>
+    /// <summary>The Unix user to run as, or null for the daemon's own user.</summary>
     public string? User { get; init; }
 
     /// <summary>
-    /// For a streamed command: releases the resources that it holds while running. If the command succeeded, this result replaces
-    /// its exit status.
+    /// Cleanup callback that releases the resources of a streamed command. If the command succeeded, the callback's result
+    /// replaces the command's exit status.
     /// </summary>
     public Func<Task<(int ExitCode, string LastWords)>>? Release { get; init; }
 
@@ -139,9 +139,9 @@ internal sealed record BoundedCommand(
 
     /// <summary>
     /// Runs the command as a child of this daemon. Each stream is closed when the corresponding stream of the process closes.
-    /// Until 0.6: guards of release 0.1, which outlive an upgrade, cannot run commands.
+    /// Until 0.6: needed because a 0.1 guard may still be running after an upgrade and cannot run commands.
     /// </summary>
-    /// <returns>The exit code; null when it was killed at its timeout.</returns>
+    /// <returns>The exit code, or null if the command was killed at its timeout.</returns>
     public async Task<int?> RunAsChildAsync(Stream input, Stream output, Stream errors, CancellationToken cancel)
     {
         using var process = Start();
@@ -181,7 +181,7 @@ internal sealed record BoundedCommand(
             }
             catch (Exception end) when (end is IOException or OperationCanceledException)
             {
-                // One side is gone. The other side notices because its stream is closed.
+                // One end of the copy was closed. Disposing both streams notifies the other end.
             }
         }
     }
@@ -221,7 +221,8 @@ internal sealed record BoundedCommand(
     }
 
     /// <summary>
-    /// Waits only briefly: the command's output is already in the pipes, and a leftover child process may keep them open forever.
+    /// Waits briefly for the remaining output. The wait is limited because a leftover child process may keep the pipes open
+    /// forever.
     /// </summary>
     private static async Task AwaitDrainAsync(Task reading)
     {

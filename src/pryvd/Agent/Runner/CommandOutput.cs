@@ -3,12 +3,12 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Captures a command's output while it runs, up to a limit. It does not wait for the end of the pipe, because a leftover child
-/// process may keep the pipe open forever.
+/// Captures a command's output while the command runs, up to a limit. Capturing does not wait for end-of-file, because a leftover
+/// child process may keep the pipe open forever.
 /// </summary>
 internal sealed class CommandOutput : IDisposable
 {
-    /// <summary>The maximum that the pipe can still hold when the command exits.</summary>
+    /// <summary>Maximum number of unread bytes that the pipe can contain when the command exits.</summary>
     private const int PipeBytes = 1 << 20;
 
     private const int BufferBytes = 8_192;

@@ -10,12 +10,13 @@ using Pryvd.Rpc;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Applies an operator's decision about a home on this node whose data is missing. The instance must not be running.
+/// Applies an operator's decision about an instance whose data is missing on this node. The instance must not be running.
 /// </summary>
 internal static class DataDecisionHandler
 {
-    /// <returns>The instance that has data again, and the reply.</returns>
-    /// <exception cref="RpcException">The home is not on this node, or the decision was rejected or failed.</exception>
+    /// <summary>Adopts the requested folder or resets the instance to empty data.</summary>
+    /// <returns>The affected instance, and the reply.</returns>
+    /// <exception cref="RpcException">The instance is not on this node, or the decision was rejected or failed.</exception>
     public static async Task<(InstanceId Instance, DecideDataReply Reply)> RunAsync(
         AgentContext context,
         DecideDataRequest request,
@@ -63,7 +64,7 @@ internal static class DataDecisionHandler
                 );
                 reply.PutAside = context.Folders.ResetToEmpty(assignment) ?? "";
                 context.Session.Context.Logger.LogWarning(
-                    "{Instance} starts with an empty home, because an operator abandoned its data",
+                    "{Instance} starts with an empty data folder, because an operator abandoned its data",
                     instance
                 );
             }
@@ -77,7 +78,10 @@ internal static class DataDecisionHandler
         }
     }
 
-    /// <summary>Whether the folder is the instance's intact home, which waits only because no leader has verified the disk.</summary>
+    /// <summary>
+    /// Whether the folder is the instance's intact data folder, and the start is blocked only because no leader has verified the
+    /// disk.
+    /// </summary>
     private static bool IsUnverifiedHome(AgentContext context, Assignment assignment, string folder)
     {
         var home = context.Self.Paths.Home(assignment.Instance);
@@ -113,7 +117,9 @@ internal static class DataDecisionHandler
         context.Folders.Adopt(assignment, folder, isHome, marker);
     }
 
-    /// <summary>A running instance would keep writing to the folder that was moved away.</summary>
+    /// <summary>
+    /// Throws if the instance is running, because it would keep writing to the folder after the folder is moved.
+    /// </summary>
     private static async Task RequireIdleAsync(AgentContext context, InstanceId instance, CancellationToken cancel)
     {
         if ((await context.Driver.ListAsync(cancel)).Any(run => run.Instance.Parent == instance && run.End is null))

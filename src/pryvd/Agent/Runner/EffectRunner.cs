@@ -86,14 +86,14 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts all effects. The agent's memory is durable when this returns. Lease renewals do not wait for that write, because
-    /// their runs were persisted before they started.
+    /// Starts all effects. The agent's state is persisted before this method returns. Lease renewals do not wait for that write,
+    /// because the affected processes were already persisted before they started.
     /// </summary>
     public void Execute(IReadOnlyList<AgentEffect> effects)
     {
         effects.OfType<AgentEffect.SetLease>().ToList().ForEach(Execute);
 
-        // Set first, so that a version being installed now is not deleted as unneeded.
+        // Update the list of needed versions first, so that a version that is about to be installed is not deleted as unneeded.
         effects.OfType<AgentEffect.KeepVersions>().ToList().ForEach(_context.Versions.Folders.SetNeeded);
         foreach (var effect in effects.Where(effect => effect is not AgentEffect.SetLease))
         {
@@ -288,7 +288,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            // The session is ending. The next session lists the actual runs.
+            // The cluster session is ending. The next session reads the process list from the driver again.
         }
         catch (Exception failure) when (FaultTracker.IsRecoverable(failure) && !_stop.IsCancellationRequested)
         {
@@ -301,7 +301,9 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the event for an effect that failed unexpectedly. The core waits for an answer to each effect.</summary>
+    /// <summary>
+    /// Returns the failure event for an effect that threw unexpectedly. The agent core requires a result event for each effect.
+    /// </summary>
     internal static AgentEvent FailureOf(AgentEffect effect, string reason) =>
         effect switch
         {
@@ -386,7 +388,9 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>A follower takes no writes, so it need not wait for the hook.</summary>
+    /// <summary>
+    /// Whether the 'thaw' hook must run before the instance serves requests. Followers are exempt, because they accept no writes.
+    /// </summary>
     private bool NeedsThaw(Assignment assignment) =>
         assignment.Role != InstanceRole.Follower
         && assignment.Spec.Hooks.ContainsKey(HookNames.Thaw)
@@ -437,7 +441,8 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task InstallVersionAsync(AgentEffect.InstallVersion version)
     {
-        // Images have a separate limit, so that a hanging container engine does not block other versions.
+        // Images have a separate concurrency limit, so that a hung container engine does not block the installation of other
+        // versions.
         var limiter = version.Spec.Image is null ? _versions : _images;
         await limiter.WaitAsync(_stop);
         try
@@ -499,7 +504,10 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Queued, so that parts that share a folder do not create it concurrently.</summary>
+    /// <summary>
+    /// Adds the container's image and mounts to the start request. The work is queued, so that parts do not create a shared
+    /// folder concurrently.
+    /// </summary>
     private async Task<StartRequest> CompleteAsync(StartRequest request)
     {
         var completed = request;
@@ -511,7 +519,10 @@ internal sealed class EffectRunner : IAsyncDisposable
         return completed;
     }
 
-    /// <summary>Runs that belong to jobs are filtered out, because they are not instances.</summary>
+    /// <summary>
+    /// Sends the driver's process list to the agent core. Processes that belong to jobs are omitted, because they are not
+    /// instances.
+    /// </summary>
     private async Task ListAsync()
     {
         var runs = await _context.Driver.ListAsync(_stop);
@@ -610,7 +621,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         );
     }
 
-    /// <summary>Builds the target for the instance's checks and commands.</summary>
+    /// <summary>Builds the environment and addresses that the instance's health checks and commands use.</summary>
     private ProbeTarget TargetOf(DriverInstance run, Assignment assignment, Configuration configuration)
     {
         var environment = StartRequestBuilder.EnvironmentOf(assignment, _context.Self, _context.Session.Epoch, configuration);

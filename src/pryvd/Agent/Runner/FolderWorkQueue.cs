@@ -5,7 +5,9 @@ namespace Pryvd.Agent.Runner;
 /// </summary>
 internal sealed class FolderWorkQueue : IDisposable
 {
-    /// <summary>Each operation gets a dedicated thread, because a disk can hang.</summary>
+    /// <summary>
+    /// Maximum number of concurrent folder operations. Each operation uses a dedicated thread, because a disk can hang.
+    /// </summary>
     private const int MaxConcurrency = 16;
 
     private readonly SemaphoreSlim _slots = new(MaxConcurrency);

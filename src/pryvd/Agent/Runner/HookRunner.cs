@@ -34,7 +34,8 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     /// <param name="hook">The name of a hook that the component defines.</param>
     /// <param name="variables">Variables that add to or override the instance's environment, for example to select another
     /// folder.</param>
-    /// <param name="readsOutput">True if the output is a result. Otherwise it is only used to explain a failure.</param>
+    /// <param name="readsOutput">True if the caller uses the hook's output as a result. Otherwise the output appears only in
+    /// error messages.</param>
     /// <param name="cancel">Kills the hook.</param>
     public async Task<HookOutcome> RunAsync(
         Assignment assignment,

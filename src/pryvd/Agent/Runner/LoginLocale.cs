@@ -5,7 +5,7 @@ internal static class LoginLocale
 {
     private const string Language = "LANG";
 
-    /// <summary>Debian's file first, then systemd's. The first that exists counts.</summary>
+    /// <summary>The locale files of Debian and of systemd. The first file that exists is used.</summary>
     private static readonly string[] _files = ["/etc/default/locale", "/etc/locale.conf"];
 
     /// <summary>LANG and the related variables; C.UTF-8 when the machine has no setting.</summary>
@@ -23,7 +23,10 @@ internal static class LoginLocale
         return all;
     }
 
-    /// <summary>Returns null if the file is missing or unreadable. On a minimal Debian 13 it is a dangling link.</summary>
+    /// <summary>
+    /// Reads a locale file, or returns null if the file is missing or unreadable. On a minimal Debian 13 system, the file is a
+    /// dangling link.
+    /// </summary>
     private static string[]? TryReadLines(string file)
     {
         try

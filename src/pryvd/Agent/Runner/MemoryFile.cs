@@ -8,7 +8,9 @@ using Pryvd.Store;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Persists the agent's memory as one value in local.db. <see cref="Write"/> is durable when it returns.</summary>
+/// <summary>
+/// Persists the agent's state as a single value in local.db. The value is durable when <see cref="Write"/> returns.
+/// </summary>
 internal sealed partial class MemoryFile(LocalStore store)
 {
     private const string Key = "agent";

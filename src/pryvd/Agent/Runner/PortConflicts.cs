@@ -12,8 +12,8 @@ namespace Pryvd.Agent.Runner;
 internal static class PortConflicts
 {
     /// <summary>
-    /// A process that served a port of the previous run, such as a container engine's proxy, may exit slightly later than the
-    /// run.
+    /// How long to wait for a port to become free. A helper of the previous process, such as a container engine's proxy, may hold
+    /// the port slightly longer than the process itself.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
@@ -37,7 +37,8 @@ internal static class PortConflicts
     }
 
     /// <summary>
-    /// Under systemd the daemon cannot inspect processes of other users or with more privileges, so the owner may be unknown.
+    /// Describes the process that listens on the port. The process may be unknown, because under systemd the daemon cannot
+    /// inspect processes of other users or with more privileges.
     /// </summary>
     private static string HolderOf(int port) =>
         Listeners.FindOlderListener(port, long.MaxValue) is { } pid

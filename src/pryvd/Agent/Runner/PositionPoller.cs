@@ -7,8 +7,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Polls the replication position of this node's replicas with their position hooks: every second, and immediately when the
-/// leader may need it to choose a new primary.
+/// Polls the replication position of each replica on this node by running the 'position' hook. Polls every second, and
+/// immediately when the leader may need the positions to choose a new primary.
 /// </summary>
 internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, ValueTask> post)
 {
@@ -17,7 +17,7 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
     /// <summary>Minimum time between polls, even if the cluster state changes constantly.</summary>
     private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>A hook that takes longer counts as having no position.</summary>
+    /// <summary>Timeout for the 'position' hook. After a timeout, the replica's position is reported as unknown.</summary>
     private static readonly TimeSpan HookTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly Dictionary<string, string> Running = new(StringComparer.Ordinal)
@@ -45,7 +45,8 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
     }
 
     /// <summary>
-    /// A primary that was stopped for a role change is polled too, because another replica must reach its position.
+    /// Whether to poll a replica's position. A primary that was stopped for a role change is polled too, because its successor
+    /// must catch up to that position.
     /// </summary>
     private static bool ShouldPoll(ClusterState state, Assignment copy) =>
         copy.Role != InstanceRole.Alone
@@ -60,7 +61,8 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
         );
 
     /// <summary>
-    /// Wakes early when assignments change, because a primary may have stopped. A node without replicas waits until it gets one.
+    /// Waits for the next poll. Returns early when assignments change, because a primary may have stopped. A node without
+    /// replicas waits until its assignments change.
     /// </summary>
     private static async Task WaitForNextPollAsync(
         ClusterState state,

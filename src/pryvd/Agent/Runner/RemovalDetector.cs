@@ -10,9 +10,9 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Detects that this node was removed from the cluster, which may then run its instances elsewhere (S7). A peer's rejection or a
-/// lack of response is not proof: a node that is cut off keeps running, and so does one that is in contact with a leader. The
-/// only proof is a peer that finds the removal in the latest state, which takes a majority to read.
+/// Detects that this node was removed from the cluster, which may then run the node's instances elsewhere (S7). A rejected or
+/// unanswered request is not proof of removal, so a partitioned node keeps running, as does a node in contact with a leader.
+/// Removal is confirmed only when a peer finds it in the latest cluster state, which requires a quorum to read.
 /// </summary>
 internal sealed class RemovalDetector
 {
@@ -20,7 +20,7 @@ internal sealed class RemovalDetector
     private static readonly TimeSpan PruneInterval = TimeSpan.FromHours(1);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>A follower hears from its leader more often than this.</summary>
+    /// <summary>Contact with the leader counts as lost after this much time without a message.</summary>
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource _confirmed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -42,7 +42,7 @@ internal sealed class RemovalDetector
     /// <summary>Completes when the removal is confirmed.</summary>
     public Task Confirmed => _confirmed.Task;
 
-    /// <summary>File that stores the epoch of the removal, so that nothing starts after a reboot either.</summary>
+    /// <summary>File that records the removal and its epoch, so that no instance starts after a reboot.</summary>
     private string MarkerPath => _session.Context.Folder.RemovedPath;
 
     public async Task RunAsync(CancellationToken stop)
@@ -68,7 +68,7 @@ internal sealed class RemovalDetector
         await PruneAsync(stop);
     }
 
-    /// <summary>Checks hourly which of the local homes belong to instances that now run elsewhere.</summary>
+    /// <summary>Checks hourly which local data folders belong to instances that now run on other nodes.</summary>
     private async Task PruneAsync(CancellationToken stop)
     {
         var homes = new RemovedNodeCleaner(CopyCatalog.Of(_session), $"{MarkerPath}-hours");
@@ -132,7 +132,8 @@ internal sealed class RemovalDetector
         }
         catch (RpcException)
         {
-            // The peer is unreachable, runs an older version, or has no majority. None of these is evidence of a removal.
+            // The peer is unreachable, runs an older version, or cannot reach a quorum. None of these cases is evidence of a
+            // removal.
             return null;
         }
     }

@@ -8,17 +8,17 @@ namespace Pryvd.Agent.Runner;
 
 /// <summary>
 /// Cleans up a machine that was removed from the cluster. Data of instances that now run elsewhere is listed in the machine's
-/// status, and deleted after the daemon has run for long enough. Data that exists nowhere else is retained. The wall clock is not
-/// used: the daemon counts its hours of uptime in a file. The count restarts whenever an instance appears elsewhere, even for a
-/// second time, because the instance may have lost its data there.
+/// status and deleted after a retention period. Data that exists nowhere else is retained. The period is measured in hours of
+/// daemon uptime, not by the wall clock. The count restarts each time an instance appears on another node, because the instance
+/// may have lost its data there.
 /// </summary>
-/// <param name="catalog">The copies on this machine.</param>
-/// <param name="countFile">Has the hours, and the instances for which they count.</param>
+/// <param name="catalog">The instance data on this machine.</param>
+/// <param name="countFile">Stores the hours of uptime and the instances that they apply to.</param>
 internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
 {
-    /// <summary>Deletes the homes whose retention has expired.</summary>
+    /// <summary>Deletes the data folders whose retention has expired.</summary>
     /// <param name="elsewhere">Instances that are healthy on other nodes.</param>
-    /// <param name="retentionHours">The retention, or 0 to keep the data forever.</param>
+    /// <param name="retentionHours">The retention, or 0 to retain the data forever.</param>
     /// <param name="log">Receives a message for each deletion.</param>
     /// <returns>A status message about the remaining data, or an empty string.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>

@@ -10,11 +10,12 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Deletes the data of users who were removed from an instance but may still be in its home, because the home was restored from
-/// an older copy or was offline at the time. The home's marker records how far the cleanup has got, and is part of every copy.
+/// Deletes the leftover data of users who were removed from an instance. Such data remains if the instance was restored from an
+/// older copy or was offline during the removal. The progress of the cleanup is recorded in the data folder's marker file, which
+/// is copied along with the data.
 /// </summary>
 /// <param name="userLocks">Serializes the hooks for each user.</param>
-/// <param name="logger">Receives warnings about data that users lose.</param>
+/// <param name="logger">Receives warnings when a user's data is lost.</param>
 internal sealed class RemovedUserCleaner(
     StateStore store,
     AgentPaths paths,
@@ -23,9 +24,7 @@ internal sealed class RemovedUserCleaner(
     ILogger logger
 )
 {
-    /// <summary>
-    /// Nodes delete users' copies and previous homes shortly after the log says so. This is the margin for that delay.
-    /// </summary>
+    /// <summary>Time allowed for nodes to delete a user's old data after the deletion is committed to the log.</summary>
     private const long SettledAfterMs = 60_000;
 
     private const int MaxNamesShown = 5;
@@ -38,13 +37,11 @@ internal sealed class RemovedUserCleaner(
     /// <summary>The log position up to which this node knows about removed users.</summary>
     public string CurrentPosition => UserTombstoneRow.Position(State.Cluster!.Epoch, store.Applied);
 
-    /// <summary>Returns the removed users whose data may be in the home, without duplicates.</summary>
+    /// <summary>Returns the removed users whose data may still be in the instance's data folder, without duplicates.</summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
     public IReadOnlyList<UserTombstone> FindInHome(InstanceId instance) => UsersOf(instance)?.UsersToDelete ?? [];
 
-    /// <summary>
-    /// Whether the home has data of removed users that this assignment's program can delete, and must delete before it serves.
-    /// </summary>
+    /// <summary>Whether the instance must run its 'delete' hook for removed users before it serves requests.</summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
     public bool MustDeleteBeforeServing(Assignment assignment) =>
         assignment.Spec.KeepsData
@@ -53,10 +50,10 @@ internal sealed class RemovedUserCleaner(
         && !TryMarkClean(assignment.Instance.Parent);
 
     /// <summary>
-    /// If the home has no data of removed users, records that in the marker, so that later users are not mistaken for removed
-    /// ones.
+    /// Marks the data folder as clean if it contains no data of removed users. This prevents users created later from being
+    /// mistaken for removed users.
     /// </summary>
-    /// <returns>Whether the home is clean.</returns>
+    /// <returns>Whether the folder is clean.</returns>
     /// <exception cref="IOException">The marker cannot be read or written.</exception>
     public bool TryMarkClean(InstanceId instance)
     {
@@ -70,12 +67,14 @@ internal sealed class RemovedUserCleaner(
         return true;
     }
 
-    /// <summary>Whether a removed user's name now belongs to another user of the instance, who must not see that data.</summary>
+    /// <summary>Whether a new user of the instance has the same name as a removed user whose data is still present.</summary>
     private bool HasReusedNames(InstanceId instance) =>
         UsersOf(instance) is { } homeUsers && homeUsers.UsersToDelete.Any(homeUsers.IsNameReused);
 
-    /// <summary>Deletes the data of removed users with the component's delete hook. The instance must be running.</summary>
-    /// <returns>An error, or null if all of their data was deleted.</returns>
+    /// <summary>
+    /// Deletes the data of removed users by running the component's 'delete' hook. The instance must be running.
+    /// </summary>
+    /// <returns>An error, or null if all the data was deleted.</returns>
     public async Task<string?> DeleteAsync(Assignment assignment, CancellationToken cancel)
     {
         try
@@ -114,7 +113,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// The periodic check of a serving instance. A node that was offline when a user was removed may only learn of it now.
+    /// Checks a running instance for data of removed users. Runs periodically, because a node that was offline during a removal
+    /// learns of the removal late.
     /// </summary>
     /// <param name="mayHaveNewUsers">Whether users may have been added.</param>
     /// <param name="suspend">Takes the instance out of service until the data is deleted.</param>
@@ -139,14 +139,14 @@ internal sealed class RemovedUserCleaner(
         );
         if (isPrimary && canDelete && HasReusedNames(assignment.Instance))
         {
-            // The name's current owner must neither read nor write that data.
+            // Suspend the instance, so that the new user cannot access the data of the removed user with the same name.
             suspend(assignment.Instance);
             return null;
         }
 
         MarkServing(assignment.Instance, position, mayHaveNewUsers);
 
-        // Only a primary can delete. A follower checks again if it is promoted.
+        // Only a primary can delete user data. A follower checks again if it is promoted.
         if (!isPrimary)
         {
             return "";
@@ -155,14 +155,14 @@ internal sealed class RemovedUserCleaner(
         return canDelete ? await DeleteAsync(assignment, cancel) : ManualDeletionMessage(assignment, here);
     }
 
-    /// <summary>The message for the operator if the component has no delete hook.</summary>
+    /// <summary>Tells the operator to delete user data manually, for a component without a 'delete' hook.</summary>
     public static string ManualDeletionMessage(Assignment assignment, IReadOnlyList<UserTombstone> users) =>
         $"{assignment.Instance} has data of {FormatNames(users)}, who had left; {assignment.Instance.Component} has no delete hook, so delete that data manually";
 
-    /// <summary>Checks a copy that is about to become the home for data of removed users.</summary>
-    /// <param name="marker">Gives the age of the copy. Null if that is unknown.</param>
-    /// <returns>The reason why the copy must not be used, or else a notice about users whose names carry a previous owner's data.
-    /// Both are empty if there is nothing to report.</returns>
+    /// <summary>Checks data that is about to be restored or adopted for leftovers of removed users.</summary>
+    /// <param name="marker">Supplies the age of the data. Null if the age is unknown.</param>
+    /// <returns>The reason why the data must not be used, or else a notice about reused user names. Both are empty if there is
+    /// nothing to report.</returns>
     public (string Problem, string Notice) Check(Assignment assignment, HomeMarker? marker)
     {
         var homeUsers = UsersOf(
@@ -217,8 +217,8 @@ internal sealed class RemovedUserCleaner(
             );
     }
 
-    /// <summary>Creates the marker for a copy whose age an operator has specified.</summary>
-    /// <param name="time">The time of the copy, in cluster time.</param>
+    /// <summary>Creates the marker for a data folder whose date an operator has specified.</summary>
+    /// <param name="time">The date of the data, in cluster time.</param>
     public HomeMarker MarkerAsOf(Assignment assignment, DateTimeOffset time) =>
         HomeMarker.Create(State.Cluster!.Id, assignment, time) with
         {
@@ -229,7 +229,7 @@ internal sealed class RemovedUserCleaner(
                 ?? "",
         };
 
-    /// <summary>Records in the marker that the home no longer has data of removed users.</summary>
+    /// <summary>Records in the marker that the data folder no longer contains data of removed users.</summary>
     /// <param name="position">The value of <see cref="CurrentPosition"/> from before the component was queried.</param>
     /// <exception cref="IOException">The write failed.</exception>
     public void MarkClean(InstanceId instance, string position)
@@ -241,8 +241,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Advances the marker of a serving home past the removed users whose data the component has deleted. It stops at a user of
-    /// whom a job keeps a copy there. Called when <see cref="FindInHome"/> finds no users.
+    /// Advances the marker's cleanup position past the removed users whose data has already been deleted. Stops at the first user
+    /// whose data a job still retains in this instance. Called when <see cref="FindInHome"/> finds no users.
     /// </summary>
     /// <param name="position">The value of <see cref="CurrentPosition"/> from before that call.</param>
     /// <param name="mayHaveNewUsers">Whether users may have been added.</param>
@@ -254,8 +254,8 @@ internal sealed class RemovedUserCleaner(
             return true;
         }
 
-        // The data of users who leave later stays, as in any other home: a move retains it for a while, and 'user remove' leaves
-        // it in place.
+        // Recently removed users are skipped, because their data may still be present: a move retains the data for a while, and
+        // 'user remove' leaves it in place.
         var settledMs = State.TimeMs - SettledAfterMs;
         var settled = homeUsers.Removed.TakeWhile(user => user.TimeMs < settledMs && !IsRetainedByJob(user)).ToList();
         Write(
@@ -268,9 +268,10 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Records which users write to a serving home, although the data of removed users cannot all be deleted yet.
+    /// Records in the marker that current users are writing to the data folder, although some data of removed users remains.
     /// </summary>
-    /// <param name="position">The value of <see cref="CurrentPosition"/> from before the call of <see cref="HasReusedNames"/>.</param>
+    /// <param name="position">The value of <see cref="CurrentPosition"/> from before the call of
+    /// <see cref="HasReusedNames"/>.</param>
     /// <param name="mayHaveNewUsers">Whether users may have been added.</param>
     private void MarkServing(InstanceId instance, string position, bool mayHaveNewUsers)
     {
@@ -313,7 +314,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// If the cluster has forgotten who was removed, every listed user whom it does not know in this instance counts as removed.
+    /// Finds removed users with the 'users' hook when the cluster no longer stores their names. Each listed user that the cluster
+    /// does not assign to this instance counts as removed.
     /// </summary>
     private async Task<string?> ListAsync(
         Assignment assignment,
@@ -344,7 +346,9 @@ internal sealed class RemovedUserCleaner(
     private HomeUsers? UsersOf(InstanceId instance) =>
         HomeMarker.Read(paths.Home(instance)) is { } marker ? UsersOf(instance, marker.AdjustForOldDisk(DiskOf(instance))) : null;
 
-    /// <summary>Returns the old disk with which the instance's node restarted, or null.</summary>
+    /// <summary>
+    /// If the instance's node restarted from an older disk image, returns the record of that event. Otherwise returns null.
+    /// </summary>
     private OldDisk? DiskOf(InstanceId instance) =>
         State.Running.Assignments.Find(instance) is { } assignment ? State.Nodes.Find(assignment.Node)?.OldDisk : null;
 
@@ -360,8 +364,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// To save writes, the marker is updated only when users are added or removed, when its restored flag changes, or when a name
-    /// was reused.
+    /// Writes the marker if necessary. To save disk writes, the marker is updated only when users are added or removed, when its
+    /// restored flag changes, or when a name was reused.
     /// </summary>
     private void Write(InstanceId instance, HomeUsers homeUsers, HomeMarker next, bool mayHaveNewUsers = false)
     {
@@ -377,8 +381,8 @@ internal sealed class RemovedUserCleaner(
     }
 
     /// <summary>
-    /// Returns the log position up to which the home is clean: the current one, or the one before the first user of whom a job
-    /// keeps a copy.
+    /// Returns the log position up to which the data folder is free of removed users' data. This is the current position, unless
+    /// a job still retains the data of a removed user.
     /// </summary>
     private string CleanUpTo(HomeUsers homeUsers, string position) =>
         homeUsers.Removed.FirstOrDefault(IsRetainedByJob) is { } retained

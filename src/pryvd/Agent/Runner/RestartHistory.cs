@@ -23,9 +23,10 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
     private bool _isChanged;
     private bool _isSaving;
 
-    /// <summary>The exits of one instance.</summary>
-    /// <param name="Hours">Exit counts per hour since 1970.</param>
-    /// <param name="Runs">The latest runs that were counted, because a restarted daemon is notified of their exits again.</param>
+    /// <summary>The recorded exits of one instance.</summary>
+    /// <param name="Hours">Exit counts by hour; hours are numbered from 1970.</param>
+    /// <param name="Runs">Ids of the most recently counted processes. They prevent double counting after a daemon
+    /// restart.</param>
     internal sealed record Entry(
         string Component,
         int Ordinal,
@@ -43,9 +44,9 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
 
     private long NowMs => clock.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Counts the exit of a run. It is written to disk shortly afterwards.</summary>
-    /// <param name="instance">The instance, or the part that exited.</param>
-    /// <param name="run">The run number, which is unique on this node.</param>
+    /// <summary>Records a process exit. The count is written to disk shortly afterwards.</summary>
+    /// <param name="instance">The instance or part that exited.</param>
+    /// <param name="run">Id of the process, unique on this node.</param>
     /// <param name="description">Describes the exit.</param>
     public void Count(InstanceId instance, long run, string description)
     {
@@ -124,8 +125,8 @@ internal sealed partial class RestartHistory(LocalStore store, TimeProvider cloc
     }
 
     /// <summary>
-    /// Returns the entries to write, or null if nothing has changed. The thread that is writing also writes what other threads
-    /// count in the meantime.
+    /// Returns the entries to save, or null if nothing has changed. The saving thread also saves the exits that other threads
+    /// record in the meantime.
     /// </summary>
     private List<Entry>? TakeChanges()
     {

@@ -8,7 +8,9 @@ namespace Pryvd.Agent.Runner;
 /// <summary>Applies replica roles by running the component's hooks.</summary>
 internal static class RoleHooks
 {
-    /// <summary>No regular lease is longer than this, so a later expiry means that the lease was not shortened.</summary>
+    /// <summary>
+    /// Upper bound for a regular lease. An expiry time beyond this bound means that shortening the lease failed.
+    /// </summary>
     private const long MaxLeaseMs = 3_600_000;
 
     private static readonly Dictionary<string, string> Stopped = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "" };
@@ -23,7 +25,8 @@ internal static class RoleHooks
         (await hooks.RunAsync(assignment, HookNames.Follow, Stopped, readsOutput: false, cancel)).Error;
 
     /// <summary>
-    /// Switches a run to a new primary, or promotes it. The lease is enforced before the run accepts writes (invariant 7).
+    /// Promotes a running replica, or points the replica to a new primary. The lease is enforced before the replica accepts
+    /// writes (invariant 7).
     /// </summary>
     /// <returns>An error, or null.</returns>
     public static async Task<string?> ChangeAsync(

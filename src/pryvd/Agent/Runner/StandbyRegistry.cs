@@ -9,7 +9,7 @@ internal sealed class StandbyRegistry
 {
     private readonly ConcurrentDictionary<InstanceId, StandbyCopy> _all = new();
 
-    /// <summary>Number of outstanding requested rounds per instance.</summary>
+    /// <summary>Number of requested standby refreshes that are still pending, per instance.</summary>
     private readonly ConcurrentDictionary<InstanceId, int> _requestedRounds = new();
 
     private readonly ConcurrentDictionary<InstanceId, TaskCompletionSource<string>> _lastRounds = new();
@@ -23,20 +23,22 @@ internal sealed class StandbyRegistry
     public void Remove(InstanceId instance) => _all.TryRemove(instance, out _);
 
     /// <summary>
-    /// Requests back-to-back rounds, whether or not anything has changed. After two rounds, no data in the standby is older than
-    /// the request.
+    /// Requests consecutive refreshes of a standby, even if no data has changed. After two refreshes, all data in the standby is
+    /// at least as recent as the request.
     /// </summary>
     public void RequestRounds(InstanceId instance, int rounds) =>
         _requestedRounds.AddOrUpdate(instance, rounds, (_, pending) => Math.Max(pending, rounds));
 
     public bool IsRoundRequested(InstanceId instance) => _requestedRounds.GetValueOrDefault(instance) > 0;
 
-    /// <summary>Call when a round finishes that had been requested by the time it started.</summary>
+    /// <summary>Counts one requested refresh as complete. Call only for a refresh that started after the request.</summary>
     public void CompleteRound(InstanceId instance) =>
         _requestedRounds.AddOrUpdate(instance, 0, (_, rounds) => Math.Max(0, rounds - 1));
 
-    /// <summary>Requests a round that starts after this call, because the machine of the instance is shutting down.</summary>
-    /// <returns>The error of that round; empty if it succeeded.</returns>
+    /// <summary>
+    /// Requests a final standby refresh because the instance's machine is shutting down. The refresh starts after this call.
+    /// </summary>
+    /// <returns>The error of the refresh; empty on success.</returns>
     public Task<string> RequestLastRound(InstanceId instance) =>
         _lastRounds.GetOrAdd(instance, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 

@@ -6,8 +6,8 @@ namespace Pryvd.Agent.Runner;
 internal sealed class UserLister(HookRunner hooks)
 {
     /// <summary>
-    /// Reads page after page, each starting after the last name of the previous one. Stops at an empty page, or when a last name
-    /// repeats, because some components return all users each time. The instance must be running.
+    /// Reads the user names of a running instance page by page. Stops at an empty page, or when a page ends with the same name as
+    /// an earlier page, because some components ignore paging.
     /// </summary>
     /// <param name="onPage">Receives the names of each page.</param>
     /// <returns>An error, or null if all users were listed.</returns>

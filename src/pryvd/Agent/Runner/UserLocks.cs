@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Allows one hook at a time per user and instance. A cancelled hook therefore finishes before it is rolled back; a freeze that
-/// ran after its thaw would last forever.
+/// Allows only one hook at a time per user and instance, so that a cancelled hook finishes before its rollback starts. Otherwise
+/// the 'freeze' hook could run after the 'thaw' hook and leave the user frozen forever.
 /// </summary>
 internal sealed class UserLocks
 {

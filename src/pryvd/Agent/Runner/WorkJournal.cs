@@ -17,12 +17,13 @@ internal sealed partial class WorkJournal(LocalStore store)
     private readonly Lock _gate = new();
     private List<StartedWork> _all = Read(store);
 
-    /// <summary>One piece of work that was started.</summary>
-    /// <param name="Boot">Identifies the boot of the machine.</param>
+    /// <summary>A work item that this node has started for a job.</summary>
+    /// <param name="Boot">Boot id of the machine.</param>
     public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail);
 
     /// <summary>
-    /// Ids of the work that jobs currently require of this node. These entries are never dropped, or the work would be repeated.
+    /// Ids of the work items that jobs currently require from this node. Their entries are never dropped, so that the work is not
+    /// repeated.
     /// </summary>
     public IReadOnlySet<string> Wanted { get; set; } = new HashSet<string>(StringComparer.Ordinal);
 

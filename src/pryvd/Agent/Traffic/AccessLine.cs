@@ -82,7 +82,7 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
         return "";
     }
 
-    /// <summary>Some proxies write numbers as strings.</summary>
+    /// <summary>Reads a number from a JSON number or string, because some proxies write numbers as strings.</summary>
     private static double Number(ref Utf8JsonReader reader, double max)
     {
         reader.Read();

@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Traffic;
 
 /// <summary>
-/// Tails a log file that a process of any user writes, resuming from a saved position and following rotation by rename or
-/// truncation. A large file is truncated after it was read, so it needs no rotation.
+/// Tails a log file from a saved position, and follows log rotation by rename or truncation. The writer may run as any Unix user.
+/// A large file is truncated after reading, so no external rotation is needed.
 /// </summary>
 internal sealed class AccessLog(string path, AccessLogPosition position) : IDisposable
 {
@@ -15,7 +15,7 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
     /// <summary>Longer lines are skipped.</summary>
     public const int MaxLineBytes = 64 << 10;
 
-    /// <summary>Limit for one call. The rest is read by the next call.</summary>
+    /// <summary>Maximum number of bytes read per call. The next call reads the rest.</summary>
     public const int MaxBytesPerRead = 16 << 20;
 
     private readonly byte[] _buffer = new byte[MaxLineBytes];
@@ -35,7 +35,8 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
     {
         if (_file is null && !Open(path) && (Position.Inode == 0 || !Open(path + ".1")))
         {
-            // The previous file was found neither at its path nor under its logrotate name, so start on the new file.
+            // The previously read file exists under neither its original name nor its rotated name, so start reading the new
+            // file.
             Position = default;
             if (!Open(path))
             {
@@ -118,7 +119,10 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
         }
     }
 
-    /// <summary>Parent folders can be links too, so the real path is taken from the kernel.</summary>
+    /// <summary>
+    /// Checks that the open file is inside the instance's folder. Uses the real path from the kernel, because a parent folder may
+    /// be a symlink.
+    /// </summary>
     private bool IsInFolder()
     {
         using var folder = Libc.Open(Folder, Libc.PathOnly | Libc.CloseOnExec);
@@ -129,7 +133,8 @@ internal sealed class AccessLog(string path, AccessLogPosition position) : IDisp
         new FileInfo($"/proc/self/fd/{file.DangerousGetHandle()}").LinkTarget ?? "";
 
     /// <summary>
-    /// Only called for a regular file with a single name, so that a link cannot cause another file to be truncated.
+    /// Truncates the log. Called only for a regular file with one hard link, so that a link cannot cause another file to be
+    /// truncated.
     /// </summary>
     private void Truncate()
     {

@@ -1,6 +1,8 @@
 namespace Pryvd.Agent.Traffic;
 
-/// <summary>A latency histogram whose buckets grow by a fifth each, from a millisecond to a quarter of an hour.</summary>
+/// <summary>
+/// A latency histogram from 1 ms to about 15 minutes. Each bucket is about 20 % wider than the previous bucket.
+/// </summary>
 internal static class LatencyHistogram
 {
     public const int BucketCount = 80;

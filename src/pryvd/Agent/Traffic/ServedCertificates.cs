@@ -77,8 +77,8 @@ internal sealed class ServedCertificates
     }
 
     /// <summary>
-    /// Probes a proxy once per distinct certificate. A certificate that does not match the host name is ignored, because the name
-    /// may not point here yet.
+    /// Returns warnings for a proxy's expiring certificates, fetching each certificate once. A certificate that does not match
+    /// the host name is ignored, because DNS may not point to this proxy yet.
     /// </summary>
     internal static async Task<IReadOnlyList<NodeWarning>> CheckAsync(
         string address,

@@ -17,7 +17,9 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Polls between checkpoints of the read positions. A crash re-reads at most this many.</summary>
+    /// <summary>
+    /// Number of polls between saves of the read positions. After a crash, the lines of at most this many polls are read again.
+    /// </summary>
     private const int PollsPerCheckpoint = 60;
 
     private readonly Dictionary<string, AccessLog> _logs = new(StringComparer.Ordinal);
@@ -48,7 +50,7 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
         _logs.Values.ToList().ForEach(log => log.Dispose());
     }
 
-    /// <summary>A node without a proxy waits until the assignments change.</summary>
+    /// <summary>Waits for the poll interval or, if this node runs no proxy, until the assignments change.</summary>
     private Task WaitAsync(Task ended, Task moved, TimeSpan interval) =>
         Task.WhenAny(ended, _proxies.Count > 0 ? Task.Delay(interval) : moved);
 

@@ -6,12 +6,12 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Traffic;
 
 /// <summary>
-/// Maps the hosts and addresses in a proxy's log to routes and instances. Unknown ones get no name, so that clients cannot create
-/// arbitrary metric series.
+/// Maps the hosts and addresses in a proxy's log to routes and instances. Unknown hosts and addresses map to an empty name, so
+/// that clients cannot create arbitrary metric series.
 /// </summary>
 internal sealed class TrafficNames
 {
-    /// <summary>Route names, keyed by the host name under which they are served.</summary>
+    /// <summary>Maps each served host name to its route name.</summary>
     private readonly Dictionary<string, string> _hosts;
     private readonly Dictionary<string, string> _instances = new(StringComparer.OrdinalIgnoreCase);
 

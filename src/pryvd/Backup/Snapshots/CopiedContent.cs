@@ -17,20 +17,21 @@ internal sealed class CopiedContent
 
     private static readonly byte[] Zeros = new byte[BlockBytes];
 
-    // Marks a block that may be only partly present in the copy.
+    // Placeholder hash for a block that may have been copied only partly.
     private const ulong Unknown = 1;
 
-    /// <summary>The hash of each block, or 0 for a hole in the copy.</summary>
+    /// <summary>The hash of each block of the destination file, or 0 for a sparse hole.</summary>
     private ulong[] _blockHashes = [];
 
-    /// <summary>Disk space used by the copy, or 0 while it shares the source's data.</summary>
+    /// <summary>Disk space used by the destination file, or 0 while the file is a reflink of the source.</summary>
     private long _allocatedBytes;
 
-    /// <param name="from">The source. If it is truncated during the call, the next update repairs the copy.</param>
-    /// <param name="to">The copy, which must be the same file on every call.</param>
+    /// <summary>Copies the changed blocks to the destination file.</summary>
+    /// <param name="from">The source file. If it is truncated during the call, the next update repairs the destination.</param>
+    /// <param name="to">The destination, which must be the same file on every call.</param>
     /// <param name="stat">The source's current metadata.</param>
     /// <param name="reserve">Called with the number of bytes before more disk space is used.</param>
-    /// <param name="cancel">Aborts the update; the next call continues it.</param>
+    /// <param name="cancel">Aborts the update; the next call resumes it.</param>
     public void Update(SafeFileHandle from, SafeFileHandle to, DiskEntry stat, Action<long> reserve, CancellationToken cancel)
     {
         if (_allocatedBytes == 0 && TryClone(from, to))
@@ -107,8 +108,8 @@ internal sealed class CopiedContent
             {
                 RandomAccess.Write(to, block, at);
 
-                // A short read means that the file was just truncated. By the next update it may have its old length again, with
-                // zeros where the copy still has the old data.
+                // After a short read, force the block to be copied again. The source was just truncated, and may regrow with
+                // zeros where the destination still contains old data.
                 _blockHashes[number] = block.Length < size ? Unknown : hash;
             }
         }

@@ -5,11 +5,9 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Backup.Snapshots;
 
-/// <summary>
-/// This node's record of an instance's last backup: its id, and the time after which a file change is newer than the backup.
-/// </summary>
-/// <param name="Ended">A time after the backup's own last change to any file.</param>
-/// <param name="Files">The <see cref="TreeCopy.Identities"/> of that backup.</param>
+/// <summary>This node's record of an instance's last backup, used to detect the files that changed since then.</summary>
+/// <param name="Ended">A time after the backup process last touched any file.</param>
+/// <param name="Files">The path and inode hashes of the backed-up files; see <see cref="TreeCopy.Identities"/>.</param>
 internal sealed record LastBackupRecord(string Copy, DateTimeOffset Ended, IReadOnlySet<ulong> Files)
 {
     private const int MaxBytes = 1 << 30;

@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Backup.Snapshots;
 
 /// <summary>
-/// Backs up the files of a running instance as of one point in time. A local copy is updated while the instance runs and
-/// completed while the instance is frozen. The instance then resumes, and the copy is backed up.
+/// Creates a point-in-time backup of a running instance. The files are copied to a local snapshot folder while the instance runs,
+/// with a final pass while the instance is frozen. The instance then resumes, and the snapshot folder is backed up.
 /// </summary>
 /// <param name="writer">Writes to the repository.</param>
 /// <param name="home">The instance's data folder.</param>
@@ -21,7 +21,8 @@ internal sealed class SnapshotBackup(
     private const int MaxLivePasses = 5;
 
     /// <summary>
-    /// Live passes repeat until one is this fast, because the frozen pass takes about as long as the last live pass.
+    /// Copy passes repeat until a pass finishes within this time. The final pass, during which the instance is frozen, takes
+    /// about as long.
     /// </summary>
     private static readonly TimeSpan TargetPassDuration = TimeSpan.FromMilliseconds(200);
 
@@ -47,8 +48,9 @@ internal sealed class SnapshotBackup(
         return (null, "files that had been unchanged for a long time were modified during the backup");
     }
 
-    /// <returns>Null if the instance modified a file that is hard-linked into the copy. The next attempt copies that
-    /// file.</returns>
+    /// <summary>Makes one attempt to create and back up a snapshot.</summary>
+    /// <returns>Null if the instance modified a file that was hard-linked into the snapshot. The next attempt copies the file
+    /// instead.</returns>
     private async Task<(string? Saved, string Why)?> TryOnceAsync(CancellationToken cancel)
     {
         var copy = $"{task.Beside}/home";
@@ -89,13 +91,14 @@ internal sealed class SnapshotBackup(
         }
         catch (IOException)
         {
-            // The backup succeeded. Without this record the next backup only reads more than necessary.
+            // Ignore the error, because the backup succeeded. Without the record, the next backup merely reads more files.
         }
 
         return (saved.Summary, "");
     }
 
-    /// <returns>Why the copy is not a consistent snapshot, or null if it is.</returns>
+    /// <summary>Updates the snapshot folder, with a final pass while the instance is frozen.</summary>
+    /// <returns>Null if the snapshot is consistent; otherwise the reason why not.</returns>
     private async Task<string?> TakeAsync(TreeCopy tree, CancellationToken cancel)
     {
         string? why = null;

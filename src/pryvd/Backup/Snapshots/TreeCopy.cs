@@ -21,7 +21,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     private static readonly TimeSpan ColdAge = TimeSpan.FromDays(7);
 
     /// <summary>
-    /// Disk space reserved for the node's log and state. On a large disk, a tenth is reserved for the workloads instead.
+    /// Minimum disk space left free for the node's log and state. On a large disk, 10 % is left free for the workloads instead.
     /// </summary>
     private const long SpareBytes = 256L << 20;
 
@@ -30,7 +30,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
     private const long NanosPerMilli = 1_000_000;
 
-    /// <summary>The kernel's clock for file timestamps lags slightly.</summary>
+    /// <summary>Safety margin, because the kernel's clock for file timestamps lags slightly.</summary>
     private const long MarginMs = 100;
 
     private readonly long _coldBefore = (now - ColdAge).ToUnixTimeMilliseconds() * NanosPerMilli;
@@ -40,7 +40,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     // Copied files by device and inode, so that hard links in the source become hard links in the copy.
     private readonly Dictionary<(uint Device, ulong Inode), (string Path, CopyEntry Known)> _byInode = [];
 
-    // Changes before this time were flushed before the last pass read them, so any later write updates the ctime.
+    // Time of the last disk flush. For a file last changed before this time, any further write is guaranteed to update the ctime.
     private long _flushed;
     private long _freeBytes;
 
@@ -48,7 +48,10 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     private readonly long _maxEntries = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesPerEntry;
     private long _entries;
 
-    /// <summary>The <see cref="Identities"/> of the previous backup, which copied files must not have again.</summary>
+    /// <summary>
+    /// The path and inode hashes of the previous backup (see <see cref="Identities"/>). A newly copied file must not match any of
+    /// these hashes, or restic could skip the file.
+    /// </summary>
     public IReadOnlySet<ulong> SavedIdentities { get; init; } = new HashSet<ulong>();
 
     /// <param name="isFrozen">Whether writes are blocked. If not, the disk is flushed first, because writes to a memory-mapped
@@ -74,7 +77,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     }
 
     /// <summary>
-    /// Returns whether a hard-linked file was modified after the last update, which makes the copy inconsistent.
+    /// Returns whether a hard-linked file was modified after the last update. If so, the snapshot is inconsistent.
     /// </summary>
     public bool HasModifiedLink()
     {
@@ -83,10 +86,12 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     }
 
     /// <summary>
-    /// A hash of path and inode for each file of the copy. Restic skips a file whose path, inode, size and modification time are
-    /// those in the previous backup. File systems reuse inodes, and a mapped write can leave size and time unchanged.
+    /// Computes a hash of path and inode for each file in the snapshot. Restic skips a file whose path, inode, size and mtime
+    /// match the previous backup. A changed file can match too, because inodes are reused and memory-mapped writes may not change
+    /// size or mtime.
     /// </summary>
-    /// <returns>The hashes, and whether a copied file has one of <see cref="SavedIdentities"/>, so restic might skip it.</returns>
+    /// <returns>The hashes, and whether a copied file matches <see cref="SavedIdentities"/> and could be skipped by
+    /// restic.</returns>
     public (IReadOnlySet<ulong> All, bool HasReused) Identities()
     {
         var all = new HashSet<ulong>();
@@ -140,13 +145,13 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     }
 
     /// <summary>
-    /// A new ctime with a different link count is not a modification: the source was only deleted, and the copy keeps the
-    /// content.
+    /// Returns whether a hard-linked file was modified. A ctime change together with a link count change is ignored, because it
+    /// only means that the source file was deleted.
     /// </summary>
     private static bool IsModified(DiskEntry? now, DiskEntry stat) =>
         now is null || now.Written != stat.Written || (now.Changed != stat.Changed && now.Links == stat.Links);
 
-    /// <summary>One file or folder in the copy.</summary>
+    /// <summary>A file or folder in the destination tree.</summary>
     private sealed class CopyEntry
     {
         private static readonly Dictionary<string, CopyEntry> Nothing = [];
@@ -252,7 +257,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         private static bool IsCopied(CopyEntry? previous, DiskEntry stat) =>
             previous is { Content: not null } && previous.Stat.IsSameInode(stat);
 
-        /// <summary>Creates a hard link to a file that is already in the copy.</summary>
+        /// <summary>Creates a hard link to a file that already exists in the destination tree.</summary>
         private bool TryLinkToCopy((string Path, CopyEntry Known) first, DiskFolder to, CopyEntry known, string name)
         {
             Remove(to, known, name);
@@ -321,7 +326,10 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             return true;
         }
 
-        /// <summary>Creates an empty file with another inode than the previous backup has at this path, and returns the inode.</summary>
+        /// <summary>
+        /// Creates an empty file and returns its inode. Ensures that the inode differs from the inode at this path in the
+        /// previous backup.
+        /// </summary>
         private ulong Create(DiskFolder to, string name, string path)
         {
             using var first = to.Write(name, isNew: true);

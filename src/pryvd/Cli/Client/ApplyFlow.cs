@@ -101,8 +101,8 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     }
 
     /// <summary>
-    /// Sends the versions on which the plan was based, so that the request fails after a concurrent change instead of doing
-    /// something that was not shown.
+    /// Applies the change. The request includes the versions on which the plan was based, so that it fails if a component was
+    /// changed concurrently.
     /// </summary>
     private Task<ApplyComponentsReply> Apply(PlanComponentsReply plan, long? ifVersion) =>
         call.Write(

@@ -5,7 +5,7 @@ using Pryvd.Cli.Formatting;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Uploads artifacts that the daemon does not have yet. The other nodes fetch them from its node.</summary>
+/// <summary>Uploads missing artifacts to the connected node. The other nodes fetch the artifacts from that node.</summary>
 internal sealed class ArtifactUpload(Call call)
 {
     private const int ChunkBytes = 256 * 1024;

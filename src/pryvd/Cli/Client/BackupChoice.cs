@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Client;
 /// <summary>Selects a backup from the command-line options: the newest, one by id, or the newest up to a given time.</summary>
 internal sealed class BackupChoice
 {
-    /// <summary>A backup dated further in the future was created with a wrong clock, and ranks after all others.</summary>
+    /// <summary>A backup dated more than this far in the future was created with a wrong clock, and is selected last.</summary>
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
 
     public Option<string> From { get; } =
@@ -37,8 +37,8 @@ internal sealed class BackupChoice
             .ToList();
         return matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal).Count() > 1
             ? throw CliException.Usage(
-                $"Several clusters have backups of {subject} there: {string.Join(", ", matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal))}.",
-                $"'pryvd backup list {subject}' shows them; take one by its id with --from"
+                $"The repository contains backups of {subject} from several clusters: {string.Join(", ", matches.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal))}.",
+                $"'pryvd backup list {subject}' shows the backups; select one by id with --from"
             )
             : matches.OrderBy(copy => copy.Time > call.Terminal.Clock.GetUtcNow() + MaxClockSkew).FirstOrDefault()
                 ?? throw new CliException(
@@ -50,8 +50,8 @@ internal sealed class BackupChoice
 
     private DateTimeOffset? Until(Call call) => call.Value(At) is { } text ? ParseTime(call, text) : null;
 
-    /// <summary>Parses an absolute time, or a duration that means so long ago.</summary>
-    /// <exception cref="CliException">The text is neither.</exception>
+    /// <summary>Parses an absolute time, or a duration that is subtracted from the current time.</summary>
+    /// <exception cref="CliException">The text is neither a time nor a duration.</exception>
     public static DateTimeOffset ParseTime(Call call, string text)
     {
         if (!int.TryParse(text, out _) && DurationText.TryParse(text, out var ago))

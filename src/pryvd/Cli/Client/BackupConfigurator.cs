@@ -35,7 +35,8 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
     }
 
     /// <summary>
-    /// Checked before the settings change, because only backups made since the location was last set count as current.
+    /// Throws if the backup folder is not writable. Called before the settings are stored, because changing the location makes
+    /// all earlier backups count as outdated.
     /// </summary>
     private static void RequireWritable(string folder)
     {
@@ -52,7 +53,7 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw CliException.Failed(
-                $"Backups cannot go to {folder}, because no folder can be created in {existing}: {failure.Message.TrimEnd('.')}. Nothing was changed.",
+                $"Backups cannot be stored in {folder}, because no folder can be created in {existing}: {failure.Message.TrimEnd('.')}. Nothing was changed.",
                 "check the name, and that its disk is mounted and writable for you"
             );
         }

@@ -51,8 +51,8 @@ internal sealed class BackupLocationOptions
             : null;
 
     /// <summary>
-    /// Hides other clusters' backups of subjects that this cluster has also backed up, because clusters that share a repository
-    /// may use the same instance names.
+    /// Filters out another cluster's backup if this cluster has a backup with the same name. Clusters that share a repository may
+    /// use the same instance names.
     /// </summary>
     public async Task<IReadOnlyList<StoredBackup>> OwnAsync(Call call, IReadOnlyList<StoredBackup> copies)
     {

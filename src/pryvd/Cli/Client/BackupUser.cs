@@ -6,7 +6,10 @@ using Pryvd.Operations;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>The --user option of backup commands. Names are normalized as in the cluster, but no cluster is needed.</summary>
+/// <summary>
+/// The --user option of backup commands. User names are normalized locally with the cluster's rules, so no running cluster is
+/// needed.
+/// </summary>
 internal sealed class BackupUser
 {
     public Option<string> Name { get; } = new("--user") { Description = "Only this user's data", HelpName = "USER" };
@@ -33,9 +36,11 @@ internal sealed class BackupUser
         ];
     }
 
-    /// <summary>Returns the subject of the backup to use: the given user, or <paramref name="other"/>.</summary>
-    /// <param name="other">The subject given as an argument, or null.</param>
-    /// <exception cref="CliException">Neither or both were given, or several components have backups of the user.</exception>
+    /// <summary>
+    /// Returns the name under which the requested backup is stored: the user from --user, or else <paramref name="other"/>.
+    /// </summary>
+    /// <param name="other">The name passed as an argument, or null.</param>
+    /// <exception cref="CliException">Neither or both were specified, or several components have backups of the user.</exception>
     public string SubjectOr(Call call, string? other, IReadOnlyList<StoredBackup> copies) =>
         (call.Value(Name), other) switch
         {

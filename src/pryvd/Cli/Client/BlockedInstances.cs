@@ -5,24 +5,26 @@ using Pryvd.Hosting;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Tracks instances for which the cluster can currently do nothing, such as one that no node can take. Temporary causes, such as
-/// a starting node, do not count.
+/// Tracks instances that are blocked until an operator acts, such as an instance that fits on no node. Temporary delays, such as
+/// a starting node, are ignored.
 /// </summary>
 internal sealed class BlockedInstances(Call call)
 {
-    /// <summary>After this time an instance either has a node or is waiting for something.</summary>
+    /// <summary>Delay before the first poll. By then, an instance without a node is probably blocked.</summary>
     private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Limited because the leader computes a plan for each query.</summary>
+    /// <summary>Maximum number of explain queries per poll, because the leader computes a plan for each query.</summary>
     private const int MaxQueries = 10;
 
     private readonly WaitExplainer _explainer = new(call);
     private readonly Dictionary<string, (string Why, int Looks)> _reasons = new(StringComparer.Ordinal);
     private Deadline _next = Deadline.In(InitialDelay);
 
-    /// <summary>Returns why the instance was blocked in two consecutive polls, or null if it does not need an operator.</summary>
+    /// <summary>
+    /// Returns the reason if the instance was blocked in two consecutive polls. Returns null if no operator action is needed.
+    /// </summary>
     public string? Why(Instance instance) =>
         _reasons.TryGetValue(KeyOf(instance), out var known) && known.Looks > 1 ? known.Why : null;
 
@@ -55,7 +57,7 @@ internal sealed class BlockedInstances(Call call)
         _next = Deadline.In(PollInterval);
     }
 
-    /// <summary>Returns whether the instance has no current assignment that a node could carry out.</summary>
+    /// <summary>Returns whether the instance is waiting for the leader to assign a node or the current version.</summary>
     private static bool WaitsForLeader(Instance instance, Component component) =>
         instance.Node == "" || instance.State == ComponentFormatter.Unknown || instance.SpecVersion < component.Version;
 

@@ -8,7 +8,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>One run of one verb: its arguments, its connection to the daemon, and its output.</summary>
+/// <summary>The context of one CLI command invocation: its arguments, its connection to the daemon, and its output.</summary>
 internal sealed class Call : IDisposable
 {
     public static readonly TimeSpan DefaultLongTimeout = TimeSpan.FromMinutes(5);
@@ -34,7 +34,10 @@ internal sealed class Call : IDisposable
 
     public DaemonEntryPoints? EntryPoints => _globals.EntryPoints;
 
-    /// <summary>Whether errors are also printed as JSON. Unlike <see cref="Output"/>, this accepts an invalid format, which may be the error.</summary>
+    /// <summary>
+    /// Whether errors are also printed as JSON. Unlike <see cref="Output"/>, this property does not throw for an invalid output
+    /// format, so that error can be reported too.
+    /// </summary>
     public bool WantsJsonErrors => Text(_globals.Output, "PRYVD_OUTPUT") == "json";
 
     public Output Output => field ??= new Output(Terminal, IsJson);
@@ -147,7 +150,8 @@ internal sealed class Call : IDisposable
     public void Dispose() => _connection?.Dispose();
 
     /// <summary>
-    /// Command-line options take precedence over environment variables, which take precedence over the current context.
+    /// Connects to the daemon. The address comes from the command-line options, else the environment variables, else the current
+    /// context.
     /// </summary>
     private Connection Connect()
     {

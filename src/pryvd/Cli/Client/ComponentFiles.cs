@@ -11,7 +11,7 @@ namespace Pryvd.Cli.Client;
 /// <param name="Uploads">The path of each artifact, keyed by its SHA-256 hash in hex.</param>
 internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadOnlyDictionary<string, string> Uploads)
 {
-    /// <summary>Secrets to store together with the components. Only compose files have any.</summary>
+    /// <summary>Secrets to store together with the components. Empty unless a compose file is imported.</summary>
     public ProjectSecrets Secrets { get; init; } = ProjectSecrets.None;
 
     public static readonly ComponentFiles None = new([], new Dictionary<string, string>());
@@ -25,7 +25,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         ImageId = $"sha256:{new string('0', 64)}",
     };
 
-    // A registry may be slow.
+    // Timeout for resolving an image. Long, because a registry may be slow.
     private static readonly TimeSpan _imageTimeout = TimeSpan.FromMinutes(15);
 
     /// <param name="paths">The files in order; "-" is standard input. All compose files among them form one project, with the
@@ -101,8 +101,8 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     }
 
     /// <summary>
-    /// Resolves each image name once, so that all nodes run the same image. This can take minutes, so the files are validated
-    /// first.
+    /// Resolves each image name to an image id once, so that all nodes run the same image. Resolving can take minutes, so the
+    /// files are validated first.
     /// </summary>
     private static async Task ResolveImages(
         Call call,

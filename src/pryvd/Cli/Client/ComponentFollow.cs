@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Client;
 /// <param name="names">The components to watch, or empty for all.</param>
 internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<string> names)
 {
-    /// <summary>The condition is also checked periodically, because it may depend on time.</summary>
+    /// <summary>Interval for rechecking the wait condition without a change, because the condition may depend on time.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Stop retrying if the daemon has sent no state by this deadline.</summary>

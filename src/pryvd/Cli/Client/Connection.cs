@@ -30,7 +30,7 @@ internal sealed class Connection : IDisposable
         {
             throw CliException.Usage(
                 $"The path of the socket must have 1 to {MaxSocketPath} bytes.",
-                "give a shorter one with --socket"
+                "specify a shorter path with --socket"
             );
         }
 

@@ -8,7 +8,7 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Reads the copies on the nodes and the backups of instances for the <c>data</c> verbs.</summary>
+/// <summary>Lists the data copies on the nodes and the instance backups, for the <c>pryvd data</c> commands.</summary>
 internal sealed class CopyListing(Call call)
 {
     private readonly BackupLocationOptions _place = new();
@@ -20,10 +20,10 @@ internal sealed class CopyListing(Call call)
             TimeSpan.FromSeconds(15)
         );
 
-    /// <summary>Opens the backups of the cluster.</summary>
+    /// <summary>Opens the cluster's backup repository.</summary>
     public async Task<BackupCatalog> RepositoryAsync() => BackupLocationOptions.CatalogOf(call, await _place.OpenAsync(call));
 
-    /// <summary>All backups that this cluster has made, including those of users and of the cluster's state.</summary>
+    /// <summary>Returns all backups created by this cluster, including user backups and cluster state backups.</summary>
     public async Task<IReadOnlyList<StoredBackup>> BackupsAsync(ListCopiesReply reply)
     {
         if (reply.Backups is null)
@@ -35,7 +35,7 @@ internal sealed class CopyListing(Call call)
         return [.. all.Where(backup => backup.Cluster == reply.Backups.Cluster)];
     }
 
-    /// <summary>When each backup is deleted, by its full id. A backup without an entry has no expiry.</summary>
+    /// <summary>Returns the expiry time of each backup, keyed by full id. Backups that never expire are omitted.</summary>
     public IReadOnlyDictionary<string, DateTimeOffset> ExpiryTimes(BackupPolicyInfo policy, IReadOnlyList<StoredBackup> backups)
     {
         var settings = new BackupSettings
@@ -50,7 +50,7 @@ internal sealed class CopyListing(Call call)
         return Retention.ExpiryTimes(settings, backups, subjects, call.Terminal.Clock.GetUtcNow());
     }
 
-    /// <summary>The instance whose data a backup has. Null for a backup of a user or of the cluster's state.</summary>
+    /// <summary>Returns the instance that a backup belongs to. Null for a user backup or a cluster state backup.</summary>
     public static InstanceId? InstanceOf(StoredBackup backup) =>
         InstanceId.TryParse(backup.Subject, out var instance) ? instance : null;
 
@@ -73,7 +73,7 @@ internal sealed class CopyListing(Call call)
         );
     }
 
-    /// <summary>Tells the user which nodes may have further copies.</summary>
+    /// <summary>Tells the user which nodes could not be queried and may store further data copies.</summary>
     public void NoteUnlisted(ListCopiesReply reply)
     {
         foreach (var nodes in reply.Unlisted.GroupBy(node => node.Reason, node => node.Node))
@@ -88,7 +88,7 @@ internal sealed class CopyListing(Call call)
         }
     }
 
-    /// <summary>After a purge, names the copies of the component that the purge does not delete, or not yet.</summary>
+    /// <summary>After a purge, prints the component's data copies and backups that still exist.</summary>
     public async Task NoteAfterPurgeAsync(string component)
     {
         ListCopiesReply reply;
@@ -98,7 +98,7 @@ internal sealed class CopyListing(Call call)
         }
         catch (RpcException failure) when (failure.StatusCode != StatusCode.Cancelled)
         {
-            // The purge is committed, so the command has succeeded. A daemon of 0.4 has no list.
+            // Do not fail the command, because the purge is already committed. A 0.4 daemon cannot list data copies.
             Report.Note(call.Terminal, "the remaining copies could not be listed; 'pryvd data list' shows them.");
             return;
         }
@@ -119,7 +119,9 @@ internal sealed class CopyListing(Call call)
         }
     }
 
-    /// <summary>A description of a copy for a question, such as "the retired copy of core/0 on n1 from 2026-05-01 12:00".</summary>
+    /// <summary>
+    /// Describes a data copy for a confirmation prompt, such as "the retired copy of core/0 on n1 from 2026-05-01 12:00".
+    /// </summary>
     public string Describe(CopyInfo copy)
     {
         var subject = copy.Instance.Length > 0 ? $" of {copy.Instance}" : "";

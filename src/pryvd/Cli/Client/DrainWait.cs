@@ -14,10 +14,10 @@ namespace Pryvd.Cli.Client;
 /// <param name="jobEnded">Completes when that job ends. Only the job knows which instances must leave.</param>
 internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> before, long job, Task jobEnded)
 {
-    /// <summary>The home policy of instances that stay on their node.</summary>
+    /// <summary>The 'home' setting of instances that a drain does not move.</summary>
     private const string Stays = "wait";
 
-    /// <summary>Instances that remain after this time may be blocked, so the reason is shown.</summary>
+    /// <summary>Interval at which the command explains why instances are still on the node.</summary>
     private static readonly TimeSpan ExplainInterval = TimeSpan.FromSeconds(3);
 
     /// <summary>Extra wait after the job ends, because instance updates arrive on a different stream than job updates.</summary>

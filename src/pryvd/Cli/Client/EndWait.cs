@@ -10,9 +10,7 @@ internal sealed class EndWait(Call call, string name)
 {
     private readonly Deadline _deadline = Deadline.In(call.LongTimeout);
 
-    /// <summary>
-    /// Waits until all instances have stopped. An instance can write until it exits, and the user may copy its data next.
-    /// </summary>
+    /// <summary>Waits until all instances have stopped, so that the user can safely copy their data afterwards.</summary>
     /// <exception cref="CliException">The wait timed out, or the component was started or deleted in the meantime.</exception>
     public async Task Stopped()
     {
@@ -50,7 +48,8 @@ internal sealed class EndWait(Call call, string name)
         {
             if (now.GetValueOrDefault(name) is not { Deleting: true, Instances: var remaining })
             {
-                // A component that is not being deleted is a new one with the same name.
+                // The deletion is complete. If a component with this name exists and is not being deleted, it was created
+                // afterwards.
                 return Task.FromResult(true);
             }
 

@@ -8,10 +8,10 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// The component that an earlier import of a compose project created. It is needed so that folders and secrets keep their names.
+/// The component created by an earlier import of a compose project. A repeated import reuses its folder and secret names.
 /// </summary>
-/// <param name="Vars">The component's own variables, with their values.</param>
-/// <param name="Versions">The current version first, then those that a rollback can restore.</param>
+/// <param name="Vars">The variables in the component's scope, with their values.</param>
+/// <param name="Versions">The current version first, then the older versions available for rollback.</param>
 internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<ComponentSpec> Versions)
 {
     public static readonly ExistingProject None = new([], []);
@@ -46,7 +46,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         {
             Report.Note(
                 call.Terminal,
-                $"no cluster was contacted. If {project.Name} already runs in one, compare folder names such as {folder.Home} with 'pryvd component show {project.Name} -o json' before you apply this: a folder with a different name starts empty."
+                $"no cluster was contacted. If {project.Name} already runs in a cluster, compare folder names such as {folder.Home} with 'pryvd component show {project.Name} -o json' before you apply this file: a folder with a different name starts empty."
             );
         }
 
@@ -81,7 +81,10 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
     public bool HasSecret(string key, string value) =>
         Vars.Any(item => item.Key == key && item.Secret && JsonText.Bare(item.Json) == value);
 
-    /// <summary>Returns nothing if the user may not read secrets. Such a user cannot apply anything either.</summary>
+    /// <summary>
+    /// Returns the component's variables with secrets revealed. Returns an empty list if the caller may not read secrets; such a
+    /// caller cannot apply changes either.
+    /// </summary>
     private static async Task<IReadOnlyList<Var>> VarsAsync(Call call, string component)
     {
         try

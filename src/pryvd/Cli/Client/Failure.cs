@@ -77,7 +77,10 @@ internal static class Failure
         };
     }
 
-    /// <summary>gRPC answers a call that the local daemon lacks with no text, or with "Method is unimplemented." or the like.</summary>
+    /// <summary>
+    /// Whether the gRPC library produced the status because the local daemon lacks the method. The text is then empty or ends
+    /// with "is unimplemented."
+    /// </summary>
     private static bool IsFromGrpcItself(Status status) =>
         status.Detail.Length == 0 || status.Detail.EndsWith("is unimplemented.", StringComparison.Ordinal);
 
@@ -96,7 +99,7 @@ internal static class Failure
             ),
             StatusCode.Unimplemented => CliException.Failed(
                 "The daemon does not know this command; it is older than this program.",
-                "restart it with this version"
+                "restart the daemon with this version"
             ),
             StatusCode.PermissionDenied => CliException.Failed(e.Status.Detail),
             StatusCode.DeadlineExceeded => CliException.Failed("The request timed out.", "allow more time with --timeout"),
@@ -119,7 +122,7 @@ internal static class Failure
         {
             { } when !OperatingSystem.IsLinux() => CliException.Failed(
                 $"No cluster answers at {socket}, and this machine cannot run a daemon.",
-                "name one with 'pryvd context add prod ssh://root@n1.example', and 'pryvd context use prod'"
+                "add a cluster with 'pryvd context add prod ssh://root@n1.example', and 'pryvd context use prod'"
             ),
             SocketError.AddressNotAvailable => CliException.Failed(
                 $"No daemon runs here: there is no socket at {socket}.",
@@ -137,7 +140,7 @@ internal static class Failure
                 "The connection to the daemon was lost before it answered; the command may or may not have been carried out.",
                 "check 'pryvd status', then run the command again"
             ),
-            _ => CliException.Failed($"The socket {socket} cannot be used: {error}.", "name another socket with --socket"),
+            _ => CliException.Failed($"The socket {socket} cannot be used: {error}.", "specify another socket with --socket"),
         };
 
     private static string StartHint(string socket) =>
@@ -160,7 +163,7 @@ internal static class Failure
             var status = await connection.Cluster.GetStatusAsync(new StatusRequest(), options);
             return status.Quorum && status.Leader != ""
                 ? CliException
-                    .Failed("The request timed out, although there is a leader and a quorum.", "allow more with --timeout")
+                    .Failed("The request timed out, although there is a leader and a quorum.", "allow more time with --timeout")
                     .WithCode(ErrorCodes.Timeout)
                 : new CliException(
                     ExitCode.NoLeader,

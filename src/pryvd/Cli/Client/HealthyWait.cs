@@ -26,7 +26,8 @@ internal sealed class HealthyWait(Call call)
     public TimeSpan MinHealthyTime { get; init; }
 
     /// <summary>
-    /// Newly created components. The cluster does not verify that a first version stays healthy, so this class does.
+    /// Names of newly created components. The CLI checks that these components stay healthy, because the cluster does so only for
+    /// updates.
     /// </summary>
     public IReadOnlySet<string> New { get; init; } = new HashSet<string>();
 
@@ -84,7 +85,7 @@ internal sealed class HealthyWait(Call call)
         if (found.Update is { Failed: > 0 } update && update.Failed == version)
         {
             throw CliException.Failed(
-                $"Version {version} of {name} failed and was rolled back automatically: {Sentence.WithPeriod(update.Reason)} Instances that did not have it yet were not touched.",
+                $"Version {version} of {name} failed and was rolled back automatically: {Sentence.WithPeriod(update.Reason)} Instances that had not been updated yet were not affected.",
                 $"'pryvd component history {name}' shows the versions, 'pryvd logs {name}' the output of the instances; then apply a corrected file"
             );
         }

@@ -71,7 +71,7 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         };
     }
 
-    /// <summary>Ctrl-C ends the command, not the job.</summary>
+    /// <summary>Follows the job. On Ctrl-C, tells the user that the job continues in the background.</summary>
     private async Task<Job> RunOrLeave()
     {
         try
@@ -127,7 +127,9 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         }
     }
 
-    /// <summary>Omits restart markers, because the successive commands of a job are not restarts.</summary>
+    /// <summary>
+    /// Prints job output without the restart markers, which would otherwise appear between the job's successive commands.
+    /// </summary>
     private void Print(JobOutput output)
     {
         foreach (var line in isQuiet ? [] : output.Lines.Lines.Where(line => !LastOutput.IsStart(line)))

@@ -30,7 +30,7 @@ internal static class LastOutput
         }
     }
 
-    /// <summary>Prints the output of the instance's last run, however that run ended.</summary>
+    /// <summary>Prints the output of the instance's most recent process, regardless of how the process exited.</summary>
     public static async Task Show(Call call, Instance instance)
     {
         if (call.Output.IsJson)
@@ -56,7 +56,7 @@ internal static class LastOutput
     }
 
     /// <summary>
-    /// Returns the sources to show: only the unhealthy parts, whose names start the clauses of the instance's detail.
+    /// Returns the names of the logs to show. Prefers the unhealthy parts, which are found by name in the instance's status text.
     /// </summary>
     private static IEnumerable<string> Sources(Instance instance)
     {
@@ -106,14 +106,15 @@ internal static class LastOutput
             lines.RemoveRange(0, Math.Max(0, lines.Count - MaxLines));
         }
 
-        // An instance that is restarting in a crash loop has not logged the cause yet, so the previous run is included.
+        // For a starting instance, also show the previous process's output, because in a crash loop the new process has not
+        // logged the error yet.
         var current = instance.State == Starting ? lines.FindLastIndex(IsStart) : -1;
         return [.. (current < 0 ? OfLastRun(lines) : OfLastRun(lines[..current]).Concat(lines[current..])).Select(Text)];
     }
 
     /// <summary>
-    /// Returns only the last run's lines, because earlier runs may have failed for other reasons. If the last run wrote nothing,
-    /// the run before it is included.
+    /// Returns only the lines since the last process start, because earlier processes may have failed for other reasons. If the
+    /// last process wrote nothing, the previous process's lines are included.
     /// </summary>
     private static IEnumerable<LogLine> OfLastRun(List<LogLine> lines)
     {

@@ -25,7 +25,7 @@ internal sealed class LogSearchPrinter(Call call)
             found.Notices.ToList().ForEach(notice => Report.Note(call.Terminal, notice));
             if (found.IsCut)
             {
-                Report.Note(call.Terminal, "there are older lines; --tail shows more of them, --until goes back in time.");
+                Report.Note(call.Terminal, "there are older lines; use --tail to show more, or --until to search further back.");
             }
         }
 

@@ -84,7 +84,7 @@ internal sealed class LostInstances(Call call)
                 new JsonObject { ["jobs"] = JsonText.Array(jobs, job => JsonValue.Create(job)) },
                 lost.Count + _failures.Count == 0
                     ? "No instance has lost its data."
-                    : $"Jobs {string.Join(", ", jobs)} restore them; 'pryvd job list' shows the progress."
+                    : $"Jobs {string.Join(", ", jobs)} are restoring the instances; 'pryvd job list' shows the progress."
             );
         }
 
@@ -130,12 +130,12 @@ internal sealed class LostInstances(Call call)
     }
 
     /// <summary>
-    /// Describes, for the confirmation prompt, what happens to the data that an instance wrote after the backup being restored.
+    /// Describes what happens to the data written since the backup was created. Used in the confirmation prompt of a restore.
     /// </summary>
     public static async Task<string> WrittenSince(Call call, string subject) =>
         await Find(call, subject) is not { } lost
-            ? "What it wrote since is kept aside for a day."
-            : $"What it wrote since is lost{(DescribeNewerData(call, lost) is { } newer ? $", although newer data exists: {newer}" : "")}.";
+            ? "Data written since the backup is set aside for a day."
+            : $"Data written since the backup is lost{(DescribeNewerData(call, lost) is { } newer ? $", although newer data exists: {newer}" : "")}.";
 
     /// <summary>
     /// Describes how an instance that lost its data could recover instead of starting empty. Returns null if no option is known.
@@ -156,13 +156,14 @@ internal sealed class LostInstances(Call call)
             .FirstOrDefault(instance => IsLost(instance) && SubjectOf(instance) == subject);
 
     /// <summary>
-    /// Followers are excluded. They copy their data from the primary, which must not be rolled back for their sake.
+    /// Whether the instance has lost its data and needs a restore. Followers are excluded, because they copy their data from the
+    /// primary and a restore would roll the primary back.
     /// </summary>
     private static bool IsLost(Instance instance) => instance is { State: Lost, Role: not "follower" };
 
     /// <summary>
-    /// Describes data of the instance that is newer than its last backup, or returns null if there is none. This matters because
-    /// a standby is discarded soon after the instance continues with other data.
+    /// Describes any data of the instance that is newer than its last backup, or returns null. The user must be warned, because a
+    /// standby is discarded soon after a restore.
     /// </summary>
     private static string? DescribeNewerData(Call call, Instance instance)
     {
@@ -184,7 +185,7 @@ internal sealed class LostInstances(Call call)
         return null;
     }
 
-    /// <summary>Returns the backup subject, which all copies of an instance share.</summary>
+    /// <summary>Returns the name under which the instance's backups are stored. All replicas share this name.</summary>
     private static string SubjectOf(Instance instance) =>
         InstanceId.TryParse(instance.Id, out var id) ? $"{id.First}" : instance.Id;
 

@@ -39,7 +39,7 @@ internal sealed class PartRestart(Call call, string name)
             ? last
             : throw CliException.Failed(
                 $"{restart.Part} was restarted, but it is {last?.State.Replace('_', ' ') ?? "gone"}{(last?.Detail is { Length: > 0 } why ? $": {why}" : "")}.",
-                $"'pryvd logs {restart.Part}' shows what it wrote"
+                $"'pryvd logs {restart.Part}' shows its output"
             );
     }
 }

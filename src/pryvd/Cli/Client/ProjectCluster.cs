@@ -17,10 +17,15 @@ namespace Pryvd.Cli.Client;
 internal sealed class ProjectCluster(Call call, string component, ComponentFiles? files, string node, AgentPaths paths)
     : ISuccessor
 {
-    /// <summary>Nodes report their data to the leader only every few seconds.</summary>
+    /// <summary>
+    /// How long to wait until the leader would place the component on this node. Nodes report their data folders only every few
+    /// seconds.
+    /// </summary>
     private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Long, because large images may have to be downloaded.</summary>
+    /// <summary>
+    /// How long to wait until the instance is ready to start. Long, because large images may have to be downloaded.
+    /// </summary>
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(15);
     private static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(10);
 
@@ -79,7 +84,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         catch (RpcException rejection)
             when (rejection.StatusCode is StatusCode.FailedPrecondition or StatusCode.Aborted or StatusCode.InvalidArgument)
         {
-            // A component with this name is not ours, so it must not be removed during cleanup.
+            // The apply was rejected, so cleanup must not delete an existing component with this name.
             _isRejected = true;
             throw;
         }
@@ -105,7 +110,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
     private static bool IsFilling(Instance instance) => instance.Detail.Contains(TakeOverHome.Filling, StringComparison.Ordinal);
 
     /// <summary>
-    /// Waits until the only thing that keeps the instance from starting is that its home is still being filled.
+    /// Waits until the instance is ready to start and only waits for the project's data to be copied into its data folder.
     /// </summary>
     private async Task UntilReadyAsync()
     {

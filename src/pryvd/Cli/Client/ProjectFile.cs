@@ -107,8 +107,8 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     }
 
     /// <summary>
-    /// Adds the variables with which the project was started, taken from its containers. Sudo may have dropped them, and the .env
-    /// file may be meant for something else.
+    /// Adds the environment variables with which the project was started, as read from its containers. The current environment is
+    /// unreliable: sudo may have dropped variables, and the .env file may be unrelated.
     /// </summary>
     /// <exception cref="CliException">Some variables cannot be recovered from the containers.</exception>
     private static ComposeEnvironment AsStarted(
@@ -150,7 +150,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             ({ Count: 0 }, var faults) => throw CliException.Failed(string.Join('\n', faults)),
             ([{ Count: 1, Replicas: 1, KeepsData: true } spec], _) => spec,
             _ => throw CliException.Failed(
-                "A project can only be replaced by one component with one instance that keeps its data.",
+                "A project can only be replaced by a single component with one instance and persistent data.",
                 "see 'count', 'replicas' and 'home' in the file"
             ),
         };

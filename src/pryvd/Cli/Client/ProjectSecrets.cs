@@ -8,10 +8,10 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// The passwords and keys of a compose project, stored as secrets in the component's scope. A changed value gets a new variable,
-/// so that every retained version of the component still finds its own value.
+/// The passwords and keys of a compose project, stored as secrets in the component's scope. A changed value is stored in a new
+/// variable, so that older component versions still use the old value.
 /// </summary>
-/// <param name="Values">The secrets that the cluster does not have yet.</param>
+/// <param name="Values">The secrets that are not stored in the cluster yet.</param>
 internal sealed partial record ProjectSecrets(string Component, IReadOnlyDictionary<string, string> Values)
 {
     public static readonly ProjectSecrets None = new("", new Dictionary<string, string>());
@@ -92,7 +92,7 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
         return unused.ConvertAll(key => $"- secret {key} of {Component}");
     }
 
-    /// <summary>Removes the plan's waits that are caused only by these not yet uploaded secrets.</summary>
+    /// <summary>Removes the plan's "variable not set" entries for secrets that are about to be uploaded.</summary>
     public PlanComponentsReply RemoveResolvedWaits(PlanComponentsReply plan)
     {
         foreach (
@@ -116,7 +116,7 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
 
     private static string WithoutNumber(string key) => Number().Replace(key, "");
 
-    // The numeric suffix that distinguishes values of the same name.
+    // Matches the numeric suffix that distinguishes successive values of a secret.
     [GeneratedRegex("_[0-9]+$", RegexOptions.CultureInvariant)]
     private static partial Regex Number();
 }

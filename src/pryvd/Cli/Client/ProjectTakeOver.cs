@@ -12,7 +12,8 @@ using Pryvd.Operations.Work;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// The resources and progress output of a take-over on this machine. The take-over continues if the terminal disconnects.
+/// Holds the lock and the progress log while pryvd takes over a compose project on this machine. The operation continues if the
+/// terminal disconnects.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class ProjectTakeOver : IDisposable
@@ -48,7 +49,7 @@ internal sealed class ProjectTakeOver : IDisposable
         var node = await call.Read(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
         if (node.State != "running")
         {
-            throw CliException.Failed($"This node is {node.State}; it has to be in a cluster first.", "'pryvd init' creates one");
+            throw CliException.Failed($"This node is {node.State}; it has to be in a cluster first.", "'pryvd init' creates a cluster");
         }
 
         var folder = new TakeOverFolder(node.DataFolder);

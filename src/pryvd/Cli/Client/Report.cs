@@ -21,7 +21,8 @@ internal static class Report
 
         if (withJson && failure.Message != "")
         {
-            // The lines above stay as they were before 0.5, and standard output has only results.
+            // Print the JSON error as an extra line on standard error. The text lines keep their pre-0.5 format, and standard
+            // output contains only results.
             var error = new JsonObject
             {
                 ["code"] = failure.Code,

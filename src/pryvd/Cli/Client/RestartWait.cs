@@ -10,7 +10,10 @@ namespace Pryvd.Cli.Client;
 /// <param name="name">The component's name.</param>
 internal sealed class RestartWait(Call call, string name)
 {
-    /// <summary>A failed state counts only after this time, because at first it may belong to the previous run.</summary>
+    /// <summary>
+    /// How long a failed state must last before it is reported. At first, the state may still describe the process from before
+    /// the restart.
+    /// </summary>
     private static readonly TimeSpan FailureGracePeriod = TimeSpan.FromSeconds(2);
 
     /// <summary>The single instance to wait for, or null for all.</summary>

@@ -103,7 +103,7 @@ internal static class Since
         {
             Report.Note(
                 call.Terminal,
-                $"there were more than {MaxEvents} events in that time; this begins with the newest {MaxEvents}."
+                $"there were more than {MaxEvents} events in that period; starting with the newest {MaxEvents}."
             );
         }
 

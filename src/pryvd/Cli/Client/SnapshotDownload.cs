@@ -4,7 +4,9 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>Downloads a snapshot into a file. The file appears complete, flushed and under its name, or not at all.</summary>
+/// <summary>
+/// Downloads a snapshot into a file atomically: the file gets its final name only after it is complete and flushed.
+/// </summary>
 internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
 {
     // Maximum time between two chunks. The download as a whole has no timeout.
@@ -19,7 +21,7 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
             throw new CliException(
                 ExitCode.Conflict,
                 $"{path} exists already; nothing was written.",
-                "give another name, or --yes to overwrite it"
+                "choose another name, or add --yes to overwrite the file"
             );
         }
 

@@ -6,8 +6,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// The instances that lose their data when a node is removed, because no other node takes the data and no other copy is healthy
-/// (S7). Components that run on every node are excluded.
+/// The instances that would lose their data if a node were removed, because they have no healthy replica on another node (S7).
+/// Components that run on every node are excluded.
 /// </summary>
 internal sealed class StrandedHomes
 {
@@ -29,7 +29,9 @@ internal sealed class StrandedHomes
     /// </summary>
     public string Warning => HomesWarning + (LastCopies.Length > 0 ? $" {LastCopies}" : "");
 
-    /// <summary>Names the standbys and other copies that are the last of their instance; empty if there are none.</summary>
+    /// <summary>
+    /// A warning that lists the node's standbys and other data copies that are an instance's last copy. Empty if there are none.
+    /// </summary>
     public string LastCopies { get; private init; } = "";
 
     private string HomesWarning =>

@@ -4,17 +4,21 @@ using Pryvd.Cli.Formatting;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Tracks instances that have needed an operator for a while, so that a command does not wait minutes on a crash loop.
+/// Tracks instances that have been failing long enough to need an operator, so that a command can stop waiting early on a crash
+/// loop.
 /// </summary>
 internal sealed class StuckInstances(TimeProvider clock)
 {
     private const string TemplateRefused = "template_refused";
 
-    /// <summary>Allows for a dependency that was applied at the same time and is slow to start.</summary>
+    /// <summary>
+    /// How long an instance may fail before it counts as stuck. A dependency applied at the same time may be slow to start.
+    /// </summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// For failures that no dependency can fix. The delay is needed only because the status may belong to the previous run.
+    /// Grace period for failures that cannot be caused by a slow dependency. Needed only because the status may still describe
+    /// the previous process.
     /// </summary>
     private static readonly TimeSpan ShortGracePeriod = TimeSpan.FromSeconds(3);
 

@@ -41,7 +41,7 @@ internal static class TrafficSpan
                 ["missing"] = JsonText.Array(reply.Missing, name => JsonValue.Create(name)),
             },
             table,
-            "no proxy has logged a request in that time; its component file names the log under 'traffic'."
+            "no proxy has logged a request in that period; the 'traffic' key in a proxy's component file specifies its access log."
         );
         if (reply.Missing.Count > 0)
         {
@@ -68,8 +68,8 @@ internal static class TrafficSpan
         };
 
     /// <summary>
-    /// Latencies are averaged over the time steps, weighted by requests. The slowest step is the one with the highest 95th
-    /// percentile.
+    /// Traffic totals for one host name. Latencies are averaged over the time intervals, weighted by request count. The slowest
+    /// interval has the highest 95th percentile.
     /// </summary>
     private sealed class HostSpan
     {

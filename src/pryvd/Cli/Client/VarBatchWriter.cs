@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Client;
 /// <summary>Sets many variables in as few requests as the limits allow. Each request is atomic.</summary>
 internal sealed class VarBatchWriter(Call call)
 {
-    /// <summary>Small enough to fit into one replicated command, including its overhead.</summary>
+    /// <summary>Maximum request size, chosen so that a request and its overhead fit into one replicated command.</summary>
     private const int MaxRequestBytes = 3 << 20;
 
     /// <summary>Upper bound for the bytes that a variable needs in addition to its key, scope and value.</summary>

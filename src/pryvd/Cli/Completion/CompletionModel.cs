@@ -3,8 +3,8 @@ using System.CommandLine;
 namespace Pryvd.Cli.Completion;
 
 /// <summary>
-/// The words that may follow each command, taken from the command tree. They are embedded in the scripts, so that Tab runs pryvd
-/// only to fetch names from the cluster.
+/// The subcommands and options of each command, extracted from the command tree. They are embedded in the completion scripts, so
+/// that completion runs pryvd only to fetch names from the cluster.
 /// </summary>
 internal sealed record CompletionModel(IReadOnlyList<CompletionModel.CommandScope> Scopes)
 {

@@ -6,7 +6,7 @@ namespace Pryvd.Cli.Completion;
 /// </summary>
 internal static class NameKinds
 {
-    /// <summary>The hidden verb that prints names.</summary>
+    /// <summary>The hidden command that prints names for shell completion.</summary>
     public const string Verb = "names";
 
     public const string Components = "components";

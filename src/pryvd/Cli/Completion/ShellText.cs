@@ -1,6 +1,6 @@
 namespace Pryvd.Cli.Completion;
 
-/// <summary>The shared part of the scripts for the three shells.</summary>
+/// <summary>Helpers shared by the bash, zsh and fish completion scripts.</summary>
 internal static class ShellText
 {
     /// <summary>Environment that keeps ssh from prompting for a password during tab completion.</summary>
@@ -45,8 +45,8 @@ internal static class ShellText
             """;
 
     /// <summary>
-    /// Builds the case branches for options that take a value. Command-specific branches come first, then each option's most
-    /// common meaning as a wildcard.
+    /// Builds the shell 'case' branches for options that take a value. Command-specific branches come first, followed by a
+    /// wildcard branch with each option's most common completion.
     /// </summary>
     /// <param name="list">Formats a list of words for the shell.</param>
     private static string OptionValueCases(CompletionModel words, Func<string, string> list)
@@ -69,7 +69,7 @@ internal static class ShellText
             );
     }
 
-    /// <summary>A short description for single quotes, without characters that the shell would interpret.</summary>
+    /// <summary>Shortens a description and removes shell metacharacters, for use inside single quotes.</summary>
     public static string Quoted(string description)
     {
         const int maxLength = 70;

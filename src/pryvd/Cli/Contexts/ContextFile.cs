@@ -6,7 +6,7 @@ using Pryvd.Hosting;
 namespace Pryvd.Cli.Contexts;
 
 /// <summary>
-/// The user's named clusters and the one that commands currently go to. Stored in the user's configuration folder.
+/// The user's saved cluster connections (contexts) and the currently selected context. Stored in the user's configuration folder.
 /// </summary>
 internal sealed class ContextFile
 {

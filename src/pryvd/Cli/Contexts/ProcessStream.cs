@@ -35,7 +35,8 @@ internal sealed class ProcessStream(Process process) : Stream
     }
 
     /// <summary>
-    /// Also flushes, because process streams are buffered on Windows and the HTTP client expects an unbuffered stream.
+    /// Writes and flushes the data, because process streams are buffered on Windows and the HTTP client expects an unbuffered
+    /// stream.
     /// </summary>
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {

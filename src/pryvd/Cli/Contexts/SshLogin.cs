@@ -58,7 +58,7 @@ internal static class SshLogin
     /// </summary>
     private static bool ReadUntilReady(Stream output)
     {
-        // Only the end of each line is kept.
+        // Only the end of each line is buffered, because the ready marker is the last text on its line.
         var line = new StringBuilder();
         for (int read; (read = output.ReadByte()) >= 0; )
         {

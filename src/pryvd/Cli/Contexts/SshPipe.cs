@@ -11,7 +11,7 @@ namespace Pryvd.Cli.Contexts;
 /// </summary>
 internal sealed class SshPipe : IDisposable
 {
-    /// <summary>The verb that runs on the remote machine.</summary>
+    /// <summary>The pryvd subcommand that runs on the remote machine.</summary>
     public const string Verb = "connect";
 
     private readonly ContextAddress _to;
@@ -83,7 +83,7 @@ internal sealed class SshPipe : IDisposable
         {
             throw CliException.Failed(
                 "There is no ssh on this machine.",
-                "install OpenSSH; Windows has it among its optional features"
+                "install OpenSSH; on Windows it is an optional feature"
             );
         }
     }

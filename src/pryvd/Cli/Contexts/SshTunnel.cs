@@ -9,12 +9,12 @@ namespace Pryvd.Cli.Contexts;
 /// </summary>
 internal sealed class SshTunnel : IDisposable
 {
-    /// <summary>The remote command exits when its input closes, so nothing is left behind however the CLI exits.</summary>
+    /// <summary>Prints the ready line and exits when standard input closes, so no remote process outlives the CLI.</summary>
     private const string RemoteCommand = $"echo {SshLogin.Ready}; exec cat";
 
     /// <summary>
-    /// Starts ssh with SIGINT ignored, because the CLI may still need to call the daemon after Ctrl-C. The options override user
-    /// settings under which ssh would run no command; OpenSSH before 8.7 does not know them.
+    /// Starts ssh with SIGINT ignored, because the CLI may still need to call the daemon after Ctrl-C. The extra options override
+    /// user settings that would stop ssh from running a command. OpenSSH before 8.7 does not support these options.
     /// </summary>
     private const string LaunchScript = """
         trap '' INT
@@ -26,8 +26,8 @@ internal sealed class SshTunnel : IDisposable
         """;
 
     /// <summary>
-    /// The user's other forwards are allowed to fail, because another ssh may hold them. An existing shared connection is reused,
-    /// but a new one is not shared, because it ends with this command.
+    /// Options for ssh. Port forwards from the user's ssh configuration may fail, because another ssh process may be using the
+    /// ports. An existing shared connection is reused. A new connection is not shared, because it closes when this command ends.
     /// </summary>
     private static readonly string[] Settings =
     [
@@ -88,8 +88,8 @@ internal sealed class SshTunnel : IDisposable
         _ssh.WaitForExit();
         _ssh.Dispose();
 
-        // Cancel the forward, which a shared connection would otherwise keep. Without a shared connection this does nothing, and
-        // the result is not awaited.
+        // Cancel the socket forwarding, which would otherwise stay active on a shared ssh connection. Without a shared connection
+        // the cancel command has no effect. The result is not awaited.
         Start("exec ssh -O cancel \"$@\" >/dev/null 2>&1", _to).Dispose();
         File.Delete(Socket);
         _folder.Delete();

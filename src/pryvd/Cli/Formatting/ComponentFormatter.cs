@@ -9,7 +9,7 @@ internal static class ComponentFormatter
     /// <summary>The state of an instance whose node is unresponsive, dead or removed.</summary>
     public const string Unknown = "unknown";
 
-    /// <summary>The state of a scheduled instance between runs.</summary>
+    /// <summary>The state of a scheduled instance while it waits for its next start time.</summary>
     public const string Scheduled = "scheduled";
 
     private const string Primary = "primary";
@@ -33,8 +33,8 @@ internal static class ComponentFormatter
         };
 
     /// <summary>
-    /// Returns a one-word summary. An enabled component is "running" only if an instance is healthy and none needs an operator;
-    /// otherwise the result is that instance's state, such as crash_loop.
+    /// Returns a one-word summary. An enabled component is "running" only if at least one instance is healthy and no instance
+    /// needs an operator. Otherwise the summary is the state of an affected instance, such as crash_loop.
     /// </summary>
     public static string Condition(Component component) =>
         State(component) is var state && state == Running && component.Instances.Count > 0
@@ -76,7 +76,7 @@ internal static class ComponentFormatter
             ? $"{reported.Sum(item => item.Count)}, last {DurationText.Format(TimeSpan.FromMilliseconds(Math.Max(0, now.ToUnixTimeMilliseconds() - reported.Max(item => item.LastMs))))} ago"
             : "";
 
-    /// <summary>Describes what remains of a deleted component and still uses space on its nodes.</summary>
+    /// <summary>Describes the retained version and data of a deleted component, which still use disk space.</summary>
     public static string Deleted(Output output, DeletedComponent deleted) =>
         $"{deleted.Name} was deleted; its last version{(deleted.Nodes.Count == 0 ? "" : $" and its data on {string.Join(", ", deleted.Nodes)}")} {(deleted.Nodes.Count == 0 ? "stays" : "stay")}{(deleted.EndsMs == 0 ? "" : $" until {output.Time(deleted.EndsMs)}")}. "
         + $"'pryvd component rollback {deleted.Name}' restores it, 'pryvd component delete {deleted.Name} --purge' frees the space.";
@@ -89,13 +89,12 @@ internal static class ComponentFormatter
             ? $"the update of {component.Name} is {update.State.Replace('_', ' ')}: {update.Detail}"
             : null;
 
-    /// <summary>Returns whether the instance is healthy, has finished its single run, or is waiting for its schedule.</summary>
+    /// <summary>
+    /// Returns whether the instance is healthy, has completed as a one-off task, or is waiting for its scheduled start.
+    /// </summary>
     public static bool IsHealthy(Instance instance) => instance.State is "healthy" or Done or Scheduled;
 
-    /// <summary>
-    /// Returns when the instance entered its state, or 0 if the state is unknown, because the last reported time belongs to
-    /// another state.
-    /// </summary>
+    /// <summary>Returns the time at which the instance entered its current state, or 0 if the state is unknown.</summary>
     public static long SinceMs(Instance instance) => instance.State == Unknown ? 0 : instance.SinceMs;
 
     /// <summary>Returns whether the instance should run and its node is reachable.</summary>

@@ -11,13 +11,15 @@ internal sealed class InstanceLines(Call call)
 {
     private const string ClearLine = "\u001b[K";
 
-    /// <summary>More lines than this could scroll off the screen, where they cannot be updated.</summary>
+    /// <summary>Maximum number of lines that are updated in place. Additional lines could scroll off the screen.</summary>
     private const int MaxLinesInPlace = 20;
 
     private readonly SortedDictionary<string, string> _lines = new(StringComparer.Ordinal);
     private int _onScreen;
 
-    /// <param name="instances">All watched instances. One that was shown before and is now missing is shown as removed.</param>
+    /// <summary>Prints the instances whose state has changed.</summary>
+    /// <param name="instances">All watched instances. A previously shown instance that is now missing is shown as
+    /// removed.</param>
     public void Show(IEnumerable<Instance> instances)
     {
         var lines = instances

@@ -48,7 +48,7 @@ internal static class JsonText
     public static string Bare(string json) =>
         Value(json) is JsonValue value && value.TryGetValue<string>(out var text) ? text : json;
 
-    /// <summary>Null for text that the daemon left empty, so that a script can test for it.</summary>
+    /// <summary>Converts an empty string to JSON null, so that scripts can detect a missing value.</summary>
     public static JsonNode? OrNull(string text) => text == "" ? null : JsonValue.Create(text);
 
     /// <summary>Returns null for an unknown number, which the API sends as a negative value.</summary>

@@ -3,7 +3,10 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Formatting;
 
-/// <summary>The JSON that several verbs print. Scripts rely on names and order, so new fields are only added at the end.</summary>
+/// <summary>
+/// Builds the JSON output that several commands share. Scripts rely on field names and order, so new fields are only added at the
+/// end.
+/// </summary>
 internal static class JsonViews
 {
     public static JsonNode? Info(ReadInfo? info) =>

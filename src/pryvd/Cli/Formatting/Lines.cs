@@ -4,7 +4,7 @@ using Clip = Pryvd.Model.Clip;
 
 namespace Pryvd.Cli.Formatting;
 
-/// <summary>One-line text formats that several verbs share.</summary>
+/// <summary>One-line text formats that several commands share.</summary>
 internal static class Lines
 {
     private const int MaxListed = 10;
@@ -26,8 +26,8 @@ internal static class Lines
             : text;
 
     /// <summary>
-    /// Formats the actor of a change. Only uid 0 is shown by name, because it is root on every machine and other names are local
-    /// to a machine.
+    /// Formats the account that made a change. Only uid 0 is replaced by a name (root), because other uids map to different names
+    /// on different machines.
     /// </summary>
     public static string ActorName(string actor) =>
         actor.StartsWith("0@", StringComparison.Ordinal) ? $"root{actor[1..]}" : actor;
@@ -47,7 +47,9 @@ internal static class Lines
     public static string State(Machine machine) =>
         "discovered" + (machine.Commissioned ? ", commissioned" : "") + Missing(machine);
 
-    /// <summary>Returns a suffix if the machine's source no longer lists it, otherwise an empty string.</summary>
+    /// <summary>
+    /// Returns a "missing in" suffix if the discovery source no longer lists the machine, otherwise an empty string.
+    /// </summary>
     public static string Missing(Machine? machine) => machine is { MissingSinceMs: > 0 } ? $", missing in {machine.Source}" : "";
 
     public static string Event(Event changed, string time, bool isUntruncated) =>

@@ -33,7 +33,7 @@ internal sealed class ProgressLines(Call call)
 
         if (!isDone)
         {
-            throw CliException.Failed($"The daemon ended {what} before it was done.", hint);
+            throw CliException.Failed($"The daemon stopped {what} before completion.", hint);
         }
     }
 

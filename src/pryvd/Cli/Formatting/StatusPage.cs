@@ -56,7 +56,7 @@ internal sealed class StatusPage(Terminal terminal)
             if (status.WaitsFor != "")
             {
                 Line($"  {Visible.Sanitize(status.WaitsFor)}");
-                Line("  Nothing is lost: the cluster resumes automatically when that is fixed.");
+                Line("  No data is lost: the cluster resumes automatically when the problem is fixed.");
                 return;
             }
 
@@ -112,7 +112,7 @@ internal sealed class StatusPage(Terminal terminal)
 
         if (status.Observers > 0)
         {
-            Field("observers", $"{status.Observers}, besides the members below; 'pryvd node list' names them");
+            Field("observers", $"{status.Observers}, in addition to the members below; see 'pryvd node list'");
         }
     }
 

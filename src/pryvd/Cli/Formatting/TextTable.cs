@@ -15,7 +15,9 @@ internal sealed class TextTable(params string[] headings)
     private const int NarrowGap = 2;
     private const int Indent = 4;
 
-    /// <summary>In a pipe, a longer cell does not widen its column. It shifts only the rest of its own row.</summary>
+    /// <summary>
+    /// Maximum column width in piped output. A longer cell shifts the rest of its own row instead of widening the column.
+    /// </summary>
     private const int MaxAlignedCellWidth = 64;
 
     private readonly List<string[]> _rows = [];
@@ -84,7 +86,7 @@ internal sealed class TextTable(params string[] headings)
             return (columns, WideGap);
         }
 
-        // The name column always stays in place, as does a marker column without a heading in front of it.
+        // The name column is never moved below the row. Neither is an untitled marker column that precedes the name column.
         var names = headings[0].Length == 0 ? 2 : 1;
         columns.RemoveAll(column => column >= names && _rows.All(row => row[column].Length == 0));
         while (columns.Count > names && Width(columns, NarrowGap) > width)

@@ -61,7 +61,7 @@ internal static partial class Visible
         return shown.ToString();
     }
 
-    // Format characters can reverse the text direction, which can also hide text.
+    // Unicode format characters count as hidden, because they can reverse the text direction and conceal text.
     private static bool IsHidden(char c) =>
         char.IsControl(c)
         || CharUnicodeInfo.GetUnicodeCategory(c)

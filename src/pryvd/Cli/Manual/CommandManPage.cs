@@ -10,12 +10,12 @@ internal static class CommandManPage
     {
         var page = new ManText("pryvd", 1)
             .Heading("NAME")
-            .Paragraph("pryvd - a cluster daemon for services that keep state, and its command line")
+            .Paragraph("pryvd - a cluster daemon and command-line tool for stateful services")
             .Heading("SYNOPSIS")
             .Paragraph("pryvd NOUN [VERB] [ARGUMENTS] [OPTIONS]")
             .Heading("DESCRIPTION")
             .Paragraph(
-                "Every machine runs the same program. The cluster remembers its members, variables and events in a replicated log, so that a node that is "
+                "Every machine runs the same program. The cluster stores its members, variables and events in a replicated log, so that a node that is "
                     + "restarted, replaced or wiped gets everything back from its peers. The command line talks to the daemon of its own machine over a local socket, "
                     + "which root and the members of the group pryvd may use."
             )

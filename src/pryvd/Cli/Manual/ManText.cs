@@ -42,7 +42,9 @@ internal sealed class ManText
         return this;
     }
 
-    /// <summary>A line that begins with a dot or an apostrophe would be a command of roff.</summary>
+    /// <summary>
+    /// Formats text as one line and escapes a leading dot or apostrophe, which roff would interpret as a command.
+    /// </summary>
     private static string OneLine(string text)
     {
         var line = Escape(text.ReplaceLineEndings(" "));

@@ -14,7 +14,7 @@ internal static class SettingsPage
             .Paragraph(DaemonOptions.DefaultConfigFile)
             .Heading("DESCRIPTION")
             .Paragraph(
-                "All settings are optional. The cluster stores its own configuration; this file only holds what is specific to one machine. "
+                "All settings are optional. The cluster stores its own configuration; this file contains only machine-specific settings. "
                     + "It is YAML with one key: value per line; an unknown key is rejected with its line number."
             )
             .Paragraph(

@@ -4,13 +4,13 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>Creates options that several verbs share. Each verb gets its own instance.</summary>
+/// <summary>Creates options that several commands share. Each call returns a new option object.</summary>
 internal static class Flags
 {
     public static Option<bool> Stale() =>
         new("--stale") { Description = "Read this node's own copy, without a leader; the answer shows its age" };
 
-    public static Option<bool> Yes() => new("--yes", "-y") { Description = "Do not ask" };
+    public static Option<bool> Yes() => new("--yes", "-y") { Description = "Do not ask for confirmation" };
 
     public static Option<bool> Reveal() => new("--reveal") { Description = "Show secrets instead of ***" };
 

@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>The terminal and the options that all verbs share.</summary>
+/// <summary>The terminal and the options that all commands share.</summary>
 internal sealed class GlobalOptions(Terminal terminal, DaemonEntryPoints? entryPoints)
 {
     public Terminal Terminal { get; } = terminal;

@@ -11,16 +11,16 @@ internal static class RootHelp
     [
         ("Begin", ["dev", "init", "join", "leave", "token"]),
         ("Look", ["status", "top", "ui", "node", "event", "job"]),
-        ("What runs", ["component", "route", "traffic", "user", "logs", "exec"]),
+        ("Workloads", ["component", "route", "traffic", "user", "logs", "exec"]),
         ("Set", ["var", "notify"]),
-        ("Keep and repair", ["data", "backup", "snapshot", "raft"]),
+        ("Back up and repair", ["data", "backup", "snapshot", "raft"]),
         ("The daemon and this tool", ["context", "run", "guard", "check-config", "completion", "version"]),
     ];
 
     public static int Print(RootCommand root, TextWriter output)
     {
         output.WriteLine("pryvd: a cluster that remembers. One program is daemon and command line.");
-        output.WriteLine("\nUsage: pryvd NOUN [VERB] [ARGUMENTS] [OPTIONS]      pryvd NOUN --help says more");
+        output.WriteLine("\nUsage: pryvd NOUN [VERB] [ARGUMENTS] [OPTIONS]      pryvd NOUN --help shows details");
         foreach (var (title, names) in _groups)
         {
             output.WriteLine($"\n{title}:");
@@ -30,7 +30,7 @@ internal static class RootHelp
             }
         }
 
-        output.WriteLine("\nOptions for all:");
+        output.WriteLine("\nOptions for all commands:");
         foreach (var option in root.Options.Where(option => option is { Recursive: true, Description.Length: > 0 }))
         {
             output.WriteLine($"  {option.Name, -14}{option.Description}");

@@ -7,8 +7,8 @@ namespace Pryvd.Cli.Parsing;
 internal static class Synonyms
 {
     /// <summary>
-    /// Each entry has the typed command prefix, its translation, and an optional different translation for when an argument
-    /// follows.
+    /// Command aliases. Each entry contains the words that the user types and the equivalent pryvd command. An optional second
+    /// command applies when an argument follows.
     /// </summary>
     private static readonly (string Typed, string Meant, string? WithArgument)[] Translations =
     [
@@ -155,7 +155,7 @@ internal static class Synonyms
         ("update|upgrade", "install the new package on one node after the other; the daemon restarts by itself"),
         ("secret|secrets", "secrets are variables: 'pryvd var set --secret KEY=@FILE'"),
         ("env|printenv|set|unset", "variables of the cluster are under 'pryvd var'"),
-        ("members|peers|server", "'pryvd node list' shows all nodes, 'pryvd raft peers' those that vote"),
+        ("members|peers|server", "'pryvd node list' shows all nodes, 'pryvd raft peers' shows the voting nodes"),
     ];
 
     /// <summary>These flags are dropped, because pryvd takes files as positional arguments.</summary>
@@ -163,11 +163,11 @@ internal static class Synonyms
 
     private static readonly string[] GlobalFlags = ["-o", "--output", "--socket", "--context", "--timeout"];
 
-    /// <summary>All translations.</summary>
+    /// <summary>All pryvd commands that the aliases translate to.</summary>
     public static IEnumerable<string> Meanings =>
         Translations.SelectMany(line => new[] { line.Meant, line.WithArgument }).OfType<string>();
 
-    /// <summary>Translates a command line.</summary>
+    /// <summary>Replaces Docker, kubectl and Nomad commands in a command line with their pryvd equivalents.</summary>
     public static IReadOnlyList<string> Translate(IReadOnlyList<string> args)
     {
         var start = 0;

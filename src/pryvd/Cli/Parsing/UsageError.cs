@@ -37,7 +37,8 @@ internal static class UsageError
             ? parsed.UnmatchedTokens.FirstOrDefault(token => !token.StartsWith('-'))
             : null;
 
-    // The parser accepts an unknown option as a positional argument where one is allowed. That is almost always a typo.
+    // Returns the first unrecognized argument, including an unknown option that the parser accepted as a positional argument.
+    // Such an option is almost always a typo.
     private static string? UnknownWord(ParseResult parsed, IReadOnlyList<string> args)
     {
         var beforeDashes = args.TakeWhile(arg => arg != "--")
@@ -53,7 +54,7 @@ internal static class UsageError
 
     private static CliException Unknown(ParseResult parsed, string word)
     {
-        // Text after '=' may be a secret that was given to an option that does not exist.
+        // Omit the text after '=' from the error message, because the value of a mistyped option may be a secret.
         var shown = word.StartsWith('-') ? word.Split('=')[0] : word;
         shown = Clipped(shown, MaxWord);
         var positionalKind = parsed.CommandResult.Command.Subcommands.Count > 0 ? "command" : "argument";

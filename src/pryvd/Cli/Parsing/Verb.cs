@@ -8,10 +8,12 @@ internal sealed class Verb(string name, string description, params string[] exam
 {
     public IReadOnlyList<string> Examples { get; } = examples;
 
-    /// <summary>Whether this is a placeholder that only reports that the verb needs Linux.</summary>
+    /// <summary>Whether this command is a placeholder that only reports that Linux is required.</summary>
     public bool IsLinuxOnly { get; private init; }
 
-    /// <summary>Creates a placeholder for a verb that needs a local daemon, on platforms that cannot run one.</summary>
+    /// <summary>
+    /// Creates a placeholder for a command that needs a local daemon. Used on platforms that cannot run the daemon.
+    /// </summary>
     public static Verb LinuxOnly(string name) => new(name, "Only on Linux") { Hidden = true, IsLinuxOnly = true };
 
     public Verb WithAction(GlobalOptions globals, Func<Call, Task> action) => WithAction(globals, async call =>

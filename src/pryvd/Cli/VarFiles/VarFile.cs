@@ -3,7 +3,9 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.VarFiles;
 
-/// <summary>Variables as a YAML file: scope, then key, then value. A secret carries the tag !secret.</summary>
+/// <summary>
+/// Reads and writes variables as a YAML file, nested by scope and then by key. Secrets are tagged with !secret.
+/// </summary>
 internal static class VarFile
 {
     /// <summary>The maximum total size of a cluster's variables.</summary>

@@ -62,11 +62,12 @@ internal static partial class YamlScalar
     [GeneratedRegex(@"^([-+]?\.(inf|Inf|INF)|\.(nan|NaN|NAN))\z", RegexOptions.CultureInvariant)]
     private static partial Regex Infinite();
 
-    // An exponent needs a point and a sign in YAML 1.1; js-yaml writes 1.e+21.
+    // Matches a number. In YAML 1.1, exponent notation requires a decimal point and a signed exponent; for example, js-yaml
+    // writes 1.e+21.
     [GeneratedRegex(@"^-?(0|[1-9][0-9]*)(\.[0-9]+|\.[0-9]*[eE][-+][0-9]+)?\z", RegexOptions.CultureInvariant)]
     private static partial Regex Number();
 
-    // Text that begins with a digit may be a number, a time or a date to some reader.
+    // Matches text that starts with a letter. Some YAML parsers read text that starts with a digit as a number, a time or a date.
     [GeneratedRegex(@"^[A-Za-z][A-Za-z0-9_./@-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Word();
 }

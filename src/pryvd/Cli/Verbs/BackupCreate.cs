@@ -23,7 +23,7 @@ internal static class BackupCreate
         var detach = JobStart.Detach();
         return new Verb(
             "create",
-            "Make a backup now",
+            "Create a backup now",
             "pryvd backup create",
             "pryvd backup create core/1",
             "pryvd backup create core cluster",
@@ -45,7 +45,7 @@ internal static class BackupCreate
                 Cause = call.Value(cause) ?? "",
             };
             var reply = await call.Write(request, options => call.Daemon.Backups.CreateBackupAsync(request, options));
-            return await JobStart.FollowAsync(call, reply, call.Value(detach), "makes the backup");
+            return await JobStart.FollowAsync(call, reply, call.Value(detach), "creates the backup");
         });
     }
 }

@@ -20,7 +20,7 @@ internal static class BackupForget
         var from = new Option<string>("--from") { Description = "Only the backup with this id", HelpName = "BACKUP" };
         var before = new Option<string>("--before")
         {
-            Description = "Only those that were made before: a time such as '2026-05-01 12:00', or a time ago such as 90d",
+            Description = "Only backups created before this time: a date such as '2026-05-01 12:00', or an age such as 90d",
             HelpName = "TIME",
         };
         var cluster = new Option<string>("--cluster")
@@ -114,17 +114,20 @@ internal static class BackupForget
     }
 
     /// <summary>
-    /// With an explicit location no cluster is contacted, so the repository must contain backups of only one cluster.
+    /// Returns the only cluster that has backups in the repository, and fails if there are several. Used with an explicit
+    /// location, when no daemon is contacted.
     /// </summary>
     private static string? SingleCluster(IReadOnlyList<StoredBackup> stored) =>
         stored.Select(copy => copy.Cluster).Distinct(StringComparer.Ordinal).ToList() is { Count: > 1 } several
             ? throw CliException.Usage(
-                $"Several clusters have backups there: {string.Join(", ", several)}. Nothing was deleted.",
+                $"Several clusters have backups in this location: {string.Join(", ", several)}. Nothing was deleted.",
                 "choose one with --cluster"
             )
             : stored.FirstOrDefault()?.Cluster;
 
-    /// <summary>Builds the confirmation prompt, which warns if all backups of a subject would be deleted.</summary>
+    /// <summary>
+    /// Builds the confirmation prompt, which warns if no backup of an instance, a user or the cluster would remain.
+    /// </summary>
     private static string ConfirmationText(Call call, List<StoredBackup> chosen, IReadOnlyList<StoredBackup> all)
     {
         var lines = chosen

@@ -16,7 +16,7 @@ internal static class BackupRestore
     {
         var what = new Argument<string?>("WHAT")
         {
-            Description = "An instance; with --to also 'cluster'",
+            Description = "An instance, or 'cluster' if --to is given",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var lost = new Option<bool>("--lost") { Description = "All instances whose data is lost" };
@@ -24,7 +24,7 @@ internal static class BackupRestore
         var to = new Option<string>("--to")
         {
             Description =
-                "The target node for an instance that lost its data. Otherwise a new local folder into which only the files are restored; with --place this needs no cluster",
+                "The target node for an instance that lost its data, or a new local folder to restore the files into. With --place, restoring to a folder works without a cluster",
             HelpName = "NODE|FOLDER",
         };
         var location = new BackupLocationOptions();
@@ -33,7 +33,7 @@ internal static class BackupRestore
         var yes = Flags.Yes();
         return new Verb(
             "restore",
-            "Restore an instance from a backup. It keeps running until the backup is fetched and verified, and is rolled back if it does not become healthy",
+            "Restore an instance from a backup. The instance keeps running until the backup is fetched and verified, and is rolled back if it does not become healthy",
             "pryvd backup restore core/1",
             "pryvd backup restore core/1 --at '2026-05-01 12:00'",
             "pryvd backup restore --lost",
@@ -113,7 +113,7 @@ internal static class BackupRestore
             await Question.Confirm(
                 call,
                 call.Value(yes),
-                $"{copy.Subject} gets the data that it had on {call.Output.Time(copy.Time.ToUnixTimeMilliseconds())}. {since}"
+                $"{copy.Subject} will be restored to its data from {call.Output.Time(copy.Time.ToUnixTimeMilliseconds())}. {since}"
             );
             return await StartAsync(
                 call,
@@ -195,12 +195,12 @@ internal static class BackupRestore
 
         if (Path.Exists(folder))
         {
-            throw new CliException(ExitCode.Conflict, $"{folder} exists already; nothing was written.", "name a new folder");
+            throw new CliException(ExitCode.Conflict, $"{folder} exists already; nothing was written.", "specify a new folder");
         }
 
         if (isOfCluster)
         {
-            // A download can be recorded only if the cluster is involved.
+            // Record the download in the audit log. This is possible only when the backup is accessed through the cluster.
             await AuditAsync(
                 call,
                 new TakeBackupRequest
@@ -230,7 +230,7 @@ internal static class BackupRestore
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            // Until 0.6: a daemon of 0.3 notes no such thing, and its backups can be had all the same.
+            // Until 0.6: a 0.3 daemon cannot record downloads in the audit log, so the download proceeds without a record.
         }
     }
 }

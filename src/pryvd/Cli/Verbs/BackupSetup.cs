@@ -57,7 +57,7 @@ internal static class BackupSetup
         };
         return new Verb(
             "setup",
-            "Set the location, schedule and retention of backups. Creates their key and prints it once",
+            "Set the location, schedule and retention of backups. Creates the backup key and prints it once",
             "pryvd backup setup /mnt/backups",
             "pryvd backup setup /mnt/backups --schedule '0 * * * *' --keep 'daily=7 weekly=4 monthly=12'",
             "pryvd backup setup s3:https://s3.example/bucket --env AWS_ACCESS_KEY_ID=@id --env AWS_SECRET_ACCESS_KEY=@secret",
@@ -75,7 +75,7 @@ internal static class BackupSetup
             var current = await BackupLocationOptions.ReadSettings(call, reveal: true);
             var to = call.Optional(location)
                 ?? current.GetValueOrDefault(BackupSettings.ToKey)
-                ?? throw CliException.Usage("Specify where backups go.", "pryvd backup setup /mnt/backups");
+                ?? throw CliException.Usage("Specify a backup location.", "pryvd backup setup /mnt/backups");
             if (BackupLocations.Validate(to) is { } error)
             {
                 throw CliException.Usage(error);
@@ -93,7 +93,8 @@ internal static class BackupSetup
             ).ToDictionary(item => item.Key, item => ExtraVar.Unquote(item.Json), StringComparer.Ordinal);
             if (shown != to)
             {
-                // The location is a readable variable, so the form with the password is stored separately as a secret.
+                // The backup location is stored in a non-secret variable with the password masked. The full location is stored
+                // separately as a secret.
                 environment[Repository.LocationVariable] = to;
             }
 
@@ -175,8 +176,8 @@ internal static class BackupSetup
     }
 
     /// <summary>
-    /// Has every node test its access to a folder on one node. Errors are reported after the key is printed, because the key is
-    /// needed in any case.
+    /// If the backup location is a folder on one node, checks that every node can access the folder. Called after the backup key
+    /// is printed, because the user needs the key even if the check fails.
     /// </summary>
     private static async Task RequireOpenAsync(Call call, string to)
     {
@@ -212,8 +213,8 @@ internal static class BackupSetup
     }
 
     /// <summary>
-    /// Fails if some nodes do not see the shared folder. Errors are reported after the key is printed, because the key is needed
-    /// in any case.
+    /// Fails if any node cannot see the shared backup folder. Called after the backup key is printed, because the user needs the
+    /// key even if the check fails.
     /// </summary>
     private static void RequireShared(Call call, string to, FindPlaceReply shared)
     {
@@ -229,7 +230,7 @@ internal static class BackupSetup
         {
             throw CliException.Failed(
                 $"{Lines.Names(shared.Missing)} {(shared.Missing.Count == 1 ? "does" : "do")} not have the backups in {to}, so instances there cannot be backed up: the folder must be the same on all nodes.",
-                $"mount it there and run the command again; or keep all backups on one node, as in 'pryvd backup setup n1:{to}'"
+                $"mount the folder on those nodes and run the command again; or store all backups on one node, as in 'pryvd backup setup n1:{to}'"
             );
         }
     }
@@ -254,7 +255,7 @@ internal static class BackupSetup
 
         var repository = await BackupLocationOptions.OpenAsync(call, to, environment);
 
-        // A new backup folder on a node may only be set up by a user on that node.
+        // A new backup folder on a node can only be set up by running the command on that node.
         return
             repository.Environment[Repository.LocationVariable].StartsWith("sftp:", StringComparison.Ordinal)
             && BackupLocations.NodeOf(to) is { } node
@@ -327,19 +328,19 @@ internal static class BackupSetup
             ["missing_on"] = JsonText.Array(shared.Missing, node => JsonValue.Create(node)),
         };
         string[] lines = newKey is null
-            ? [$"Backups go to {location}."]
+            ? [$"Backups are stored in {location}."]
             :
             [
                 $"Backups go to {location}. Their key is",
                 $"  {newKey}",
-                "The cluster stores it encrypted. Keep it in a safe place outside the cluster, too: if the cluster is lost, the backups cannot be read without it.",
+                "The cluster stores the key encrypted. Also keep the key in a safe place outside the cluster: if the cluster is lost, the backups cannot be read without the key.",
             ];
         (json["keep"], json["schedule"]) = (retention.Length > 0 ? retention : null, scheduled.Length > 0 ? scheduled : null);
         var when = scheduled switch
         {
             "" => "There are no automatic backups: run 'pryvd backup create', or set a --schedule.",
             BackupSettings.DefaultSchedule =>
-                "All data is saved each night at 3:00 UTC; --schedule changes that, and 'pryvd backup create' saves it now.",
+                "All data is backed up each night at 3:00 UTC; --schedule changes the time, and 'pryvd backup create' starts a backup now.",
             _ => $"All data is saved automatically at '{scheduled}', in UTC; 'pryvd backup create' saves it now.",
         };
         call.Output.Print(

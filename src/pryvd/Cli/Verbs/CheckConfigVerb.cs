@@ -33,7 +33,7 @@ internal static class CheckConfigVerb
         }
         else if (errors.Count == 0)
         {
-            call.Output.Print(new JsonObject(), $"{Visible.Sanitize(file)} is good.");
+            call.Output.Print(new JsonObject(), $"{Visible.Sanitize(file)} is valid.");
         }
         else
         {

@@ -10,7 +10,7 @@ internal static class ComponentApply
     {
         var files = ComponentArguments.Files();
         var ifVersion = Flags.IfVersion();
-        ifVersion.Description = "Only if the one component has this version; 0: only if it does not exist";
+        ifVersion.Description = "Apply a single component only if it has this version; 0: only if it does not exist";
         var detach = ComponentArguments.Detach();
         var pull = new Option<bool>("--pull")
         {

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>Arguments that several component verbs share.</summary>
+/// <summary>Arguments that several 'pryvd component' commands share.</summary>
 internal static class ComponentArguments
 {
     public static Argument<string[]> Files() =>

@@ -42,7 +42,8 @@ internal static class ComponentDelete
                 var dataOutcome = "their data will be deleted permanently.";
                 if (!isPurge)
                 {
-                    // Reading the component first avoids a prompt for one that does not exist.
+                    // Read the component first, so that the user is not asked to confirm deleting a component that does not
+                    // exist.
                     var current = await call.Read(options =>
                         call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component }, options)
                     );
@@ -81,7 +82,7 @@ internal static class ComponentDelete
             );
             if (isPurge && reply.Notes.Count == 0)
             {
-                // Until 0.6: a node of 0.3 does not know what it was asked for.
+                // Until 0.6: a node that runs 0.3 ignores the purge request, so report that the data was not deleted.
                 throw CliException.Failed(
                     $"The data of {Visible.Sanitize(component)} stays on its nodes: this node runs version 0.3.",
                     "Run the command on another node, or upgrade this one"

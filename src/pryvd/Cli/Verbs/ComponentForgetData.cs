@@ -20,7 +20,7 @@ internal static class ComponentForgetData
         };
         return new Verb(
             "forget-data",
-            "Let an instance that lost its data begin with an empty folder",
+            "Start an instance that lost its data with an empty folder",
             "pryvd component forget-data core/1"
         )
         {
@@ -46,7 +46,7 @@ internal static class ComponentForgetData
                 }
             );
             var aside =
-                reply.PutAside == "" ? "" : $" Files that were there without a marker have been moved to {reply.PutAside}.";
+                reply.PutAside == "" ? "" : $" Existing files without a marker file have been moved to {reply.PutAside}.";
             call.Output.Print(
                 ToJson(name, reply),
                 Visible.Sanitize($"{name} begins with an empty folder, {reply.Folder} on node {reply.Node}.{aside}")

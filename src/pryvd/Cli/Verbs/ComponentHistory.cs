@@ -10,7 +10,7 @@ internal static class ComponentHistory
 {
     private const int MaxFields = 3;
 
-    /// <summary>The outcome of a version that is current, or was replaced before it became healthy.</summary>
+    /// <summary>The outcome code for a version that is still current or was replaced before it became healthy.</summary>
     private const string Open = "open";
 
     public static Verb Create(GlobalOptions globals)

@@ -88,7 +88,7 @@ internal static class ComponentImport
                 imported.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Sanitize(note.ToString())));
                 if (imported.KeepData)
                 {
-                    Report.Note(call.Terminal, "it keeps data, which is not backed up until you run 'pryvd backup setup'.");
+                    Report.Note(call.Terminal, "the imported application stores data, which is not backed up until you run 'pryvd backup setup'.");
                 }
             }
         });
@@ -161,8 +161,8 @@ internal static class ComponentImport
     }
 
     /// <summary>
-    /// Reads a file, or finds a local systemd unit by name. An instance of a template unit gets the template's text and keeps its
-    /// own name.
+    /// Reads a file, or finds a local systemd unit by name. For a unit instantiated from a systemd template, returns the
+    /// template's text under the requested unit name.
     /// </summary>
     private static async Task<(string Path, string Text)> ReadFileOrUnit(Call call, string path) =>
         path != "-" && !Path.Exists(path) && UnitFiles.Find(path, File.Exists) is { } found

@@ -15,7 +15,7 @@ internal static class ComponentList
         var stale = Flags.Stale();
         return new Verb(
             "list",
-            "List the components with their state, since when they have it, and their restarts within a day",
+            "List the components with their state, the time of the last state change, and their restarts in the last day",
             "pryvd component list",
             "pryvd component list --stale -o json"
         )

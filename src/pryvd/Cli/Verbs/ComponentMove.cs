@@ -25,7 +25,7 @@ internal static class ComponentMove
         var verify = new Option<bool>("--verify")
         {
             Description =
-                "Compare the contents of all files on both nodes, including those that a standby there has verified before",
+                "Compare the contents of all files on both nodes, including files that were already verified for a standby on the target node",
         };
         var mayLeave = NodeOperation.MayLeave();
         var cause = NodeOperation.Cause();

@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentPlan
 {
-    // The same codes as terraform plan, so that a failure differs from "there are changes".
+    // As in terraform plan, separate exit codes distinguish pending changes from an error.
     private const int Changes = 1;
     private const int Error = 255;
 
@@ -16,7 +16,7 @@ internal static class ComponentPlan
         var files = ComponentArguments.Files();
         return new Verb(
             "plan",
-            "Show what applying files would change (exit 0: nothing, 1: something, 255: an error)",
+            "Show what applying files would change (exit 0: no changes, 1: changes, 255: an error)",
             "pryvd component plan core.yaml"
         )
         {

@@ -105,7 +105,7 @@ internal static class ComponentRestart
         {
             var (outcome, next) = component.Stopped
                 ? ("is stopped, so nothing restarts", $"'pryvd component start {name}' starts it")
-                : ("has no instance that runs now, so nothing restarts", $"'pryvd component show {name}' says why");
+                : ("has no running instance, so nothing restarts", $"'pryvd component show {name}' shows why");
             await ComponentChange.Run(call, name, Change, outcome, next);
             return;
         }

@@ -19,7 +19,7 @@ internal static class ComponentRollback
         var data = new Option<bool>("--data")
         {
             Description =
-                "Also restore the data from just before the update, which 'update: { rollback: data }' keeps. Newer data is kept aside for a day",
+                "Also restore the data from just before the update; requires 'update: { rollback: data }'. The newer data is retained for a day",
         };
         return new Verb(
             "rollback",
@@ -44,7 +44,7 @@ internal static class ComponentRollback
                         ? history.RollbackTo
                         : throw CliException.Failed(
                             $"There is no earlier version of {Visible.Sanitize(component)} to go back to.",
-                            $"'pryvd component history {Visible.Sanitize(component)}' shows what is kept"
+                            $"'pryvd component history {Visible.Sanitize(component)}' shows the stored versions"
                         )
                 );
             var former = new FormerVersion { Component = component, Version = version };
@@ -112,7 +112,7 @@ internal static class ComponentRollback
         return plan.ReturnsData;
     }
 
-    /// <summary>Returns the instances that have a copy of their data from before the update, after the user confirms.</summary>
+    /// <summary>Asks the user to confirm the data rollback. Returns the instances whose pre-update data was retained.</summary>
     private static async Task<IReadOnlyList<string>> ConfirmDataRollbackAsync(Call call, string component, long version, bool yes)
     {
         var reply = await call.Read(options =>
@@ -124,7 +124,7 @@ internal static class ComponentRollback
         if (restorable.Count == 0)
         {
             throw CliException.Failed(
-                $"No data of {Visible.Sanitize(component)} is kept from after version {version} and before the next one.",
+                $"No data of {Visible.Sanitize(component)} was retained from the time when version {version} was running.",
                 "with 'update: { rollback: data }' in its file, each update keeps a copy of the data; 'pryvd backup restore' restores a backup"
             );
         }

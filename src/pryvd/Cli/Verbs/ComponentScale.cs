@@ -40,7 +40,7 @@ internal static class ComponentScale
         {
             _ = TryRead(call.Value(target), out var scaled, out var count);
 
-            // If an instance is named, the daemon returns an error with advice.
+            // The target is a component or a part. An instance id is passed on unchanged, and the daemon rejects it with a hint.
             var isPart = scaled.Contains('/', StringComparison.Ordinal) && !InstanceId.TryParse(scaled, out _);
             var name = isPart ? scaled.Split('/')[0] : scaled;
             if (!isPart && SpecOf(await ComponentChange.Get(call, name)) is { } spec && EmptyDataWarning(spec, count) is { } what)
@@ -89,9 +89,10 @@ internal static class ComponentScale
     }
 
     /// <summary>
-    /// Warns that new instances start empty, so that a user does not mistake a second database for a copy of the first.
+    /// Builds a warning that new instances start with empty data, so that a second database is not mistaken for a replica of the
+    /// first.
     /// </summary>
-    /// <returns>Null if no new instance keeps data, or if the count will be rejected.</returns>
+    /// <returns>Null if no new instance stores data, or if the count will be rejected.</returns>
     private static string? EmptyDataWarning(ComponentSpec spec, int count)
     {
         if (!spec.KeepsData || count <= spec.Count || count > ComponentSpec.MaxCount || spec.Count == 0)

@@ -129,7 +129,7 @@ internal static class ComponentShow
         table.Print(call.Terminal);
     }
 
-    /// <summary>Prints the next and past runs of scheduled instances.</summary>
+    /// <summary>Prints the next start time and the past executions of scheduled instances.</summary>
     private static void PrintRuns(Call call, Component component)
     {
         var scheduled = component.Instances.Where(instance => instance.NextRunMs > 0 || instance.Runs.Count > 0).ToList();
@@ -162,7 +162,7 @@ internal static class ComponentShow
         table.Print(call.Terminal);
     }
 
-    /// <summary>Only the leader knows replica positions. Without a leader they are omitted.</summary>
+    /// <summary>Fetches the replication positions from the leader. Without a leader, returns the component unchanged.</summary>
     private static async Task<Component> WithPositions(Call call, Component component)
     {
         try
@@ -190,7 +190,7 @@ internal static class ComponentShow
         var instance = component.Instances.FirstOrDefault(item => item.Id == id)
             ?? throw new CliException(
                 ExitCode.NotFound,
-                $"There is no instance {Visible.Sanitize(id)}; 'pryvd component show {component.Name}' shows those that exist."
+                $"There is no instance {Visible.Sanitize(id)}; 'pryvd component show {component.Name}' lists the instances."
             );
         component.Instances.Clear();
         component.Instances.Add(instance);

@@ -17,7 +17,7 @@ internal static class ComponentStop
         var yes = Flags.Yes();
         return new Verb(
             "stop",
-            "Stop all instances of a component; their homes stay",
+            "Stop all instances of a component; their data is retained",
             "pryvd component stop core",
             "pryvd component stop core --yes"
         )
@@ -27,7 +27,7 @@ internal static class ComponentStop
             yes,
         }.WithAction(globals, async call =>
         {
-            // If a single instance is named, the daemon returns an error with advice.
+            // Only a whole component can be stopped. The daemon rejects an instance id with a hint.
             var component = call.Value(name);
             var running = component.Contains('/', StringComparison.Ordinal)
                 ? 0

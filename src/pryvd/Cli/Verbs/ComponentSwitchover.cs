@@ -13,19 +13,19 @@ internal static class ComponentSwitchover
         var instance = ComponentArguments.Instance();
         var to = new Option<string>("--to")
         {
-            Description = "Node whose copy becomes the primary [default: the most up-to-date one]",
+            Description = "Node whose replica becomes the primary [default: the most up-to-date replica]",
             HelpName = "NODE",
         };
         var accept = new Option<bool>("--accept-loss")
         {
             Description =
-                "Switch even if the primary is down or some copies are unreachable; writes that only those copies have are lost",
+                "Switch even if the primary is down or some replicas are unreachable; writes that exist only on those nodes are lost",
         };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
             "switchover",
-            "Promote another copy of an instance to primary without losing data. The old primary becomes a replica; on failure the roles stay unchanged",
+            "Promote a replica of an instance to primary without losing data. The old primary becomes a replica; on failure the roles stay unchanged",
             "pryvd component switchover core/0",
             "pryvd component switchover core/0 --to n2",
             "pryvd component switchover core/0 --accept-loss"

@@ -93,7 +93,7 @@ internal static class ComponentTakeOver
                 .RunAsync(journal, call.Terminal.Clock);
             call.Output.Print(
                 new JsonObject { ["component"] = spec.Name, ["project"] = name },
-                $"When you no longer need them, remove the old containers with 'docker compose -p {name} rm', and their volumes with 'docker volume rm'.",
+                $"When you no longer need the old containers, remove them with 'docker compose -p {name} rm', and their volumes with 'docker volume rm'.",
                 $"To roll back instead: 'pryvd component stop {spec.Name}', then 'docker compose up -d --force-recreate' in the project folder. Data written since the take-over is in {takeOver.HomeOf(spec.Name)}."
             );
         });

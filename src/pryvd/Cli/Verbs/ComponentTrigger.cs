@@ -91,8 +91,8 @@ internal static class ComponentTrigger
         {
             var instances = now.Values.SelectMany(component => component.Instances).ToList();
 
-            // Test for a different start time, not a later one, because the cluster clock may have been set back. The component
-            // may also have been stopped.
+            // Detect a new execution by a changed start time rather than a later one, because the cluster clock may have been set
+            // back. The component may also have been stopped.
             foreach (
                 var instance in instances.Where(instance =>
                     pending.TryGetValue(instance.Id, out var last) && (instance.Runs.FirstOrDefault()?.StartMs ?? last) != last
@@ -107,8 +107,8 @@ internal static class ComponentTrigger
                 );
             }
 
-            // An instance that cannot be started is retried until an operator fixes it. One that has exited is retried only a few
-            // times.
+            // Exclude exited instances from the check for stuck instances, because they are retried only a few times. An instance
+            // that cannot start is retried until an operator fixes the cause.
             var remaining = instances.FindAll(instance => pending.ContainsKey(instance.Id));
             stuck.Update(remaining.FindAll(instance => !ComponentFormatter.HasExited(instance)));
             if (pending.Count == 0)

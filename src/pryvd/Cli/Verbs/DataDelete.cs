@@ -15,10 +15,10 @@ internal static class DataDelete
         var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
         var acceptLoss = new Option<bool>("--accept-loss")
         {
-            Description = "With --yes: also delete the last good copy of an instance",
+            Description = "With --yes: allow deleting the last good copy of an instance's data",
         };
         var yes = Flags.Yes();
-        var verb = new Verb("delete", "Delete one copy of data for good", "pryvd data delete 3f9c02ab") { copy, acceptLoss, yes };
+        var verb = new Verb("delete", "Permanently delete one copy of an instance's data", "pryvd data delete 3f9c02ab") { copy, acceptLoss, yes };
         return verb.WithAction(kit, async call =>
         {
             var id = call.Value(copy);
@@ -34,7 +34,7 @@ internal static class DataDelete
 
     private static async Task<string> DeleteOnNodeAsync(Call call, string description, CopyInfo copy, Consent consent)
     {
-        // The daemon refuses the other verdicts and gives the reason, so there is nothing to ask.
+        // Ask for confirmation only if the deletion is possible. Otherwise the daemon rejects the request and reports the reason.
         var verdict = CopyCodes.Parse(copy.Deletion, DeleteVerdict.Allowed);
         var isLastGood = verdict == DeleteVerdict.LastGoodCopy;
         var isAsked = isLastGood || verdict == DeleteVerdict.Allowed;
@@ -43,10 +43,10 @@ internal static class DataDelete
             var warning = isLastGood ? $" It may be the last good copy of {copy.Instance} on any node." : "";
             if (copy.Reason == CopyCodes.Format(CopyReason.LeftBehind))
             {
-                warning += " It may have writes that exist nowhere else.";
+                warning += " The copy may contain writes that exist nowhere else.";
             }
 
-            await Question.Confirm(call, consent.Yes, $"This deletes {description} for good.{warning}");
+            await Question.Confirm(call, consent.Yes, $"This permanently deletes {description}.{warning}");
         }
 
         var request = new DeleteCopyRequest { Id = copy.Id, AcceptLoss = isLastGood && consent.AcceptsLoss };
@@ -81,12 +81,13 @@ internal static class DataDelete
             );
         }
 
-        await Question.Confirm(call, consent.Yes, $"This deletes {listing.Describe(backup)} for good.{warning}");
+        await Question.Confirm(call, consent.Yes, $"This permanently deletes {listing.Describe(backup)}.{warning}");
         var repository = await listing.RepositoryAsync();
         await repository.DeleteAsync([backup], line => Report.Note(call.Terminal, line), call.Stop);
         return listing.Describe(backup);
     }
 
-    /// <param name="AcceptsLoss">True with --accept-loss, and when the user is asked a question that contains the warning.</param>
+    /// <summary>The confirmations given for a deletion.</summary>
+    /// <param name="AcceptsLoss">True with --accept-loss, or if an interactive prompt shows the data-loss warning.</param>
     private sealed record Consent(bool Yes, bool AcceptsLoss);
 }

@@ -82,7 +82,10 @@ internal static class DataList
         }
     }
 
-    /// <summary>An unreachable repository must not hide the copies on the nodes.</summary>
+    /// <summary>
+    /// Lists the backups. Errors are returned instead of thrown, so that the data on the nodes is still listed if the backup
+    /// repository is unreachable.
+    /// </summary>
     private static async Task<(List<CopyInfo> Backups, string? Error)> ReadBackupsAsync(
         CopyListing listing,
         ListCopiesReply reply

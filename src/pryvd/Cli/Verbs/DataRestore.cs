@@ -55,7 +55,7 @@ internal static class DataRestore
             );
         }
 
-        var fence = copy.CanFailOver ? " The machine that had the instance must be off, or both may write." : "";
+        var fence = copy.CanFailOver ? " The instance's previous machine must be off, or both machines may accept writes." : "";
         await Question.Confirm(call, options.Yes, Warning(copy.Instance, description) + fence);
         if (copy.CanFailOver)
         {
@@ -70,7 +70,7 @@ internal static class DataRestore
             return await JobStart.FollowAsync(call, started, options.Detach, $"fails {copy.Instance} over to its standby");
         }
 
-        // A restore job accepts only data with the instance's marker.
+        // A folder without the instance's marker file is adopted instead, because a restore job requires the marker.
         if (!copy.HasMarker && copy.Tree.Length == 0)
         {
             var adoption = new DecideDataRequest
@@ -82,7 +82,7 @@ internal static class DataRestore
             var adopted = await ComponentForgetData.Decide(call, adoption);
             call.Output.Print(
                 ComponentForgetData.ToJson(copy.Instance, adopted),
-                Visible.Sanitize($"{copy.Instance} now has {description}.")
+                Visible.Sanitize($"{copy.Instance} now uses {description}.")
             );
             return ExitCode.Done;
         }

@@ -109,7 +109,7 @@ internal static class DevVerb
             throw new CliException(
                 ExitCode.Conflict,
                 taken.Message,
-                "stop that one first, or choose another folder with --data-dir"
+                "stop the other 'pryvd dev' first, or choose another folder with --data-dir"
             );
         }
     }

@@ -16,7 +16,7 @@ internal static class EventList
         var since = Since.Option("Only events since this time, or after this position [default: the newest]");
         var subject = new Option<string>("--subject")
         {
-            Description = "Only events of this subject, for example node/n1 or var/cluster/KEY",
+            Description = "Only events about this object, for example node/n1 or var/cluster/KEY",
             HelpName = "S",
         };
         var limit = new Option<int?>("--limit")
@@ -37,7 +37,7 @@ internal static class EventList
         var stale = Flags.Stale();
         return new Verb(
             "list",
-            "List what happened, oldest first",
+            "List events, oldest first",
             "pryvd event list --limit 20",
             "pryvd event list --since 10m",
             "pryvd event list --subject node/n2 -o json"
@@ -78,7 +78,7 @@ internal static class EventList
                 ["events"] = JsonText.Array(events, JsonViews.Event),
                 ["info"] = JsonViews.Info(reply.Info),
             };
-            call.Output.Print(json, table, "there are no events here.");
+            call.Output.Print(json, table, "there are no matching events.");
             if (sinceMs is not null && events.Count == request.Limit)
             {
                 Report.Note(call.Terminal, $"these are the newest {events.Count}; there may be more in that period.");

@@ -7,7 +7,7 @@ using Pryvd.Guard;
 namespace Pryvd.Cli.Verbs;
 
 /// <summary>
-/// Used for help and usage errors. A plain guard command line is handled at startup, before the parser is built.
+/// Defines the 'guard' command for help and usage errors. A normal invocation is handled at startup, before the parser is built.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class GuardVerb

@@ -19,7 +19,7 @@ internal static class JobApprove
                 (request, options) =>
                     call.Daemon.Jobs.ApproveJobAsync(new ApproveJobRequest { RequestId = request, Id = job }, options)
             );
-            call.Output.Print(JsonViews.Write(reply), $"job {job} continues; 'pryvd job watch {job}' follows it.");
+            call.Output.Print(JsonViews.Write(reply), $"job {job} continues; 'pryvd job watch {job}' shows the progress.");
         });
     }
 }

@@ -24,7 +24,7 @@ internal static class LeaveVerb
         var yes = Flags.Yes();
         return new Verb(
             "leave",
-            "Take this node out of its cluster",
+            "Remove this node from its cluster",
             "pryvd leave",
             "pryvd leave --purge --yes",
             "pryvd leave --force --yes"
@@ -48,7 +48,7 @@ internal static class LeaveVerb
     }
 
     private static string ConfirmationText(LeaveRequest request) =>
-        "This node leaves its cluster and discards its identity; it needs a new token to rejoin. Its instances are stopped."
+        "This node leaves its cluster and discards its node id and certificate; it needs a new token to rejoin. Its instances are stopped."
         + (
             request.Purge
                 ? " Its log and its state are deleted; the data of instances is not."

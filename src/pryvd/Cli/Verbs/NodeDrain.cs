@@ -19,7 +19,7 @@ internal static class NodeDrain
         var acceptLoss = NodeOperation.AcceptLoss();
         return new Verb(
             "drain",
-            "Empty a node: it gets no new instances, and movable ones go to other nodes, one per component at a time",
+            "Empty a node: stop placing new instances on it, and move its movable instances to other nodes, one per component at a time",
             "pryvd node drain n2 --cause 'new disk'",
             "pryvd node drain n2 --timeout 20m"
         )
@@ -42,7 +42,9 @@ internal static class NodeDrain
         });
     }
 
-    /// <summary>The cluster runs the drain as a job, unless one of its nodes is too old to support jobs.</summary>
+    /// <summary>
+    /// Waits for the drain to finish. The drain runs as a job, unless a node in the cluster is too old to support jobs.
+    /// </summary>
     private static async Task<IReadOnlyList<string>> Wait(
         Call call,
         string node,
@@ -61,7 +63,7 @@ internal static class NodeDrain
         }
         catch (Exception) when (call.Stop.IsCancellationRequested)
         {
-            // Let the job follower finish, because it prints that the job continues.
+            // On Ctrl-C, wait for the task that follows the job, because that task tells the user that the job continues.
             await end.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
@@ -83,6 +85,6 @@ internal static class NodeDrain
             return $"{node} is drained: nothing is left there; {end}";
         }
 
-        return $"{node} is drained; instances that are bound to their home or not running stay there: {string.Join(", ", stays.Select(Visible.Sanitize))}; 'pryvd component move' moves an instance with its data, {end}";
+        return $"{node} is drained, except for instances that are bound to their home or not running: {string.Join(", ", stays.Select(Visible.Sanitize))}; 'pryvd component move' moves an instance with its data, {end}";
     }
 }

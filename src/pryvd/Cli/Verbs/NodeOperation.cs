@@ -6,7 +6,9 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>The shared part of cordon, drain, maintenance and restore: one request, and a line that explains the result.</summary>
+/// <summary>
+/// Shared implementation of the cordon, drain, maintenance and restore commands. Sends one request and prints the result.
+/// </summary>
 internal static class NodeOperation
 {
     public static Argument<string> Name() => new("NODE") { Description = "Name or id of the node" };

@@ -56,11 +56,11 @@ internal static class NodeTag
             var instances = await InstancesOn.Node(call, node);
             return instances.Count == 0
                 ? ""
-                : $" It gets no new instances. These stay: {Visible.Sanitize(Lines.Names([.. instances.Select(instance => instance.Id)]))}; 'pryvd component move' and 'pryvd node drain' move them to other nodes.";
+                : $" The node accepts no new instances. These instances remain: {Visible.Sanitize(Lines.Names([.. instances.Select(instance => instance.Id)]))}; 'pryvd component move' and 'pryvd node drain' move them to other nodes.";
         }
         catch (RpcException)
         {
-            // The tags are changed; only the list is missing.
+            // Ignore the error: the tags were changed successfully, and the list of instances is only informational.
             return "";
         }
     }

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NotifyTest
 {
-    /// <summary>Long, because mail servers delay unknown senders on purpose.</summary>
+    /// <summary>The delivery timeout is long, because mail servers deliberately delay unknown senders.</summary>
     private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromSeconds(25);
 
     public static Verb Create(GlobalOptions globals)

@@ -11,7 +11,7 @@ internal static class RaftDigest
     {
         var atLeast = new Option<long?>("--at-least")
         {
-            Description = "Wait until this index is applied here",
+            Description = "Wait until this node has applied the given log index",
             HelpName = "INDEX",
         };
         atLeast.Validators.Add(result =>

@@ -10,7 +10,7 @@ internal static class RouteList
     public static Verb Create(GlobalOptions globals) =>
         new Verb(
             "list",
-            "List host names and the healthy instances behind them, as this node has them",
+            "List host names and the healthy instances that serve them, from this node's local state",
             "pryvd route list"
         ).WithAction(globals, async call =>
         {

@@ -13,7 +13,7 @@ internal static class SnapshotInspect
         var file = new Argument<string>("FILE") { Description = "A file that 'snapshot save' wrote" };
         return new Verb(
             "inspect",
-            "Check a snapshot and say what is in it; needs no daemon",
+            "Check a snapshot and summarize its contents; needs no daemon",
             "pryvd snapshot inspect /backup/state.snapshot"
         )
         {

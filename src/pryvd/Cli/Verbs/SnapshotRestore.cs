@@ -89,6 +89,6 @@ internal static class SnapshotRestore
         [
             $"Cluster {restored.Cluster} continues from index {restored.Index} in epoch {restored.Epoch}, with {restored.Node} as its only node.",
             "Start the daemon ('systemctl start pryvd'), then let the others join again with new tokens:",
-            restored.LostNodes.Count == 0 ? "  (there were no others)" : "  " + string.Join(", ", restored.LostNodes),
+            restored.LostNodes.Count == 0 ? "  (there were no other nodes)" : "  " + string.Join(", ", restored.LostNodes),
         ];
 }

@@ -12,7 +12,7 @@ internal static class SnapshotSave
     {
         var file = new Argument<string>("FILE")
         {
-            Description = "Where to write it; an existing file is kept unless --yes is given",
+            Description = "Output file; an existing file is not overwritten unless --yes is given",
         };
         var yes = Flags.Yes();
         return new Verb("save", "Save a consistent copy of the cluster's state", "pryvd snapshot save /backup/state.snapshot")

@@ -8,7 +8,8 @@ internal static class StatusVerb
 {
     public static Verb Create(GlobalOptions globals)
     {
-        // The status is always this node's own view. Scripts may pass --stale to every read, so it is accepted here too.
+        // --stale has no effect, because the status always comes from the local node. The flag is accepted for scripts that pass
+        // it to every read command.
         var stale = Flags.Stale();
         return new Verb(
             "status",

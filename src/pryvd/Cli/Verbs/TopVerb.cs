@@ -12,7 +12,7 @@ internal static class TopVerb
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Metrics are read less often than the rest, because nodes sample them only every ten seconds.</summary>
+    /// <summary>Metrics are read only on every fifth refresh, because nodes sample them every ten seconds.</summary>
     private const int RefreshesPerMetricsRead = 5;
 
     public static Verb Create(GlobalOptions globals) =>

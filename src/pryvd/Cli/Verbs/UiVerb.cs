@@ -36,7 +36,7 @@ internal static class UiVerb
             call.Terminal.Out.WriteLine(
                 $"{(hasBrowser ? "Your browser opens the" : "The")} dashboard{(call.Daemon.Host is { } host ? $" of {host}" : "")}: {page.Address}"
             );
-            Report.Note(call.Terminal, "anyone with this address has your permissions; Ctrl-C closes it.");
+            Report.Note(call.Terminal, "anyone with this address has your permissions; Ctrl-C stops the dashboard.");
             await WaitAsync(call);
         });
     }

@@ -19,7 +19,7 @@ internal static class UserAdd
         var component = UserArguments.Component();
         var to = new Option<string>("--to")
         {
-            Description = "Instance that has or will have their data [default: the healthy one with the fewest users]",
+            Description = "Instance that stores the users' data [default: the healthy instance with the fewest users]",
             HelpName = "INSTANCE",
         };
         var location = new Option<string>("--in")
@@ -30,7 +30,7 @@ internal static class UserAdd
         };
         var tags = Flags.Tags();
         tags.Description =
-            "Only to instances on nodes with this tag, KEY=VALUE; datacenter, group and node count as tags; may be repeated";
+            "Use only instances on nodes with this tag, KEY=VALUE; datacenter, group and node count as tags; may be repeated";
         var file = new Option<string>("--file")
         {
             Description =

@@ -10,7 +10,7 @@ internal static class UserArguments
     public static Option<string> Component() =>
         new("--component")
         {
-            Description = "The component that has the user's data [default: the only one that has users]",
+            Description = "The component that stores the user's data [default: the only component with users]",
             HelpName = "COMPONENT",
         };
 }

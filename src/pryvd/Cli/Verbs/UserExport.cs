@@ -37,7 +37,7 @@ internal static class UserExport
             var file = Path.GetFullPath(call.Value(to)!);
             if (Path.Exists(file))
             {
-                throw new CliException(ExitCode.Conflict, $"{file} already exists; nothing was written.", "name a new file");
+                throw new CliException(ExitCode.Conflict, $"{file} already exists; nothing was written.", "specify a new file");
             }
 
             var found = await call.Read(options =>
@@ -56,7 +56,7 @@ internal static class UserExport
             {
                 throw CliException.Failed(
                     $"{home.User.Instance}, which has the data, is not assigned to a node.",
-                    $"'pryvd component explain {home.User.Instance}' says why"
+                    $"'pryvd component explain {home.User.Instance}' shows why"
                 );
             }
 

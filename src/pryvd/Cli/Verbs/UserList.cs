@@ -35,10 +35,10 @@ internal static class UserList
                 result.AddError($"'{text}' is not a valid limit; use a positive number, or 0 for all.");
             }
         });
-        var counts = new Option<bool>("--counts") { Description = "Only how many users each instance has" };
+        var counts = new Option<bool>("--counts") { Description = "Show only the number of users per instance" };
         return new Verb(
             "list",
-            "List users and the instances that have their data, as this node knows them; no leader is needed",
+            "List users and the instances that store their data, from this node's local state; no leader is needed",
             "pryvd user list --prefix ana",
             "pryvd user list --instance core/1 --limit 0",
             "pryvd user list --counts"

@@ -8,7 +8,9 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class UserMove
 {
-    /// <summary>The job step at which the user has the new home and only the old copy remains to be deleted.</summary>
+    /// <summary>
+    /// The job step at which the user is assigned to the new instance. Only the data in the old instance remains to be deleted.
+    /// </summary>
     private const string MovedStep = "keep";
 
     public static Verb Create(GlobalOptions globals)
@@ -16,7 +18,7 @@ internal static class UserMove
         var (name, component, cause) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause());
         var to = new Option<string>("--to")
         {
-            Description = "The instance that gets the data [default: the healthy one with the fewest users]",
+            Description = "The target instance [default: the healthy instance with the fewest users]",
             HelpName = "INSTANCE",
         };
         var keep = Flags.Duration("--keep", "How long the previous instance keeps its copy [default: 10m]", isOptional: true);
@@ -76,7 +78,7 @@ internal static class UserMove
 
         var json = JsonViews.Write(reply);
         json["job"] = null;
-        call.Output.Print(json, $"{user} already lives there.");
+        call.Output.Print(json, $"{user} is already in that instance.");
         return ExitCode.Done;
     }
 }

@@ -48,8 +48,8 @@ internal static class UserReplicate
             call.Output.Print(
                 JsonViews.Write(reply),
                 request.Ends
-                    ? $"the copy of {user} in {request.To} is being deleted."
-                    : $"{request.To} keeps a copy of {user}; 'pryvd user show {user}' lists all copies."
+                    ? $"the copy of {user}'s data in {request.To} is being deleted."
+                    : $"{request.To} stores a copy of {user}'s data; 'pryvd user show {user}' lists all copies."
             );
         });
     }

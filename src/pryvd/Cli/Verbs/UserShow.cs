@@ -13,7 +13,7 @@ internal static class UserShow
         component.Description = "Only this component [default: all]";
         return new Verb(
             "show",
-            "Show which instance has a user's data, as this node knows it; no leader is needed",
+            "Show which instance stores a user's data, from this node's local state; no leader is needed",
             "pryvd user show ana@example.com"
         )
         {

@@ -27,13 +27,13 @@ internal static class VarGenerate
         var name = new Option<string>("--certificate")
         {
             Description =
-                "Generate a certificate and key (PEM) for this host name, for programs that talk to each other over TLS: all share it and trust only it",
+                "Generate a certificate and key (PEM) for this host name. For programs that talk to each other over TLS: they all use this certificate and trust no other",
             HelpName = "NAME",
             Validators = { result => CheckName(result) },
         };
         return new Verb(
             "generate",
-            "Generate random secrets: 32 random bytes as URL-safe base64, sealed as with 'set --secret'",
+            "Generate random secrets: 32 random bytes as URL-safe base64, encrypted as with 'set --secret'",
             "pryvd var generate db.password session_key",
             "pryvd var generate db.pem --certificate db"
         )

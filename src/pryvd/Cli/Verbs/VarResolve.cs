@@ -18,7 +18,7 @@ internal static class VarResolve
         };
         var component = new Option<string>("--component")
         {
-            Description = "Component on that node to resolve them for",
+            Description = "Component on that node to resolve the variables for",
             HelpName = "C",
         };
         var reveal = Flags.Reveal();

@@ -50,7 +50,7 @@ internal static class VarRollback
             };
             call.Output.Print(
                 json,
-                $"{Visible.Sanitize(request.Key)} has the value of version {reply.Former} again in {request.Scope}, as version {reply.Version}."
+                $"{Visible.Sanitize(request.Key)} was restored to the value of version {reply.Former} in {request.Scope}, as version {reply.Version}."
             );
             VarSet.PrintNotes(call, reply.Notes);
         });

@@ -4,9 +4,10 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// The container of an instance. All runs of the instance share one name, so the engine itself prevents two at once.
+/// The container of an instance. The container name is the same for every start, so the engine prevents the instance from running
+/// twice.
 /// </summary>
-/// <param name="guard">This guard's marker.</param>
+/// <param name="guard">The id of this guard.</param>
 /// <param name="network">Name of the instance's network, or empty if it has none.</param>
 internal sealed class Container(Engine engine, string name, string guard = "", string network = "")
 {
@@ -15,7 +16,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
 
     private ContainerVolumes? _volumes;
 
-    // Set once the container was created or found. A later run has a different container under the same name.
+    // The container id, set once the container is created or found. The name is not unique, because later containers reuse it.
     private string? _id;
 
     public string Name => name;
@@ -27,9 +28,9 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     /// <summary>The path prefix of API requests for this container.</summary>
     public string Path => $"/containers/{_id ?? name}";
 
-    /// <summary>Creates and starts the container, after removing any container that an earlier run left under its name.</summary>
-    /// <param name="marker">NAME=VALUE that marks all processes of the run.</param>
-    /// <param name="isWanted">Whether the run may still start. The engine may take longer than the lease lasts.</param>
+    /// <summary>Creates and starts the container, after removing any earlier container with the same name.</summary>
+    /// <param name="marker">The environment variable (NAME=VALUE) that marks all processes of this container.</param>
+    /// <param name="isWanted">Whether the container may still start. The lease may expire while the engine creates it.</param>
     /// <returns>The pid of the main process, or 0 if it has already exited.</returns>
     /// <exception cref="EngineException">The container was not started.</exception>
     /// <exception cref="EngineUnresponsiveException">The container may be running, or may still start.</exception>
@@ -47,7 +48,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
                 .GetString();
             return isWanted()
                 ? StartCreated()
-                : throw new EngineException("It was stopped, or its lease expired, before the container engine could start it.");
+                : throw new EngineException("The instance was stopped, or its lease expired, before the container engine could start it.");
         }
         finally
         {

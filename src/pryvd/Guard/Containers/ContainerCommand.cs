@@ -98,7 +98,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
                 }
                 catch (GuardException)
                 {
-                    // The command has just exited, or keeps its current size.
+                    // Ignore the failed resize: either the command has just exited, or its terminal stays at the current size.
                 }
             },
             StackBytes
@@ -108,7 +108,10 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
             IsBackground = true,
         }.Start();
 
-    /// <summary>Waits until the command can no longer start. An engine that did not answer may still have it queued.</summary>
+    /// <summary>
+    /// Waits until the command is neither running nor able to start. An engine that did not answer may still have the command
+    /// queued.
+    /// </summary>
     public void Finish()
     {
         _ = IsInDoubt && Kill();
@@ -130,7 +133,8 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
                 return true;
             }
 
-            // Fall back to the pid from the engine, for a guard that may not read the environment of other users' processes.
+            // Fall back to the pid that the engine reports, because the guard may lack permission to read the environment of
+            // other users' processes.
             if (!Kill() && exec.GetProperty("Pid").GetInt32() is > 0 and var pid)
             {
                 _ = Sys.Kill(pid, PosixSignals.Kill);
@@ -138,12 +142,12 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
         }
         catch (EngineException)
         {
-            // Without its engine, the command can never start.
+            // The container engine is gone or rejected the request, so the command can no longer start.
             return true;
         }
         catch (EngineUnresponsiveException)
         {
-            // The caller polls again.
+            // The engine did not answer; the caller polls again.
         }
 
         return false;
@@ -238,7 +242,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
         }
     }
 
-    // The paths are pipes of the caller, so .NET must not lock them.
+    // Opens one of the caller's pipes. The file is opened in shared mode, so that .NET does not lock it.
     private static FileStream Open(string path, ulong inode, FileAccess access)
     {
         using var found =

@@ -26,13 +26,13 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
         }
         catch (EngineUnresponsiveException) when (_followed.IsAborted)
         {
-            // Following was stopped before the response began.
+            // StopFollowing was called before the engine's response began, so this is not an error.
         }
     }
 
     /// <summary>
-    /// Ends the current and all later calls to <see cref="Follow"/>. An engine may miss the exit of a container, or report it
-    /// late.
+    /// Ends the current and all later calls to <see cref="Follow"/>. Needed because the engine may not close the log stream
+    /// promptly when a container exits.
     /// </summary>
     public void StopFollowing() => _followed.Abort();
 
@@ -63,7 +63,8 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
             Write();
         }
 
-        // While the container runs, the rest of a line may still come.
+        // Flush an incomplete last line only after the container has exited. While it runs, the rest of the line may still
+        // arrive.
         if (connected is null)
         {
             frames.End(Take);

@@ -8,8 +8,7 @@ namespace Pryvd.Guard.Containers;
 internal static class ContainerRequests
 {
     /// <summary>
-    /// The label on every container that belongs to a guard. Its value is the guard's marker. Containers without it are never
-    /// touched.
+    /// The container label that stores the id of the owning guard. Containers without this label are never modified.
     /// </summary>
     public const string Label = "pryvd.guard";
 
@@ -102,9 +101,8 @@ internal static class ContainerRequests
         );
 
     /// <summary>
-    /// Size of each of the engine's two log files. The engine needs to keep output only until it is copied to the instance's log,
-    /// but may lose lines when it rotates. To make rotation rare, both files together are as large as the instance's log, with a
-    /// minimum so that a program cannot quickly outrun the copy.
+    /// Returns the size of each of the engine's two log files. The engine may lose lines when it rotates a file, so the files are
+    /// large: together they match the size of the instance's log. A minimum size protects against short bursts of output.
     /// </summary>
     private static long LogBytes(GuardOrder request) =>
         Math.Max(MinLogBytes, request.LogFileBytes * Math.Max(2, request.LogFiles) / 2);
@@ -130,8 +128,8 @@ internal static class ContainerRequests
                     }),
                 ]),
 
-            // Only the older Binds form supports SELinux labels. Z is private to one container; parts use z, because they may share a
-            // folder.
+            // Only the older Binds syntax supports SELinux labels. The option Z makes a folder private to one container. Parts
+            // use the option z, because they may share a folder.
             ["Binds"] = hasSeLinux
                 ? StringArray(
                     request.Mounts.Select(mount =>

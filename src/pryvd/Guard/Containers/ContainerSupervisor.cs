@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// Supervises the container of one run from its start to its removal. It has its own thread, because an engine may be slow or
-/// hang and must not block the guard.
+/// Supervises one container from its start to its removal. The supervisor has its own thread, so that a slow or hung container
+/// engine cannot block the guard.
 /// </summary>
 /// <param name="log">Receives the container's output.</param>
 /// <param name="runs">Notified on the guard's main thread.</param>
@@ -23,8 +23,8 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
 
     public Container Container => container;
 
-    /// <summary>Creates the container, starts it and watches it.</summary>
-    /// <param name="marker">NAME=VALUE that marks all processes of the run.</param>
+    /// <summary>Creates, starts and monitors the container.</summary>
+    /// <param name="marker">The environment variable (NAME=VALUE) that marks all processes of this container.</param>
     /// <param name="previous">Earlier supervisors of the same instance, which may still be removing their containers.</param>
     public void Start(GuardContainerOrder request, string marker, IReadOnlyList<ContainerSupervisor> previous) =>
         StartThread(() =>
@@ -43,7 +43,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
     /// <summary>Watches a container that an earlier guard has started.</summary>
     public void Adopt(int pid) => StartThread(() => Watch(pid));
 
-    /// <summary>Removes what an earlier guard, or an earlier boot of the machine, has left of the run.</summary>
+    /// <summary>Removes a container left over from a previous guard or from before a reboot.</summary>
     public void Discard() =>
         StartThread(() =>
         {
@@ -79,7 +79,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
         }
         catch (GuardException)
         {
-            // The agent repeats its stop request, which retries this.
+            // Ignore the error. The agent repeats its stop request, which unpauses the container again.
         }
         finally
         {
@@ -112,7 +112,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
         }
         catch (EngineUnresponsiveException silence)
         {
-            // The start may still happen, so the run is not over before the engine has removed it.
+            // The engine may still start the container, so report the failure only after the container has been removed.
             ReportError(silence.Message);
             RemoveWithRetries();
             inbox.Invoke(() => runs.ContainerFailed(run, silence.Message));
@@ -144,7 +144,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
     public void LeaveNetwork() =>
         new Thread(container.LeaveNetwork, StackBytes) { Name = container.Name, IsBackground = true }.Start();
 
-    /// <returns>Whether the run is over. The state is null if the exit status is unknown.</returns>
+    /// <summary>Checks whether the container has ended. The state is null if the exit status is unknown.</summary>
     private bool TryReadEnd(int pid, out ContainerState? state)
     {
         state = null;
@@ -162,7 +162,7 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
             }
             else if (state is { IsNew: true } && _hasEnded)
             {
-                // The engine has lost its state of the run, as podman does when its files in /run are deleted.
+                // The engine has lost the container's state, as podman does when its files in /run are deleted.
                 container.Remove();
                 state = null;
             }
@@ -210,7 +210,8 @@ internal sealed class ContainerSupervisor(Run run, Container container, Containe
     }
 
     /// <summary>
-    /// Returns null on success, otherwise the error. Anything left over is removed before the next run of the instance.
+    /// Removes the container. Returns null on success, otherwise the error. A leftover container is removed before the next start
+    /// of the instance.
     /// </summary>
     private string? TryRemove()
     {

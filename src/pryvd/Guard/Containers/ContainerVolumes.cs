@@ -6,8 +6,8 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// Volumes that the engine mounts for a container, such as network shares. Both engines support these as volumes with options.
-/// The options may contain passwords, so each volume is created for one container and removed with it.
+/// Volumes that the engine mounts for a container, such as network shares. Docker and podman both support them as volumes with
+/// mount options. The options may contain passwords, so each volume is created for one container and removed with that container.
 /// </summary>
 /// <param name="container">The name of the container.</param>
 internal sealed class ContainerVolumes(Engine engine, string container)
@@ -87,7 +87,8 @@ internal sealed class ContainerVolumes(Engine engine, string container)
     private static string NameOf(string container, int? number) => $"{container}-share-{number}";
 
     /// <summary>
-    /// docker passes the options to the kernel, but podman passes them to a program that cannot escape a comma.
+    /// Rejects mount options that contain an escaped comma if the engine is podman. Docker passes the options to the kernel, but
+    /// podman uses a program that does not support the escape.
     /// </summary>
     private void RequireOptions(GuardVolume volume)
     {

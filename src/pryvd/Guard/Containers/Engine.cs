@@ -53,8 +53,9 @@ internal sealed class Engine(string path)
         return answer.Json();
     }
 
-    /// <summary>Removes something that may be gone already.</summary>
-    /// <inheritdoc cref="Find"/>
+    /// <summary>Deletes a resource. A resource that does not exist is not an error.</summary>
+    /// <exception cref="EngineException">The engine rejected the request, or there is no engine.</exception>
+    /// <exception cref="EngineUnresponsiveException">The engine did not answer.</exception>
     public void Delete(string target)
     {
         using var answer = Send("DELETE", target);

@@ -7,11 +7,11 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// The network that the containers of an instance share. The engine chooses its subnet unless the component does. Each part has a
-/// fixed address, so that the others can reach it by name across restarts. The names are written into each container's hosts
-/// file, so the engine's DNS server is not needed.
+/// The network that the containers of an instance share. The engine chooses the subnet unless the component specifies one. Each
+/// part has a fixed address, so that other parts can reach it by name across restarts. The names are written into each
+/// container's hosts file, so the engine's DNS server is not needed.
 /// </summary>
-/// <param name="guard">This guard's marker.</param>
+/// <param name="guard">The id of this guard.</param>
 internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 {
     private const int MaxAttempts = 5;
@@ -89,7 +89,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
         catch (GuardException)
         {
-            // The network is in use again, or the engine is down. The next run of the instance reuses it.
+            // The network is in use again, or the engine is down. The next start of the instance reuses the network.
         }
     }
 
@@ -164,8 +164,8 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     }
 
     /// <summary>
-    /// Whether the network belongs to the compose project that this component took over, and has no other containers. The network
-    /// is then reused: the project needs it for a rollback, and an engine cannot have two networks with the same subnet.
+    /// Whether the network belongs to the compose project that this component took over, and contains no other containers. Such a
+    /// network is reused, because the project needs it for a rollback and two networks cannot share a subnet.
     /// </summary>
     private bool IsFromComposeProject(string project, JsonElement network, string range)
     {

@@ -45,9 +45,9 @@ internal sealed class LogFrames(bool isTerminal = false)
     }
 
     /// <summary>
-    /// Called at the end of the stream. The last output of a terminal may lack a newline, for example a prompt.
+    /// Flushes the last output of a terminal at the end of the stream. That output may lack a newline, for example a prompt.
     /// </summary>
-    /// <param name="take">Called for that output if its timestamp is complete.</param>
+    /// <param name="take">Called for the remaining output if its timestamp is complete.</param>
     public void End(EntryHandler take)
     {
         if (isTerminal && _bytes.AsSpan(0, _length).Contains((byte)' '))
@@ -72,8 +72,8 @@ internal sealed class LogFrames(bool isTerminal = false)
 
         if (_length - at > MaxEntryBytes)
         {
-            // A program that keeps redrawing one line, such as a progress bar, never ends it. Emit what there is, and keep the
-            // timestamp for the rest of the entry.
+            // The line is too long, for example a progress bar that never prints a newline. Emit the buffered text, and retain
+            // the timestamp for the rest of the entry.
             take("stdout", _bytes.AsSpan(at, _length - at));
             _length = at + _bytes.AsSpan(at, _length - at).IndexOf((byte)' ') + 1;
         }

@@ -77,8 +77,8 @@ internal sealed class LogPosition(string path, TimeProvider clock)
     }
 
     /// <summary>
-    /// Saves the position for the next guard, on a best-effort basis: without it, lines are duplicated. All positions have the
-    /// same length and are written with a single write, so a guard that is killed here leaves a complete one.
+    /// Saves the position for the next guard. A failed save only causes duplicate log lines. The position has a fixed length and
+    /// is stored in a single write, so the file stays valid even if the guard is killed.
     /// </summary>
     public void Save()
     {
@@ -89,7 +89,7 @@ internal sealed class LogPosition(string path, TimeProvider clock)
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            // The disk is full. The next chunk of output retries.
+            // Ignore the error, such as a full disk. The save is retried with the next chunk of output.
         }
     }
 

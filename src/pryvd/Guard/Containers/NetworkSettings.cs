@@ -8,7 +8,9 @@ namespace Pryvd.Guard.Containers;
 /// <summary>Adds the network settings to a container's create request.</summary>
 internal static class NetworkSettings
 {
-    /// <summary>The name under which Docker Desktop containers reach the host. Programs expect it elsewhere too.</summary>
+    /// <summary>
+    /// The host name that containers use to reach the host in Docker Desktop. Programs expect this name with other engines too.
+    /// </summary>
     private const string HostAlias = "host.docker.internal";
 
     private const string None = "none";
@@ -34,10 +36,10 @@ internal static class NetworkSettings
     }
 
     /// <summary>
-    /// Removes generated host entries for names that the component maps itself, as compose does, because the first entry in a
-    /// container's hosts file wins.
+    /// Removes generated hosts entries that the component's own settings override, as compose does. This is needed because the
+    /// first entry in a container's hosts file wins.
     /// </summary>
-    /// <param name="body">The create request, with the host entries of the parts.</param>
+    /// <param name="body">The create request, with the hosts entries of the parts.</param>
     /// <param name="settings">The component's own engine settings.</param>
     public static void RemoveOverriddenHosts(JsonObject body, JsonObject settings)
     {

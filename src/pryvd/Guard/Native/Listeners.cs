@@ -15,8 +15,8 @@ internal static class Listeners
     public static bool IsTaken(int port) => SocketsOf(port).Count > 0;
 
     /// <summary>
-    /// Finds a process that listens on the port and started before the given time. Returns null if nothing listens, or if a
-    /// process that started later listens too, in which case the port is the instance's own.
+    /// Finds a process that listens on the port and started before the given time. Returns null if no process listens. Also
+    /// returns null if a newer process listens too, because the instance then owns the port.
     /// </summary>
     /// <param name="ticks">Start time as in <see cref="ProcessStat"/>.</param>
     public static int? FindOlderListener(int port, long ticks)

@@ -9,8 +9,8 @@ internal static class MachineState
     private static readonly string[] _systemctlPaths = ["/usr/bin/systemctl", "/bin/systemctl"];
 
     /// <summary>
-    /// True if systemd is powering off, halting, rebooting or running kexec, or if this is PID 1 of a container, which ends with
-    /// it. False if this cannot be determined.
+    /// True if systemd is powering off, halting, rebooting or running kexec. Also true if this process is PID 1 of a container,
+    /// because its exit stops the container. False if the state cannot be determined.
     /// </summary>
     public static bool IsShuttingDown() =>
         Environment.ProcessId == FirstProcess

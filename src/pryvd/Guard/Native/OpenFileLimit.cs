@@ -1,8 +1,9 @@
 namespace Pryvd.Guard.Native;
 
 /// <summary>
-/// Gives child processes the soft open-file limit of a normal login. .NET raises its own to the hard limit, and programs that
-/// inherit that fail in select() or close a million descriptors at startup. A program that needs more can raise the limit itself.
+/// Resets the soft open-file limit of child processes to the value of a normal login. .NET raises its soft limit to the hard
+/// limit. Programs that inherit such a high limit fail in select() or close a million descriptors at startup. A program can still
+/// raise its own limit.
 /// </summary>
 internal static class OpenFileLimit
 {
@@ -11,8 +12,8 @@ internal static class OpenFileLimit
     private static readonly string[] _prlimitPaths = ["/usr/bin/prlimit", "/bin/prlimit"];
 
     /// <summary>
-    /// Lowers the limit of a short command that has just started. A wrapper process would double the cost of a check. On a busy
-    /// machine the command may briefly run with the guard's limit, which rarely matters.
+    /// Lowers the open-file limit of a short-lived command just after it has started. A wrapper process is not used, because it
+    /// would double the cost of a health check. On a busy machine the command may briefly run with the guard's limit.
     /// </summary>
     public static void ApplyTo(int pid)
     {

@@ -69,7 +69,7 @@ internal static class PosixSignals
         return Math.Max(0, Array.IndexOf(_names, name, 1));
     }
 
-    /// <summary>SIGTERM for 15; the number itself for one without a name.</summary>
+    /// <summary>Returns the name of a signal, such as SIGTERM for 15, or its number if the signal has no name.</summary>
     public static string NameOf(int signal)
     {
         if (signal > 0 && signal < _names.Length)

@@ -7,7 +7,8 @@ internal sealed class SpawnAction : IDisposable
 {
     private const string Library = "libc";
 
-    // Larger than these structs are in any C library (glibc: 336 and 80 bytes; a signal set: 128).
+    // Buffer size for the posix_spawn structs, large enough for any C library. glibc needs 336 and 80 bytes, and 128 for a signal
+    // set.
     private const int RecordBytes = 512;
     private const short DefaultSignals = 0x04;
     private const short SignalMask = 0x08;
@@ -16,7 +17,10 @@ internal sealed class SpawnAction : IDisposable
     private readonly nint _attributes = Marshal.AllocHGlobal(RecordBytes);
     private readonly nint _files = Marshal.AllocHGlobal(RecordBytes);
 
-    /// <summary>A new session, no blocked signals, default actions for all signals, and only these three open files.</summary>
+    /// <summary>
+    /// Configures the child process to start in a new session, with no blocked signals, default signal actions, and only stdin,
+    /// stdout and stderr open.
+    /// </summary>
     public SpawnAction(string input, int output, int error)
     {
         Require(InitializeAttributes(_attributes));
@@ -59,8 +63,8 @@ internal sealed class SpawnAction : IDisposable
         Require(SetFlags(_attributes, DefaultSignals | SignalMask | NewSession));
     }
 
-    // The guard's own files are close-on-exec; this closes those that the guard inherited. The function is missing before glibc
-    // 2.34.
+    // Closes all other descriptors in the child. This matters only for descriptors that the guard inherited, because its own are
+    // close-on-exec. The libc function requires glibc 2.34.
     private void CloseOthers()
     {
         try

@@ -123,7 +123,7 @@ internal static class Sys
     [DllImport(Library, EntryPoint = "waitid", SetLastError = true)]
     public static extern int Wait(int kind, int process, [Out] byte[] record, int options);
 
-    /// <summary>For calls that older C libraries do not wrap.</summary>
+    /// <summary>Makes a raw system call, for calls that have no wrapper in older C libraries.</summary>
     [DllImport(Library, EntryPoint = "syscall", SetLastError = true)]
     public static extern nint Call(nint number, nint first, nint second);
 
@@ -146,7 +146,7 @@ internal static class Sys
     [DllImport(Library, EntryPoint = "getpwnam", SetLastError = true)]
     public static extern nint FindUser([MarshalAs(UnmanagedType.LPUTF8Str)] string name);
 
-    /// <summary>Looks up a user by uid. Not thread-safe either.</summary>
+    /// <summary>Looks up a user by uid. Not thread-safe.</summary>
     [DllImport(Library, EntryPoint = "getpwuid", SetLastError = true)]
     public static extern nint FindUser(uint number);
 

@@ -16,7 +16,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
 {
     public const string OwnStream = "pryvd";
 
-    /// <summary>Written before the output of each run except the first.</summary>
+    /// <summary>The log line that marks a restart of the instance.</summary>
     public const string StartsAgain = "starts again";
 
     public const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
@@ -39,7 +39,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
 
     public string Folder => folder;
 
-    /// <summary>How many runs write here.</summary>
+    /// <summary>The number of processes whose output is written to this log.</summary>
     public int Writers { get; set; }
 
     /// <summary>Whether lines were lost and the loss has not been logged yet.</summary>
@@ -59,7 +59,8 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
     }
 
     /// <summary>
-    /// Writes a separator between two runs, so that the output of the previous run is not mistaken for that of the new one.
+    /// Writes a separator line when the instance restarts, so that output of the previous process is not mistaken for output of
+    /// the new process.
     /// </summary>
     public void MarkRunStart(DateTimeOffset now)
     {

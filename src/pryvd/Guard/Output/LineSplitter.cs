@@ -5,7 +5,10 @@ namespace Pryvd.Guard.Output;
 /// </summary>
 internal sealed class LineSplitter(int maxBytes = LineSplitter.MaxLineBytes)
 {
-    /// <summary>Longer than most records in structured logs, which tools read line by line.</summary>
+    /// <summary>
+    /// Maximum line length. It is large enough that most structured log records are not split, because tools parse them line by
+    /// line.
+    /// </summary>
     public const int MaxLineBytes = 64 << 10;
 
     private byte[] _line = new byte[256];

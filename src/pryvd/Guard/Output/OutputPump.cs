@@ -3,8 +3,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Output;
 
 /// <summary>
-/// Copies the output of all runs from their pipes to their logs, on its own thread. A slow disk therefore delays only output, not
-/// the fence or the daemon's calls. At most one buffer is read from each pipe per round.
+/// Copies the output of all supervised processes from their pipes to their logs on a dedicated thread. A slow disk therefore
+/// delays only output, not fencing or the daemon's requests. Each iteration reads at most one buffer per pipe.
 /// </summary>
 internal sealed class OutputPump : IDisposable
 {
@@ -30,7 +30,7 @@ internal sealed class OutputPump : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Marks the start of a new run in the log.</summary>
+    /// <summary>Marks the start of a new process in the log.</summary>
     public void BeginRun(LogDestination destination) =>
         Post(() =>
         {
@@ -50,7 +50,7 @@ internal sealed class OutputPump : IDisposable
             _items = [];
         });
 
-    /// <summary>Handles the end of a run: reads the rest of its pipes, then closes and removes them.</summary>
+    /// <summary>Reads the remaining output of a process that has exited, then closes and removes its pipes.</summary>
     public void Finish(RunKey run, OutputPipes pipes) =>
         Post(() =>
         {
@@ -160,7 +160,8 @@ internal sealed class OutputPump : IDisposable
         }
     }
 
-    // After the outputs changed, results of the last poll may belong to other pipes. The next poll reports them again.
+    // Reads the pipes that the last poll reported as ready. If pipes were added or removed since that poll, its results are
+    // discarded and the next poll reports the pipes again.
     private void PumpReady()
     {
         var now = _time.GetUtcNow();
@@ -226,9 +227,10 @@ internal sealed class OutputPump : IDisposable
     }
 }
 
-/// <summary>Where a run's output goes, and how much of it is kept.</summary>
+/// <summary>The log folder for a process's output, and the rotation limits.</summary>
 internal sealed record LogDestination(string Folder, long FileBytes, int Files);
 
+/// <summary>One line of a process's output.</summary>
 /// <param name="Stream">stdout or stderr.</param>
-/// <param name="Text">Without the line ending.</param>
+/// <param name="Text">The text without the line ending.</param>
 internal sealed record OutputLine(string Stream, byte[] Text);

@@ -2,7 +2,7 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard.Output;
 
-/// <summary>Copies one output stream of a run from its pipe to the log.</summary>
+/// <summary>Copies one output stream of a process from its pipe to the log.</summary>
 internal sealed class RunOutput(RunKey run, int descriptor, string stream, InstanceLog log)
 {
     private readonly LineSplitter _lines = new();

@@ -21,7 +21,7 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
     /// <summary>Sends a deferred reply to a request.</summary>
     public Action<GuardCaller, GuardReply> Answer { get; set; } = (_, _) => { };
 
-    /// <summary>The reply is sent when all processes are stopped.</summary>
+    /// <summary>Starts freezing an instance. The reply is sent when all its processes are stopped.</summary>
     /// <exception cref="GuardException">The instance cannot be frozen now.</exception>
     public void Freeze(GuardHold request, GuardCaller caller, ulong id)
     {
@@ -61,7 +61,7 @@ internal sealed class InstanceFreezer(GuardFolder folder, Runs runs, Inbox inbox
         new Thread(() => Run(freeze), StackBytes) { Name = $"hold {key.Instance}", IsBackground = true }.Start();
     }
 
-    /// <summary>The reply is sent when the processes have resumed.</summary>
+    /// <summary>Resumes a frozen instance. The reply is sent when its processes have resumed.</summary>
     public void Thaw(GuardCaller caller, ulong freezeId, ulong id)
     {
         var freeze = _all.Find(freeze => freeze.Caller == caller && freeze.Id == freezeId)

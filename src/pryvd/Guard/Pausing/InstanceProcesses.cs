@@ -3,12 +3,12 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Pausing;
 
 /// <summary>
-/// Finds all processes of an instance: by marker, by parent, by session and, for a unit, by control group. No single criterion
-/// finds all of them: PostgreSQL overwrites its environment and gives each process its own session, and a daemonized program has
-/// a different parent.
+/// Finds all processes of an instance by a marker environment variable, parent process, session and, for a systemd unit, control
+/// group. No single criterion is enough: PostgreSQL overwrites its environment and starts a session per process, and a daemonized
+/// program has a different parent.
 /// </summary>
-/// <param name="runs">The main pid and the marker of each run of the instance.</param>
-/// <param name="units">The main pids of the runs that are units, which have their own control group.</param>
+/// <param name="runs">The main pid and the marker of each program of the instance.</param>
+/// <param name="units">The main pids of the programs that run as systemd units.</param>
 internal sealed class InstanceProcesses(IReadOnlyDictionary<int, string> runs, IReadOnlyList<int> units)
 {
     private readonly HashSet<string> _groups = [.. units.Select(ProcessTable.ControlGroupsOf).Where(groups => groups.Length > 0)];

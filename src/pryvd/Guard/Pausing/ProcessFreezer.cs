@@ -4,9 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Pausing;
 
 /// <summary>
-/// Freezes all processes of an instance with SIGSTOP until they are thawed or the timeout expires. It runs on its own thread, so
-/// that nothing else in the guard can delay the thaw. The pids are written to a file first: if the guard dies, a helper shell
-/// thaws them, and so does the next guard.
+/// Freezes all processes of an instance with SIGSTOP until they are thawed or the timeout expires. A dedicated thread ensures
+/// that nothing delays the thaw. The pids are first written to a file, so that a helper shell or the next guard can thaw the
+/// processes if the guard dies.
 /// </summary>
 /// <param name="file">The file for the pids.</param>
 /// <param name="timeoutMs">Timeout, measured from when the first process is stopped.</param>
@@ -16,8 +16,8 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
     private const int PollIntervalMs = 1;
 
     /// <summary>
-    /// A process that has not stopped after this many polls may be waiting not for the disk but for a child that it has just
-    /// started with vfork and that is already stopped.
+    /// The number of polls after which the children of a process that does not stop are resumed. The process may be blocked in
+    /// vfork, waiting for a child that is already stopped.
     /// </summary>
     private const int PollsBeforeRelease = 20;
 

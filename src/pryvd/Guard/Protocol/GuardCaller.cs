@@ -19,7 +19,7 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
 
     public int Descriptor => descriptor;
 
-    /// <summary>Whether the caller is notified when runs end.</summary>
+    /// <summary>Whether the caller is notified when a supervised process exits.</summary>
     public bool Watches { get; set; }
 
     public bool HasMore => _out.Count > 0;
@@ -52,7 +52,7 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
         _unread += frame.Length;
         if (_unread > MaxUnreadBytes && _out.Count > 0)
         {
-            throw new GuardException($"{_unread} bytes were left unread.");
+            throw new GuardException($"The caller has not read {_unread} bytes of replies.");
         }
 
         _out.Enqueue(frame);
@@ -100,7 +100,7 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
     {
         if (Marshal.GetLastPInvokeError() is not (Sys.WouldBlock or Sys.Interrupted))
         {
-            throw new GuardException($"The caller is gone: {Sys.LastError()}.");
+            throw new GuardException($"The caller disconnected: {Sys.LastError()}.");
         }
     }
 

@@ -45,10 +45,10 @@ internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> onDisco
 
     public void Flush(GuardCaller caller) => OrDrop(caller, caller.Flush);
 
-    /// <summary>Notifies all watching callers that a run has ended.</summary>
+    /// <summary>Notifies all subscribed callers that a supervised process has exited.</summary>
     public void NotifyEnded(GuardRun ended) => Broadcast(new GuardReply { Ended = ended });
 
-    /// <summary>Notifies all watching callers that a live run has changed.</summary>
+    /// <summary>Notifies all subscribed callers that the state of a running process has changed.</summary>
     public void NotifyChanged(GuardRun changed) => Broadcast(new GuardReply { Changed = changed });
 
     private void Broadcast(GuardReply notification)

@@ -4,7 +4,7 @@ using Pryvd.Guard.Pausing;
 
 namespace Pryvd.Guard.Protocol;
 
-/// <summary>Carries out requests.</summary>
+/// <summary>Executes the requests that arrive on the guard's socket.</summary>
 internal sealed class GuardCalls(
     Runs runs,
     CommandRuns commands,
@@ -163,7 +163,8 @@ internal sealed class GuardCalls(
         return new GuardReply { Run = start() };
     }
 
-    // Also sends the runs that have ended and are still retained, so that none is missed between a list and a watch.
+    // Subscribes the caller to exit notifications. Earlier exits that are still recorded are sent too, so that no exit is missed
+    // between a List request and a Watch request.
     private GuardReply Watch(GuardCaller caller)
     {
         caller.Watches = true;

@@ -8,15 +8,15 @@ internal static class GuardFrames
 {
     public const int HeaderBytes = 4;
 
-    /// <summary>The limit applies in both directions.</summary>
+    /// <summary>Maximum size of a request or reply.</summary>
     public const int MaxMessageBytes = 2 << 20;
 
     /// <summary>Version of this program's protocol; each version adds fields to the one before.</summary>
     public const int Version = 7;
 
     /// <summary>
-    /// The first protocol version in which a guard runs commands and knows how to stop each run. Until 0.6: the guard of release
-    /// 0.1 has version 1, and the guard of 0.2 has version 4.
+    /// The first protocol version in which the guard runs commands and stores the stop settings of each process. Until 0.6: the
+    /// guard of release 0.1 has version 1, and the guard of 0.2 has version 4.
     /// </summary>
     public const int WithCommands = 2;
 
@@ -24,7 +24,8 @@ internal static class GuardFrames
     public const int WithContainers = 3;
 
     /// <summary>
-    /// Since this version the engine runs commands in containers. An older guard runs them with full privileges on the host.
+    /// The first protocol version in which the container engine executes commands for containers. An older guard runs these
+    /// commands with full privileges on the host.
     /// </summary>
     public const int WithConfinement = 5;
 
@@ -34,11 +35,15 @@ internal static class GuardFrames
     /// <summary>Since this version a guard can freeze instances briefly.</summary>
     public const int WithFreezing = 7;
 
-    /// <summary>Since this version commands in containers may have a terminal and a user, and commands get signals.</summary>
+    /// <summary>
+    /// The first protocol version that supports sending signals to commands, and setting a terminal and a user for commands in
+    /// containers.
+    /// </summary>
     public const int WithTerminals = 7;
 
     /// <summary>
-    /// Since this version units may have their own settings, and containers a terminal, fixed addresses and network shares.
+    /// The first protocol version that supports custom systemd unit settings, and terminals, fixed addresses and network shares
+    /// for containers.
     /// </summary>
     public const int WithOwnSettings = 7;
 
@@ -66,6 +71,6 @@ internal static class GuardFrames
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
         return length is >= 0 and <= MaxMessageBytes
             ? length
-            : throw new GuardException($"A message of {length} bytes is announced, but the limit is {MaxMessageBytes}.");
+            : throw new GuardException($"The message header specifies {length} bytes, but the limit is {MaxMessageBytes}.");
     }
 }

@@ -25,7 +25,8 @@ internal sealed class GuardSocket : IDisposable
     /// <summary>Whether the path is short enough for a Unix socket.</summary>
     public static bool Fits(string path) => Encoding.UTF8.GetByteCount(path + TemporarySuffix) <= MaxPathBytes;
 
-    /// <exception cref="GuardException">The socket cannot be bound there.</exception>
+    /// <summary>Creates a socket that listens at the path.</summary>
+    /// <exception cref="GuardException">The socket cannot be bound to the path.</exception>
     public static GuardSocket Listen(string path)
     {
         // Bound under another name first, so that the socket can be used as soon as it is visible.

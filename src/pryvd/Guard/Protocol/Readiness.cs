@@ -15,7 +15,7 @@ internal static class Readiness
     /// <summary>Reports that the guard is ready, so that a daemon that is ordered after it can connect.</summary>
     public static void NotifyReady(GuardLog log) => Send(log, "READY=1");
 
-    /// <summary>Extends the time that the guard's stop may take.</summary>
+    /// <summary>Asks systemd to extend the guard's stop timeout.</summary>
     public static void Extend(GuardLog log, TimeSpan time) => Send(log, ServiceManager.ExtensionOf(time));
 
     private static void Send(GuardLog log, string text)

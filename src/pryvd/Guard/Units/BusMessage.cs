@@ -43,7 +43,7 @@ internal readonly struct BusMessage(nint message)
 
     public BusMessage Struct(string contents, Action<BusMessage> fields) => Container('r', contents, fields);
 
-    /// <summary>One named property: (sv).</summary>
+    /// <summary>Appends a named property, with the D-Bus signature (sv).</summary>
     public BusMessage Property(string name, string type, Action<BusMessage> value) =>
         Struct("sv", pair => pair.Text(name).Container('v', type, value));
 

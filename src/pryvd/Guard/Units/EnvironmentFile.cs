@@ -44,7 +44,10 @@ internal sealed class EnvironmentFile : IDisposable
         }
     }
 
-    /// <summary>One variable as systemd reads it. In quotes only these four characters need a backslash.</summary>
+    /// <summary>
+    /// Formats a variable as a line of a systemd environment file. Inside double quotes, only the quote, backslash, backtick and
+    /// dollar sign need escaping.
+    /// </summary>
     internal static string Line(string variable)
     {
         var split = variable.IndexOf('=', StringComparison.Ordinal);
@@ -57,6 +60,6 @@ internal sealed class EnvironmentFile : IDisposable
         return $"{variable[..split]}=\"{value}\"\n";
     }
 
-    /// <summary>Deletes the file, which systemd has read by then.</summary>
+    /// <summary>Deletes the file. Call this after systemd has read the file.</summary>
     public void Dispose() => File.Delete(Path);
 }

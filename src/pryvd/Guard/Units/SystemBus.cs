@@ -88,7 +88,8 @@ internal sealed class SystemBus : IDisposable
         }
     }
 
-    /// <param name="kind">'i', 'u' or 't', as the property is declared.</param>
+    /// <summary>Reads a numeric property.</summary>
+    /// <param name="kind">The D-Bus type of the property: 'i', 'u' or 't'.</param>
     public long Number(string path, string type, string member, char kind)
     {
         var fault = default(SdBus.BusError);
@@ -154,5 +155,5 @@ internal sealed record BusRejection(string Name, string Message)
     public bool IsUnitExists => Name == "org.freedesktop.systemd1.UnitExists";
 }
 
-/// <summary>systemd did not answer. It may have done what was asked, or may still do it.</summary>
+/// <summary>Thrown when systemd does not answer. The request may have been executed, or may still be executed later.</summary>
 internal sealed class SystemdUnresponsiveException(string message) : GuardException(message);

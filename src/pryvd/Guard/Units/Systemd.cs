@@ -17,8 +17,8 @@ internal sealed class Systemd(GuardFolder folder)
     public string NameOf(RunKey key) => _names.Unit(key.Component, key.Ordinal);
 
     /// <summary>
-    /// Starts a unit and waits until its program runs or has exited. A unit with its own settings starts asynchronously, unless
-    /// it has a lease, which must be enforced from the beginning.
+    /// Starts a unit and waits until its program runs or has exited. A unit with custom settings starts asynchronously, unless it
+    /// has a lease, because a lease must be enforced from the start.
     /// </summary>
     /// <returns>The pid of the main process, or 0 if the unit starts asynchronously.</returns>
     /// <exception cref="GuardException">The unit could not be started and has been cleaned up.</exception>
@@ -84,7 +84,9 @@ internal sealed class Systemd(GuardFolder folder)
         return bus.Text(SystemBus.PathOf(unit), UnitType, "LoadState") == "loaded";
     }
 
-    /// <summary>Releases a unit that has ended. Returns true once it is inactive.</summary>
+    /// <summary>
+    /// Stops or resets a unit that has exited, so that systemd can unload it. Returns true once the unit is inactive.
+    /// </summary>
     /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
     public static bool TryRelease(string unit, UnitState state)
     {
@@ -100,7 +102,7 @@ internal sealed class Systemd(GuardFolder folder)
         return Read(bus, unit);
     }
 
-    /// <summary>Releases a unit whose exit status has been read.</summary>
+    /// <summary>Stops or resets an exited unit, so that systemd can unload it. Read the exit status first.</summary>
     /// <exception cref="SystemdUnresponsiveException">systemd is unreachable.</exception>
     public static void Release(string unit, UnitState state)
     {
@@ -161,9 +163,9 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    // Retries the start while a unit with this name exists. An exited unit of an earlier run is released. A running unit in this
-    // guard's slice comes from a start whose result the guard never learned, and is terminated. Any other unit is not the
-    // guard's, and the start fails.
+    // Retries the start while a unit with the same name exists. An exited unit is unloaded. A running unit in this guard's slice
+    // is left over from a start with an unknown result, and is terminated. Any other unit does not belong to the guard, so the
+    // start fails.
     private void StartReplacingLeftovers(SystemBus bus, string unit, long deadline, Func<BusRejection?> start)
     {
         while (start() is { } rejection)
@@ -239,8 +241,8 @@ internal sealed class Systemd(GuardFolder folder)
         ];
 
     /// <summary>
-    /// Returns the main process of a running unit, or its oldest process if systemd knows no main one, as for a program that
-    /// daemonizes without a pid file. Returns 0 if no process is left.
+    /// Returns the pid of a running unit's main process, or 0 if no process is left. Falls back to the oldest process if systemd
+    /// has no main pid, for example when a program daemonizes without a pid file.
     /// </summary>
     public static int MainOf(string unit, UnitState state) =>
         state.Pid > 0 && ProcessTable.Find(state.Pid) is not null ? state.Pid : ProcessesOf(unit).FirstOrDefault();
@@ -285,7 +287,8 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    // systemd reports only that a step failed, not why. Checking in advance gives clearer messages.
+    // Checks that the executable, the working directory and the user exist. This produces clearer errors than systemd, which
+    // reports only which step failed.
     private static void RequireExecutable(GuardOrder request)
     {
         ExecutableCheck.RequirePath(request.Command[0]);

@@ -5,8 +5,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Writes a component's own unit settings to a drop-in file (systemd.unit(5)), so that they mean the same as in any other unit.
-/// Passing them over the bus would need a type for each, and systemd 252 cannot read back its own record of some.
+/// Writes a component's custom unit settings to a drop-in file (systemd.unit(5)), so that systemd parses them as in any other
+/// unit. Passing the settings over D-Bus would require a type for each setting, and systemd 252 cannot reload some settings
+/// passed that way.
 /// </summary>
 internal static class UnitDropIn
 {
@@ -28,8 +29,8 @@ internal static class UnitDropIn
         request.Settings.Any(line => line.StartsWith(SystemdSettings.Stop + "=", StringComparison.Ordinal));
 
     /// <summary>
-    /// Writes the drop-in, which must exist before systemd loads the unit. A request without settings removes the drop-in of an
-    /// earlier run.
+    /// Writes the drop-in file, which must exist before systemd loads the unit. If the request has no settings, any existing
+    /// drop-in of the guard is removed.
     /// </summary>
     /// <exception cref="GuardException">The file cannot be written.</exception>
     public static void Write(string unit, GuardUnitOrder request)

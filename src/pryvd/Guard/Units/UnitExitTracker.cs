@@ -4,8 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Tracks units whose main process has exited. systemd reports the exit status once no process of the unit is left. Used only by
-/// <see cref="UnitWatch"/>, although starting threads also query the in-doubt units through it.
+/// Tracks systemd units whose main process has exited, until systemd reports the exit status. systemd does so once no process of
+/// the unit is left. Used only by <see cref="UnitWatch"/>, through which other threads also query units whose start had an
+/// unknown result.
 /// </summary>
 internal sealed class UnitExitTracker(GuardLog log)
 {
@@ -21,7 +22,7 @@ internal sealed class UnitExitTracker(GuardLog log)
     private readonly List<(Run Run, int Pid)> _moved = [];
     private long _nextInDoubtCheckBootMs;
 
-    // 0 while systemd is responsive.
+    // Time until which systemd is not polled, or 0 while systemd is responsive.
     private long _backoffUntilBootMs;
 
     /// <summary>Time of the next poll on CLOCK_BOOTTIME, or null if none is needed.</summary>
@@ -38,7 +39,7 @@ internal sealed class UnitExitTracker(GuardLog log)
         }
     }
 
-    /// <summary>Adds a run whose main process has exited.</summary>
+    /// <summary>Starts tracking a unit whose main process has exited.</summary>
     public void Add(Run run, FenceCause killed, long endedBootMs) =>
         _pending[run.Key] = new PendingExit(run, killed, endedBootMs);
 
@@ -54,7 +55,8 @@ internal sealed class UnitExitTracker(GuardLog log)
     /// <summary>Whether a unit recorded by <see cref="MarkInDoubt"/> may still be running. Never blocks.</summary>
     public bool IsInDoubt(string unit)
     {
-        // The lock holder is calling systemd, so some units are still in doubt.
+        // If the lock is held, another thread is asking systemd to stop such units, so assume that this unit may still be
+        // running.
         if (!_inDoubtLock.TryEnter())
         {
             return true;
@@ -70,8 +72,8 @@ internal sealed class UnitExitTracker(GuardLog log)
         }
     }
 
-    /// <exception cref="GuardException">It is unknown whether an earlier start of the unit happened. A new start would be
-    /// terminated together with it.</exception>
+    /// <summary>Terminates the unit if an earlier start had an unknown result.</summary>
+    /// <exception cref="GuardException">The unit has not stopped yet, so a new start would be terminated too.</exception>
     public void RequireNotInDoubt(string unit)
     {
         lock (_inDoubtLock)
@@ -79,7 +81,7 @@ internal sealed class UnitExitTracker(GuardLog log)
             if (_inDoubt.Contains(unit) && !Systemd.TryTerminate(unit))
             {
                 throw new GuardException(
-                    $"It is not known whether an earlier start of {unit} succeeded, so that one is being stopped. The start will be retried."
+                    $"It is not known whether an earlier start of {unit} succeeded, so the unit is being stopped. The start will be retried."
                 );
             }
 
@@ -87,7 +89,7 @@ internal sealed class UnitExitTracker(GuardLog log)
         }
     }
 
-    /// <summary>Returns the runs whose main process has changed since the last call.</summary>
+    /// <summary>Returns the units whose main process has changed since the last call.</summary>
     public IReadOnlyList<(Run Run, int Pid)> TakeMoved()
     {
         var moved = _moved.ToList();
@@ -95,7 +97,7 @@ internal sealed class UnitExitTracker(GuardLog log)
         return moved;
     }
 
-    /// <summary>Returns the runs that have ended since the last call.</summary>
+    /// <summary>Returns the units that have ended since the last call.</summary>
     public IReadOnlyList<(Run Run, GuardEnd End)> PollEnded()
     {
         var now = BootClock.NowMs();
@@ -178,11 +180,12 @@ internal sealed class UnitExitTracker(GuardLog log)
             state = Systemd.Read(unit);
         }
 
-        // During a shutdown, systemd stops units in its own order, and this one may have exited long before its turn.
+        // Do not wait for an exited unit to become inactive. During a shutdown, systemd stops units in its own order, which may
+        // take a long time.
         if (!state.IsInactive && !(state.HasExited && (pending.Run.LeavesOthers || Systemd.ProcessesOf(unit).Count == 0)))
         {
-            // Leftover processes are still running. systemd would give them another grace period, which neither a lease nor an
-            // expired grace period allows.
+            // Leftover processes are still running. Kill them if the lease or the grace period has expired, because systemd would
+            // wait for another grace period.
             var leaseEnd = pending.Run.IsLeased ? pending.Run.Record.Run.LeaseEndBootMs : long.MaxValue;
             if ((pending.Killed != FenceCause.None && !pending.Run.LeavesOthers) || leaseEnd <= now)
             {

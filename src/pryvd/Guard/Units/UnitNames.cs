@@ -3,9 +3,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Names of units, such as pryvd-core-0.service in pryvd.slice. All runs of an instance share one name, so systemd itself
-/// prevents two at once. A guard with a non-default data folder adds its marker, so that two clusters on one machine do not
-/// collide.
+/// Builds systemd unit names, such as pryvd-core-0.service in pryvd.slice. An instance always uses the same name, so systemd
+/// prevents it from running twice. A guard with a non-default data folder adds a unique marker to the names, so that two clusters
+/// on one machine do not collide.
 /// </summary>
 internal sealed class UnitNames
 {
@@ -20,7 +20,7 @@ internal sealed class UnitNames
     public static UnitNames For(GuardFolder folder) =>
         new(folder == GuardFolder.In(GuardOptions.DefaultDataDir) ? "pryvd" : "pryvd_" + folder.GetOrCreateMarker());
 
-    /// <summary>The number comes last, so that no two instances share a name.</summary>
+    /// <summary>Returns the unit name of an instance. The instance number comes last, which makes the name unique.</summary>
     public string Unit(string component, int number) => Container(component, number) + Service;
 
     /// <summary>Returns the instance id, such as core/0, or an empty string if the unit does not belong to an instance.</summary>

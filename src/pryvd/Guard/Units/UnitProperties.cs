@@ -62,8 +62,8 @@ internal static class UnitProperties
         });
     }
 
-    // systemd would expand ${NAME} a second time. ExecStartEx with no-env-expand does not help: systemd 252 cannot read back its
-    // own record of it, and after a daemon-reload the unit would have no slice and no command.
+    // Escapes dollar signs, because systemd would otherwise expand ${NAME} a second time. ExecStartEx with no-env-expand is not
+    // an option: systemd 252 cannot reload that setting, so the unit would lose its slice and command after a daemon-reload.
     private static string EscapeDollars(string argument) => argument.Replace("$", "$$", StringComparison.Ordinal);
 
     private static void AppendOutput(BusMessage list, string instance) =>

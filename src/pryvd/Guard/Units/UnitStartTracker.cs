@@ -3,11 +3,11 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Tracks units that are starting. A unit with its own settings may run commands first, wait for readiness, or daemonize, so the
-/// start can take any amount of time. Used only by <see cref="UnitWatch"/>.
+/// Tracks systemd units that are starting. A unit with custom settings may run commands first, wait for readiness, or daemonize,
+/// so the start can take any amount of time. Used only by <see cref="UnitWatch"/>.
 /// </summary>
 /// <param name="started">Called with the pid of the main process.</param>
-/// <param name="failed">Called with the reason, or with null if the run was asked to stop.</param>
+/// <param name="failed">Called with the reason, or with null if a stop was requested.</param>
 internal sealed class UnitStartTracker(Action<Run, int> started, Action<Run, string?> failed, GuardLog log)
 {
     private const int MinBackoffMs = 10;
@@ -84,7 +84,7 @@ internal sealed class UnitStartTracker(Action<Run, int> started, Action<Run, str
         return false;
     }
 
-    /// <summary>Returns null while the unit may still start.</summary>
+    /// <summary>Returns why the unit failed to start, or null while it may still start.</summary>
     private static string? FailureOf(string unit, UnitState state) =>
         state.StartFailure ?? (state.IsInactive && !Systemd.IsLoaded(unit) ? "a condition under 'unit' is not met" : null);
 
@@ -106,7 +106,7 @@ internal sealed class UnitStartTracker(Action<Run, int> started, Action<Run, str
 
         public int BackoffMs { get; set; } = MinBackoffMs;
 
-        /// <summary>Null if the start was cancelled rather than failed.</summary>
+        /// <summary>Why the start failed, or null if the start was cancelled.</summary>
         public string? Failure { get; set; }
 
         /// <summary>Whether the unit was told to stop, so that it can no longer start.</summary>

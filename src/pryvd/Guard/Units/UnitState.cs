@@ -27,7 +27,8 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
     };
 
     /// <summary>
-    /// Also true while the start job is still queued, in which case the unit is inactive and has never been active.
+    /// Whether the unit is starting. This includes a queued start job, during which the unit is inactive and has never been
+    /// active.
     /// </summary>
     public bool IsStarting => Active == "activating" || (Active == "inactive" && !WasActive && Code == 0);
 
@@ -38,7 +39,7 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
 
     public bool IsInactive => Active == "inactive";
 
-    /// <summary>Why the program was never executed. Null if it was, or still may be.</summary>
+    /// <summary>Why the program could not be executed. Null if the program was executed or is still starting.</summary>
     public string? StartFailure
     {
         get
@@ -52,15 +53,17 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
             {
                 return _steps.GetValueOrDefault(
                     Status,
-                    $"a step before the program failed (status {Status}, see systemd.exec(5))"
+                    $"a setup step failed before the program started (status {Status}, see systemd.exec(5))"
                 );
             }
 
-            return Code == 0 && Active == "failed" ? $"systemd says '{Result}'" : null;
+            return Code == 0 && Active == "failed" ? $"systemd reports '{Result}'" : null;
         }
     }
 
-    /// <summary>Null if the process has not exited, or the unit no longer exists.</summary>
+    /// <summary>
+    /// The exit code or signal of the main process. Null if the process has not exited, or the unit no longer exists.
+    /// </summary>
     public (int? ExitCode, int Signal)? Exit =>
         Code switch
         {

@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Polls systemd for the state of units. It has its own thread, so that nothing else in the guard, above all lease enforcement,
-/// waits for systemd or its bus. The callbacks run on that thread.
+/// Polls systemd for the state of units on a dedicated thread, so that the rest of the guard, especially lease enforcement, never
+/// waits for systemd. The callbacks run on the polling thread.
 /// </summary>
 internal sealed class UnitWatch
 {
@@ -18,10 +18,10 @@ internal sealed class UnitWatch
     private readonly Action<Run, GuardEnd> _onEnded;
     private readonly GuardLog _log;
 
-    /// <param name="onStarted">Called with the pid of the main process when a run has started or its main process has
-    /// changed.</param>
-    /// <param name="onFailed">Called when a run did not start, with the reason, or with null if it was asked to stop.</param>
-    /// <param name="onEnded">Called when a run has ended.</param>
+    /// <summary>Starts the polling thread.</summary>
+    /// <param name="onStarted">Called with the main pid when a unit has started or its main process has changed.</param>
+    /// <param name="onFailed">Called when a unit did not start, with the reason, or with null if a stop was requested.</param>
+    /// <param name="onEnded">Called when a unit has ended.</param>
     public UnitWatch(Action<Run, int> onStarted, Action<Run, string?> onFailed, Action<Run, GuardEnd> onEnded, GuardLog log)
     {
         (_onStarted, _onEnded, _log) = (onStarted, onEnded, log);
@@ -29,10 +29,10 @@ internal sealed class UnitWatch
         new Thread(Run, StackBytes) { Name = "units", IsBackground = true }.Start();
     }
 
-    /// <summary>Adds a run whose unit was told to start.</summary>
+    /// <summary>Starts tracking a unit whose start was requested.</summary>
     public void AddStart(Run run) => Post(() => _starts.Add(run));
 
-    /// <summary>Adds a run whose main process has exited.</summary>
+    /// <summary>Starts tracking a unit whose main process has exited.</summary>
     public void AddEnd(Run run, FenceCause killed)
     {
         var now = BootClock.NowMs();
@@ -42,8 +42,7 @@ internal sealed class UnitWatch
     /// <summary>Records a unit that may or may not have been started. It is terminated as soon as systemd responds.</summary>
     public void MarkInDoubt(string unit)
     {
-        // Record it immediately rather than through the queue, because the next start may come while the thread waits for
-        // systemd.
+        // Bypass the queue, because the next start request may arrive while the polling thread is waiting for systemd.
         _ended.MarkInDoubt(unit);
         Post(() => { });
     }
@@ -51,9 +50,8 @@ internal sealed class UnitWatch
     /// <summary>Whether a unit recorded by <see cref="MarkInDoubt"/> may still be running. Never blocks.</summary>
     public bool IsInDoubt(string unit) => _ended.IsInDoubt(unit);
 
-    /// <summary>May block on systemd.</summary>
-    /// <exception cref="GuardException">It is unknown whether an earlier start of the unit happened. A new start would be
-    /// terminated together with it.</exception>
+    /// <summary>Terminates the unit if an earlier start had an unknown result. May block on systemd.</summary>
+    /// <exception cref="GuardException">The unit has not stopped yet, so a new start would be terminated too.</exception>
     public void RequireNotInDoubt(string unit) => _ended.RequireNotInDoubt(unit);
 
     private int NextTimeoutMs =>

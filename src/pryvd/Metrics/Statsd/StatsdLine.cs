@@ -41,7 +41,7 @@ internal readonly record struct StatsdLine(
     private const int MaxTagValueLength = 200;
     private const double MaxMagnitude = 1e18;
 
-    /// <summary>Name prefixes of the daemon's own metrics, and labels that the daemon sets.</summary>
+    /// <summary>Metric name prefixes and labels that are reserved for the daemon.</summary>
     private static readonly string[] ReservedPrefixes = ["pryvd_", "process_"];
     private static readonly string[] ReservedLabels = ["instance", "component", "node", "datacenter", "job"];
 

@@ -5,7 +5,7 @@ namespace Pryvd.Metrics.Statsd;
 /// <summary>The metrics that this node's instances sent over StatsD. Thread-safe.</summary>
 internal sealed class StatsdSeries
 {
-    /// <summary>The limit is per instance, so that one instance cannot crowd out the others.</summary>
+    /// <summary>Maximum number of series per instance, so that one instance cannot crowd out the others.</summary>
     public const int MaxSeriesPerInstance = 1_000;
 
     private readonly Lock _gate = new();
@@ -67,8 +67,8 @@ internal sealed class StatsdSeries
     }
 
     /// <summary>
-    /// Gives all series of a name the same kind and label names, even if instances disagree. An empty label value means that the
-    /// label is absent.
+    /// Merges all series with the same name into one metric family with a single kind and set of label names. Missing labels get
+    /// an empty value.
     /// </summary>
     private static MetricFamily ToMetric(string name, List<(InstanceId Instance, Key Key, double Value)> family)
     {
@@ -127,7 +127,8 @@ internal sealed class StatsdSeries
     }
 
     /// <summary>
-    /// Equality ignores the kind, so an instance has one series per name and tags even if it later sends another kind.
+    /// Identifies a series by name and tags. Equality ignores the kind, so sending the same name with another kind does not
+    /// create a second series.
     /// </summary>
     private sealed record Key(string Name, MetricKind Kind, IReadOnlyList<(string Name, string Value)> Tags)
     {

@@ -1,10 +1,10 @@
 namespace Pryvd.Model.Alerts;
 
 /// <summary>
-/// Identifies the situation that an alert reports. Programs and tests use <see cref="Name"/>, which never changes between releases,
-/// while the text of an alert may.
+/// Identifies the condition that an alert reports. Programs and tests use <see cref="Name"/>, which is stable across releases;
+/// the alert text may change.
 /// </summary>
-/// <param name="Kind">The group by which users route and silence notifications.</param>
+/// <param name="Kind">The category used to route and silence notifications.</param>
 /// <param name="Meaning">One sentence for the table in docs/alerts.md.</param>
 public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
 {
@@ -99,7 +99,7 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
     public static readonly AlertCode HomeLost = Register(
         "home_lost",
         NoticeKind.Instance,
-        "The node that had an instance's data was removed from the cluster."
+        "The node that stored an instance's data was removed from the cluster."
     );
 
     public static readonly AlertCode InstanceUnplaced = Register(
@@ -261,7 +261,7 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
     public static readonly AlertCode DataLeftBehind = Register(
         "data_left_behind",
         NoticeKind.Machine,
-        "A node has data of an instance that now runs elsewhere or no longer exists."
+        "A node still stores data of an instance that now runs elsewhere or no longer exists."
     );
 
     public static readonly AlertCode MountBlocksCleanup = Register(

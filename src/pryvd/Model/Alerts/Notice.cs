@@ -1,8 +1,8 @@
 namespace Pryvd.Model.Alerts;
 
-/// <summary>An alert as shown by the status command. Notifications, metrics and the dashboard use the same list.</summary>
-/// <param name="Subject">Type and name of the thing itself, such as <c>node/n1</c> or <c>instance/web/0</c>.</param>
-/// <param name="Text">A whole sentence or more.</param>
+/// <summary>An alert as shown by the status command. Notifications, metrics and the dashboard show the same alerts.</summary>
+/// <param name="Subject">Type and name of the affected object, such as <c>node/n1</c> or <c>instance/web/0</c>.</param>
+/// <param name="Text">One or more complete sentences.</param>
 public sealed record Notice(AlertCode Code, string Subject, string Text)
 {
     /// <summary>Maximum length of a stored key.</summary>
@@ -16,13 +16,13 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
     /// <summary>True if the condition resolves automatically and needs no operator.</summary>
     public bool IsTransient { get; init; }
 
-    /// <summary>The affected components, in addition to that of the subject.</summary>
+    /// <summary>Further components affected by the alert, besides the component named in <see cref="Subject"/>.</summary>
     public IReadOnlyList<string> Components { get; init; } = [];
 
     /// <summary>Identifies the alert. The key stays the same while the text changes.</summary>
     public string Key => $"{Kind.Word()} {Subject}";
 
-    /// <summary>The component if the subject is an instance, otherwise the subject.</summary>
+    /// <summary>The component name for an alert about an instance; otherwise the value of <see cref="Subject"/>.</summary>
     public string Topic => TopicOf(Key);
 
     /// <summary>Returns the topic for a key. All instances of a component share one topic.</summary>

@@ -14,7 +14,7 @@ public enum NoticeKind
 
     Update,
 
-    /// <summary>A scheduled run.</summary>
+    /// <summary>Alerts about an execution of a scheduled component.</summary>
     Run,
 
     Job,
@@ -29,7 +29,7 @@ public enum NoticeKind
 
     Reboot,
 
-    /// <summary>A machine that runs something unknown to its cluster, or a source of machines.</summary>
+    /// <summary>Alerts about a machine that runs something the cluster does not manage, or about a discovery source.</summary>
     Machine,
 
     /// <summary>Notifications that cannot be delivered.</summary>

@@ -19,7 +19,7 @@ public static class Silence
 
     public const int MaxNames = 100;
 
-    /// <summary>Silences are limited so that they cannot be forgotten.</summary>
+    /// <summary>The maximum duration of a silence, so that a forgotten silence eventually expires.</summary>
     public static readonly TimeSpan MaxDuration = TimeSpan.FromDays(30);
 
     private const string Format = "yyyy-MM-dd'T'HH:mm:ss'Z'";

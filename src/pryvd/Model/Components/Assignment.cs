@@ -8,7 +8,9 @@ public sealed record Assignment
 {
     public required InstanceId Instance { get; init; }
 
-    /// <summary>For a part, the assignment of its instance. Otherwise null.</summary>
+    /// <summary>
+    /// If this assignment is for a part, the assignment of the instance that contains the part. Otherwise null.
+    /// </summary>
     public Assignment? Parent { get; init; }
 
     private readonly InstanceId? _owner;
@@ -34,25 +36,26 @@ public sealed record Assignment
     public required long Generation { get; init; }
 
     /// <summary>
-    /// If the role has changed since the instance arrived on this node, the generation at arrival. Otherwise 0.
+    /// The generation at which the instance was assigned to this node, if its replica role has changed since then. Otherwise 0.
     /// </summary>
     public long ArrivalGeneration { get; init; }
 
-    /// <summary>The role of this copy among the replicas of its instance.</summary>
+    /// <summary>The role of this replica, such as primary or follower.</summary>
     public InstanceRole Role { get; init; }
 
     /// <summary>
-    /// For a follower: it had caught up with its primary, and the primary has not continued without it since. Only such a copy
-    /// may take over automatically. While it is unreachable, it may have newer data than any other copy.
+    /// True if this follower caught up with its primary and the primary has not continued without the follower since. Only an
+    /// in-sync follower may be promoted automatically. An unreachable in-sync follower may have newer data than all other
+    /// replicas.
     /// </summary>
     public bool InSync { get; init; }
 
-    /// <summary>Cluster time at which <see cref="InSync"/> last changed, or 0 if the copy was never in sync.</summary>
+    /// <summary>Cluster time at which <see cref="InSync"/> last changed, or 0 if the replica was never in sync.</summary>
     public long SyncMs { get; init; }
 
     /// <summary>
-    /// For a lost primary: the time since which failover has been waiting for other copies. It is valid only while nothing newer
-    /// is known about the primary.
+    /// For a lost primary: the time at which failover began waiting for other replicas. The value is valid only until newer
+    /// information about the primary arrives.
     /// </summary>
     public long AwaitingMs { get; init; }
 
@@ -60,14 +63,14 @@ public sealed record Assignment
     public required long SpecVersion { get; init; }
 
     /// <summary>
-    /// The earliest version whose runtime settings equal those of this spec (<see cref="RuntimeSpec"/>). A process of that version is
-    /// not restarted.
+    /// The earliest version with the same runtime settings as this spec (<see cref="RuntimeSpec"/>). A process started with that
+    /// version needs no restart.
     /// </summary>
     public required long RunVersion { get; init; }
 
     /// <summary>
-    /// The run versions of parts that have been unchanged since before <see cref="RunVersion"/>. An update does not restart these
-    /// parts.
+    /// For each part that has not changed since before <see cref="RunVersion"/>, the version in which the part last changed. An
+    /// update does not restart these parts.
     /// </summary>
     public IReadOnlyDictionary<string, long> Unchanged { get; init; } = NoParts;
 
@@ -87,7 +90,8 @@ public sealed record Assignment
         generation == Generation || (ArrivalGeneration > 0 && generation >= ArrivalGeneration && generation < Generation);
 
     /// <summary>
-    /// Returns this copy with another role. A follower may have older data, because it fetches what it lacks from its primary.
+    /// Returns this assignment with a different replica role. A follower may start with older data, because a follower fetches
+    /// missing data from its primary.
     /// </summary>
     public Assignment WithRole(InstanceRole role, long generation) =>
         this with
@@ -101,25 +105,29 @@ public sealed record Assignment
         };
 
     /// <summary>
-    /// Whether the copy needs a lease to run (invariant 7). A follower does not: it accepts no writes, so a duplicate is
-    /// harmless.
+    /// Whether the replica needs a lease to run (invariant 7). A follower needs no lease: followers accept no writes, so a
+    /// duplicate is harmless.
     /// </summary>
     public bool IsLeased => Spec.IsLeased && Role != InstanceRole.Follower;
 
     /// <summary>Whether the instance should run. A stopped instance keeps its home.</summary>
     public required bool Wanted { get; init; }
 
-    /// <summary>True once the home has been created. From then on, a missing marker means lost data (invariant 11).</summary>
+    /// <summary>
+    /// True once the data folder has been created. From then on, a missing marker file means that the data was lost (invariant
+    /// 11).
+    /// </summary>
     public required bool HomeMade { get; init; }
 
     /// <summary>
-    /// The job that moved the home to this node, or 0 if it was created here. Data with a lower job number is an older copy.
+    /// Id of the job that moved the data folder to this node, or 0 if the folder was created on this node. A data folder with a
+    /// lower job id is outdated.
     /// </summary>
     public long HomeJob { get; init; }
 
     /// <summary>
-    /// Data from before this generation comes from an outdated disk, and the instance must not start on it (M14). 0 if there is
-    /// no such data or the instance has run since.
+    /// The minimum generation of data on which the instance may start; older data comes from an outdated disk (M14). 0 if no
+    /// outdated data exists or the instance has run since.
     /// </summary>
     public long HomeFrom { get; init; }
 
@@ -134,7 +142,8 @@ public sealed record Assignment
     public required long Restart { get; init; }
 
     /// <summary>
-    /// True if the restart was requested because variables or files changed. Parts that read none of them keep running.
+    /// True if the restart was requested because variables or files changed. Parts that do not use the changed variables or files
+    /// keep running.
     /// </summary>
     public bool RestartsChanged { get; init; }
 
@@ -145,15 +154,15 @@ public sealed record Assignment
     /// <summary>Cluster time at which the current version was assigned, or 0 if no policy needs it.</summary>
     public long VersionAssignedMs { get; init; }
 
-    /// <summary>The run version to verify on this instance, or 0.</summary>
+    /// <summary>The spec version (see <see cref="RunVersion"/>) that must be verified on this instance, or 0.</summary>
     public long Verify { get; init; }
 
-    /// <summary>The run version whose <c>release</c> hook runs on this instance before that version starts, or 0.</summary>
+    /// <summary>The spec version whose <c>release</c> hook must run on this instance before the version starts, or 0.</summary>
     public long Release { get; init; }
 
     /// <summary>
-    /// Cluster time up to which the schedule has been processed. The next run is the first one after this time. During a run it
-    /// is the start time. 0 if there is no schedule.
+    /// Cluster time up to which the schedule has been processed, or 0 without a schedule. The next execution is the first
+    /// scheduled after this time. During an execution, the value is its start time.
     /// </summary>
     public long ScheduleCheckedMs { get; init; }
 

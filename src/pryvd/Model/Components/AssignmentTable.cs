@@ -25,15 +25,17 @@ public sealed record AssignmentTable
 
     public Assignment? Find(InstanceId instance) => InstancesOf(instance.Component).GetValueOrDefault(KeyOf(instance));
 
-    /// <summary>Returns the assignments of all copies of an instance, sorted by copy number.</summary>
+    /// <summary>Returns the assignments of all replicas of an instance, sorted by replica number.</summary>
     public IEnumerable<Assignment> CopiesOf(InstanceId instance) =>
         Enumerable.Range(0, ComponentSpec.MaxReplicas).Select(copy => Find(instance with { Copy = copy })).OfType<Assignment>();
 
-    /// <summary>Returns the copy that accepts writes: the primary, or the instance itself if it has no replicas.</summary>
+    /// <summary>
+    /// Returns the assignment that accepts writes: the primary replica, or the instance itself if it is not replicated.
+    /// </summary>
     public Assignment? ServingOf(InstanceId instance) =>
         PrimaryOf(instance) ?? (Find(instance.First) is { Role: InstanceRole.Alone } alone ? alone : null);
 
-    /// <summary>Returns the primary copy, or null.</summary>
+    /// <summary>Returns the primary replica, or null.</summary>
     public Assignment? PrimaryOf(InstanceId instance) =>
         CopiesOf(instance).FirstOrDefault(item => item.Role == InstanceRole.Primary);
 

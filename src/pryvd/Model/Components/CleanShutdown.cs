@@ -1,18 +1,26 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>A machine that shuts down stops its instances and then has their standbys make a last round.</summary>
+/// <summary>
+/// Queries about a clean machine shutdown, in which the node stops its instances and then syncs their standbys one last time.
+/// </summary>
 public static class CleanShutdown
 {
-    /// <summary>When the instance was stopped by the shutdown of its machine, in cluster time; null if it was not.</summary>
+    /// <summary>
+    /// Returns the cluster time at which a machine shutdown stopped the instance, or null if no shutdown stopped the instance.
+    /// </summary>
     public static long? StoppedAtMs(ClusterState state, Assignment assignment)
     {
-        // Only a shutdown stops an instance that is wanted. An older status is left over from an earlier assignment.
+        // An instance that should be running is only reported as stopped after a shutdown. A status older than the assignment
+        // belongs to an earlier assignment.
         var status = state.Running.StatusOf(assignment);
         var isShutDown = assignment.Wanted && status is { State: InstanceState.Stopped } && status.Changed > assignment.Changed;
         return isShutDown ? state.PastMs(status!.SinceMs) : null;
     }
 
-    /// <summary>Whether the machine was shut down and the last round did not succeed. No failover starts by itself then.</summary>
+    /// <summary>
+    /// Returns true if the machine was shut down and the final standby sync did not succeed. In that case there is no automatic
+    /// failover.
+    /// </summary>
     public static bool LacksLastWrites(ClusterState state, Assignment assignment, StandbyCopy? copy) =>
         StoppedAtMs(state, assignment) is { } stoppedAtMs && (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
 }

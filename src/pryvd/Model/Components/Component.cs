@@ -38,7 +38,7 @@ public sealed record Component
     /// <summary>Index of the command that last requested a rolling restart, or 0.</summary>
     public long RestartFrom { get; init; }
 
-    /// <summary>The run version whose <c>release</c> hook has run or was not needed, or 0.</summary>
+    /// <summary>The latest spec version for which the <c>release</c> hook has run or was not needed, or 0.</summary>
     public long Released { get; init; }
 
     /// <summary>True if the release hook of the current version has yet to run.</summary>

@@ -24,7 +24,7 @@ public sealed record ComponentSpec
     /// <summary>When instances run, or null if they run continuously.</summary>
     public ScheduleSpec? Schedule { get; init; }
 
-    /// <summary>Number of copies of each instance, on different nodes: one primary and its followers.</summary>
+    /// <summary>Number of replicas of each instance, on different nodes: one primary and its followers.</summary>
     public int Replicas { get; init; } = 1;
 
     public Driver Driver { get; init; } = Driver.Process;
@@ -73,14 +73,17 @@ public sealed record ComponentSpec
     public IReadOnlyList<string> Spread { get; init; } = ["datacenter"];
 
     /// <summary>
-    /// The boundary that an instance and all copies of its data must stay within: <c>datacenter</c>, <c>group</c> or a tag key.
+    /// Restricts an instance and all copies of its data to one <c>datacenter</c>, one <c>group</c> or one value of a tag key.
     /// Empty for no restriction (<see cref="DataResidency"/>).
     /// </summary>
     public string StaysIn { get; init; } = "";
 
     public HomePolicy Home { get; init; } = HomePolicy.Wait;
 
-    /// <summary>If true, an instance never runs twice, even briefly. It needs a lease if another node may take it over.</summary>
+    /// <summary>
+    /// If true, the instance never runs on two nodes at once, even briefly. An exclusive instance that can fail over needs a
+    /// lease.
+    /// </summary>
     public bool Exclusive { get; init; } = true;
 
     public RestartPolicy Restart { get; init; } = RestartPolicy.Default;
@@ -123,7 +126,9 @@ public sealed record ComponentSpec
     /// </summary>
     public IReadOnlyList<ComponentSpec> Parts { get; init; } = [];
 
-    /// <summary>For a part: the stage that other parts must reach before it starts, by part name.</summary>
+    /// <summary>
+    /// For a part: its start dependencies. Maps the name of another part to the stage which that part must reach first.
+    /// </summary>
     public IReadOnlyDictionary<string, PartStage> After { get; init; } =
         new SortedDictionary<string, PartStage>(StringComparer.Ordinal);
 
@@ -164,9 +169,9 @@ public sealed record ComponentSpec
     public IReadOnlyList<ComponentSpec> ProcessSpecs => Parts.Count > 0 ? Parts : [this];
 
     /// <summary>
-    /// The processes of all parts, with their names. If a part has several, the first has the part's name, ports, hooks and
-    /// aliases. The others are named like <c>worker-2</c> and <c>worker-3</c> and are listed last, so that the other parts keep
-    /// their addresses.
+    /// The processes of all parts, with their names. If a part has several processes, the first process uses the part's name,
+    /// ports, hooks and aliases. Additional processes are named like <c>worker-2</c> and are listed last, so that the addresses
+    /// of other parts do not change.
     /// </summary>
     public IEnumerable<(string Name, ComponentSpec Part)> PartProcesses =>
         Parts
@@ -197,7 +202,7 @@ public sealed record ComponentSpec
 
     public bool IsReplicated => Replicas > 1;
 
-    /// <summary>Total number of copies of all instances.</summary>
+    /// <summary>Total number of replicas across all instances.</summary>
     public int Copies => Count * Replicas;
 
     /// <summary>
@@ -215,13 +220,15 @@ public sealed record ComponentSpec
     /// <summary>Whether an instance owns a data folder whose loss must be detected (invariant 11).</summary>
     public bool KeepsData => Home != HomePolicy.Anywhere;
 
-    /// <summary>Returns true if the id is one of the copies that the spec calls for.</summary>
+    /// <summary>
+    /// Returns true if the id's instance number and replica number are within the counts that the spec defines.
+    /// </summary>
     public bool Has(InstanceId instance) =>
         instance.Ordinal >= 0 && instance.Ordinal < (OnEachNode ? MaxCount : Count) && instance.Copy < Replicas;
 
     /// <summary>
-    /// Returns the ids of all copies of all instances, in order. Empty for a component that runs on each node, whose instances
-    /// depend on the nodes.
+    /// Returns the ids of all replicas of all instances, in order. Empty for a component that runs on every node, because its
+    /// instances depend on which nodes exist.
     /// </summary>
     public IEnumerable<InstanceId> Instances() =>
         from ordinal in Enumerable.Range(0, Count)
@@ -229,7 +236,9 @@ public sealed record ComponentSpec
         select new InstanceId(Name, ordinal, copy);
 }
 
-/// <summary>A command with which a component takes part in an operation on its data.</summary>
+/// <summary>
+/// A hook: a command that the component defines and that pryvd runs during an operation on the component's data.
+/// </summary>
 /// <param name="TimeoutMs">After this time the hook is killed and counts as failed.</param>
 public sealed record HookSpec(IReadOnlyList<string> Command, int TimeoutMs)
 {

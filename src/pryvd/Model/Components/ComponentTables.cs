@@ -20,7 +20,10 @@ public sealed record ComponentTables
     public ImmutableSortedDictionary<string, DeletedComponent> Deleted { get; init; } =
         ImmutableSortedDictionary.Create<string, DeletedComponent>(StringComparer.Ordinal);
 
-    /// <summary>Returns the index before which the component's homes belong to purged data, or 0.</summary>
+    /// <summary>
+    /// Returns the log index at which the component's data was purged, or 0. Data folders created before this index count as
+    /// purged.
+    /// </summary>
     public long EmptyFrom(string component) =>
         Components.GetValueOrDefault(component)?.EmptyFrom ?? Deleted.GetValueOrDefault(component)?.EmptyFrom ?? 0;
 
@@ -31,9 +34,7 @@ public sealed record ComponentTables
     public ImmutableSortedDictionary<InstanceId, OrphanedHome> OrphanedHomes { get; init; } =
         ImmutableSortedDictionary<InstanceId, OrphanedHome>.Empty;
 
-    /// <summary>
-    /// Grace periods of planned stops in progress: the extra milliseconds for which a node keeps its instances.
-    /// </summary>
+    /// <summary>For each node in a planned stop, the extra milliseconds before its instances fail over.</summary>
     public ImmutableDictionary<NodeId, long> Graces { get; init; } = ImmutableDictionary<NodeId, long>.Empty;
 
     /// <summary>Returns true if components, assignments and grace periods are unchanged. Statuses may differ.</summary>
@@ -47,8 +48,8 @@ public sealed record ComponentTables
         Statuses.TryGetValue(assignment.Instance, out var status) && status.Generation == assignment.Generation ? status : null;
 
     /// <summary>
-    /// Returns true if the instance is healthy in the version and restart that were last assigned, or has completed its single
-    /// run.
+    /// Returns true if the instance is healthy and has applied the latest assigned version and restart request, or is a run-once
+    /// instance that has completed.
     /// </summary>
     public bool IsHealthyAndCurrent(Assignment assignment) =>
         StatusOf(assignment) is { } status

@@ -7,11 +7,15 @@ namespace Pryvd.Model.Components;
 public static class ContainerSettings
 {
     /// <summary>
-    /// Written next to the command in component files. Like the command, its arguments may reference variables.
+    /// The 'entrypoint' setting, which component files specify at the same level as 'command'. Its arguments may reference
+    /// variables.
     /// </summary>
     public const string Entrypoint = "entrypoint";
 
-    /// <summary>Applies to the folders that pryvd mounts, so it is not passed to the engine as an option.</summary>
+    /// <summary>
+    /// The setting that lists data paths to mount read-only. pryvd applies this setting to its own mounts instead of passing it
+    /// to the container engine.
+    /// </summary>
     public const string ReadOnlyData = "read_only_data";
 
     /// <summary>Bind mounts of host paths.</summary>
@@ -48,7 +52,7 @@ public static class ContainerSettings
             ContainerSettingKind.Text,
             "^/",
             "a path such as /app",
-            "Working directory of the container (default: that of the image)."
+            "Working directory of the container (default: the image's working directory)."
         ),
         new(
             "hostname",
@@ -90,7 +94,7 @@ public static class ContainerSettings
             ContainerSettingKind.Size,
             "^[0-9]+$",
             "a size",
-            "Size of /dev/shm (default: that of the engine, usually 64MiB)."
+            "Size of /dev/shm (default: the container engine's default, usually 64MiB)."
         ),
         new(
             "ulimits",
@@ -315,7 +319,7 @@ public enum ContainerSettingKind
 /// <param name="Description">Help text.</param>
 public sealed record ContainerSetting(string Name, ContainerSettingKind Kind, string Pattern, string Expected, string Description)
 {
-    /// <summary>Until 0.6: what nodes of 0.3 take, where that is less.</summary>
+    /// <summary>Until 0.6: the stricter pattern that nodes of version 0.3 require, or empty if there is none.</summary>
     public string LegacyPattern { get; init; } = "";
 
     public bool Matches(string text) => Regex.IsMatch(text, Pattern, RegexOptions.CultureInvariant);

@@ -38,8 +38,8 @@ public static class CronSchedule
             : null;
 
     /// <summary>
-    /// If both a day of the month and a weekday are given, cron runs when either matches, but the library only when both do. Such
-    /// a schedule is split into two expressions.
+    /// Parses a cron schedule. If both a day of the month and a weekday are specified, cron runs when either matches, but the
+    /// library requires both to match. Such a schedule is therefore split into two expressions.
     /// </summary>
     private static IReadOnlyList<CronExpression> Parse(string at)
     {

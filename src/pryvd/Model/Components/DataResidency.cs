@@ -1,8 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Keeps data within a boundary (<see cref="ComponentSpec.StaysIn"/>). A component names datacenter, group or a tag, and an
-/// instance may only move to nodes with the same value as its current node. This acts as an additional constraint per instance.
+/// Restricts an instance's data to one datacenter, group or tag value (<see cref="ComponentSpec.StaysIn"/>). The instance may
+/// move only to nodes with the same value as its current node. The restriction acts as an additional placement constraint.
 /// </summary>
 public static class DataResidency
 {
@@ -19,7 +19,9 @@ public static class DataResidency
             _ => Duties.TagOf(node, key) ?? node.EffectiveTags.Items.GetValueOrDefault(key),
         };
 
-    /// <summary>Returns the constraint for nodes that may get the instance, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the residency constraint that a node must satisfy to host the instance, or null if there is none.
+    /// </summary>
     private static TagConstraint? ConstraintOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? initialNode)
     {
         if (spec.StaysIn.Length == 0 || (NodeOf(state, instance) ?? initialNode) is not { } node)
@@ -54,12 +56,13 @@ public static class DataResidency
             && (TagOf(source, key) ?? "") == (TagOf(target, key) ?? "")
         );
 
-    /// <summary>Returns the tag key that defines the component's boundary, or an empty string.</summary>
+    /// <summary>Returns the tag key in the component's 'stays_in' setting, or an empty string.</summary>
     public static string KeyOf(ClusterState state, string component) =>
         state.Running.Components.GetValueOrDefault(component)?.Spec.StaysIn ?? "";
 
     /// <summary>
-    /// Also returns a node that was removed from the cluster, so that the data is restored within the same boundary.
+    /// Returns the instance's node, even if the node was removed from the cluster, so that restored data stays in the same
+    /// datacenter, group or tag value.
     /// </summary>
     private static Node? NodeOf(ClusterState state, InstanceId instance) =>
         (state.Running.Assignments.ServingOf(instance) ?? state.Running.Assignments.CopiesOf(instance).FirstOrDefault())

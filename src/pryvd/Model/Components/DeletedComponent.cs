@@ -10,7 +10,7 @@ namespace Pryvd.Model.Components;
 /// <param name="Deleted">Index of the command that removed the component.</param>
 public sealed record DeletedComponent(string Name, long Version, LogIndex Deleted)
 {
-    /// <summary>Whether the component was stopped. It is restored in the same state.</summary>
+    /// <summary>Whether the component was stopped when it was deleted. A stopped component is restored as stopped.</summary>
     public bool Stopped { get; init; }
 
     /// <summary>
@@ -39,8 +39,8 @@ public sealed record DeletedComponent(string Name, long Version, LogIndex Delete
 public enum DataRetention
 {
     /// <summary>
-    /// The data is kept until an operator deletes it. This was the behaviour up to 0.3, so data is never lost without prior
-    /// notice.
+    /// The data is retained until an operator deletes it. This matches the behaviour up to version 0.3, so that data is never
+    /// deleted without prior notice.
     /// </summary>
     Stays,
 

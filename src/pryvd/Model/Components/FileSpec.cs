@@ -36,8 +36,8 @@ public sealed record FileSpec(
     public string Mount { get; init; } = "";
 
     /// <summary>
-    /// Whether the container writes to the file. Such a file is created once, as a data entry named after its path, and is never
-    /// overwritten.
+    /// Whether the container writes to the file. A writable file is created once in the instance's data, named after its path,
+    /// and is never overwritten by pryvd.
     /// </summary>
     public bool IsWritten { get; init; }
 

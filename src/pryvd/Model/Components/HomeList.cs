@@ -10,11 +10,14 @@ public sealed record HomeList(long Hash, IReadOnlyList<InstanceId> Instances)
 {
     public static readonly HomeList Empty = new(0, []);
 
-    /// <summary>The node has not scanned its homes yet.</summary>
+    /// <summary>Placeholder for a node that has not scanned its data folders yet.</summary>
     public static readonly HomeList NotScanned = new(-1, []);
 
     public bool IsKnown => Hash == 0 || Instances.Count > 0;
 
-    /// <summary>Applies a later report of the same node. Keeps this list if the report contains only the same hash.</summary>
+    /// <summary>
+    /// Merges a later report from the same node. Returns the current list if the report contains only a matching hash; otherwise
+    /// returns the reported list.
+    /// </summary>
     public HomeList Merge(HomeList reported) => !reported.IsKnown && reported.Hash == Hash ? this : reported;
 }

@@ -24,19 +24,19 @@ public static class HookNames
     public static readonly IReadOnlyList<(string Name, string Meaning)> All =
     [
         (Freeze, "Rejects or blocks writes until thaw: those of PRYVD_USER, or all if it is not set."),
-        (Thaw, "Resumes writes. It runs whatever the outcome of the operation, even if freeze failed."),
+        (Thaw, "Resumes writes. This hook always runs, even if the operation or the 'freeze' hook failed."),
         (Export, "Writes the data of PRYVD_USER to standard output."),
-        (Import, "Reads the output of export from standard input and replaces the data of PRYVD_USER with it."),
-        (Verify, "Prints a checksum or summary of the data of PRYVD_USER. Both instances must print the same."),
+        (Import, "Reads the output of the 'export' hook from standard input and replaces the data of PRYVD_USER with it."),
+        (Verify, "Prints a checksum or summary of the data of PRYVD_USER. The source and target instances must print the same output."),
         (Delete, "Deletes the data of PRYVD_USER here, if there is any."),
         (
             Users,
             "Prints the instance's users, one per line, so that the cluster knows where they are. It may print a partial list and continue after PRYVD_SINCE the next time."
         ),
         (Follow, "Starts replicating from the primary."),
-        (Promote, "Makes this copy the primary."),
-        (Demote, "Makes this copy stop being the primary."),
-        (Position, "Prints the replication position of this copy, as a number that only increases."),
+        (Promote, "Promotes this replica to primary."),
+        (Demote, "Demotes this replica from the primary role."),
+        (Position, "Prints the replication position of this replica, as a number that only increases."),
         (
             Backup,
             "Writes a copy of the instance's data to the empty folder PRYVD_BACKUP, which is backed up instead of the data folder."
@@ -44,7 +44,7 @@ public static class HookNames
         (CheckRestore, "Succeeds when the restored data in PRYVD_DATA can be used."),
         (
             Release,
-            "Runs once per version, using the new version, before it replaces the previous one. If it fails, nothing is replaced."
+            "Runs once per version, using the new version, before the previous version is replaced. If the hook fails, the previous version keeps running."
         ),
     ];
 }

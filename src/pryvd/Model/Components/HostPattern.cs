@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Route host names that stand for several names: *.example for all subdomains, {user}.example for one name per user, and names
-/// that contain an instance's ordinal.
+/// Host name patterns in routes: *.example for all subdomains, {user}.example for one name per user, and names that contain the
+/// instance number.
 /// </summary>
 public static class HostPattern
 {

@@ -3,10 +3,10 @@ using System.Globalization;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Identifies a numbered instance of a component, written <c>core/0</c>, or an additional copy of it, written <c>core/0.1</c>.
-/// Sorts by component, ordinal and copy.
+/// Identifies a numbered instance of a component (<c>core/0</c>) or an additional replica of the instance (<c>core/0.1</c>).
+/// Sorts by component, instance number and replica number.
 /// </summary>
-/// <param name="Copy">0 for the first copy, which is the only one if there are no replicas.</param>
+/// <param name="Copy">The replica number. 0 for the first replica and for instances that are not replicated.</param>
 public readonly record struct InstanceId(string Component, int Ordinal, int Copy = 0) : IComparable<InstanceId>
 {
     // Null instead of an empty string, so that the default value equals an id without a part.
@@ -26,11 +26,12 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
     public InstanceId Parent => this with { Part = "" };
 
     /// <summary>
-    /// Ordinal and copy encoded in one number, as used in messages and by the guard. For the first copy it equals the ordinal.
+    /// The instance number and replica number encoded in one integer, as used in messages and by the guard process. For the first
+    /// replica, the value equals the instance number.
     /// </summary>
     public int Number => Ordinal + (Copy * ComponentSpec.MaxCount);
 
-    /// <summary>The id of the first copy.</summary>
+    /// <summary>The id of the instance's first replica.</summary>
     public InstanceId First => this with { Copy = 0 };
 
     /// <summary>The text after the component name, such as <c>0</c> or <c>0.1</c>.</summary>

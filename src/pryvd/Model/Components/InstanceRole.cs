@@ -1,14 +1,14 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>The role of a copy among the replicas of its instance.</summary>
+/// <summary>The replication role of an instance's replica.</summary>
 public enum InstanceRole
 {
-    /// <summary>There are no other copies.</summary>
+    /// <summary>The instance is not replicated.</summary>
     Alone,
 
-    /// <summary>The copy that accepts writes. There is at most one, and it needs a lease.</summary>
+    /// <summary>The replica that accepts writes. An instance has at most one primary, and the primary needs a lease.</summary>
     Primary,
 
-    /// <summary>A copy that replicates from the primary and can take over.</summary>
+    /// <summary>A replica that copies data from the primary and can be promoted to primary.</summary>
     Follower,
 }

@@ -21,17 +21,17 @@ public enum InstanceState
     /// <summary>Like backoff, but after so many crashes that an operator should investigate.</summary>
     CrashLoop,
 
-    /// <summary>The assignment cannot be carried out. It is retried within limits.</summary>
+    /// <summary>The node cannot carry out the assignment. A limited number of retries follows.</summary>
     Failed,
     Stopped,
 
     /// <summary>The instance was killed because its lease expired. It restarts when it gets a new lease.</summary>
     Fenced,
 
-    /// <summary>The home's marker file is missing. An operator must decide how to continue.</summary>
+    /// <summary>The marker file in the instance's data folder is missing. An operator must decide how to continue.</summary>
     DataLost,
 
-    /// <summary>A run-once instance has failed as often as its file allows and will not be restarted.</summary>
+    /// <summary>A run-once instance has used up the retries that its component file allows and will not be restarted.</summary>
     GaveUp,
 }
 
@@ -53,7 +53,9 @@ public sealed record InstanceStatus(
     LogIndex Changed
 )
 {
-    /// <summary>The code that the node reported with the detail. Nodes report none before command set 5.</summary>
+    /// <summary>
+    /// The reason code that the node reported with the status text. Nodes report no code before command set version 5.
+    /// </summary>
     public StatusReason ReportedNote { get; init; }
 
     public StatusReason Reason => ReportedNote == StatusReason.None ? LegacyStatusText.Decode(Detail) : ReportedNote;

@@ -24,8 +24,9 @@ public static class InstanceVariables
     public const string Address = Prefix + "ADDRESS";
 
     /// <summary>
-    /// IP address of the node to listen on. It is available only in the environment, not in component files. Every node validates
-    /// the variables of a file when it is applied, and until 0.6: nodes of 0.1 do not know this variable.
+    /// The node's IP address on which the instance should listen. The variable is set in the environment, but component files
+    /// cannot reference it, because every node validates those references. Until 0.6: nodes of version 0.1 do not know this
+    /// variable.
     /// </summary>
     public const string Bind = Prefix + "BIND";
 
@@ -47,7 +48,7 @@ public static class InstanceVariables
     public const string Artifact = Prefix + "ARTIFACT";
 
     /// <summary>
-    /// The fencing token. If two nodes run the same instance, the one with the higher (epoch, generation) is the valid one.
+    /// The fencing token. If two nodes run the same instance, only the process with the higher (epoch, generation) is valid.
     /// </summary>
     public const string Generation = Prefix + "GENERATION";
 
@@ -58,12 +59,12 @@ public static class InstanceVariables
     /// </summary>
     public const string Role = Prefix + "ROLE";
 
-    /// <summary>Number of the copy, from 0.</summary>
+    /// <summary>The replica number, starting at 0.</summary>
     public const string Copy = Prefix + "COPY";
 
     /// <summary>
-    /// The id of the primary copy, such as core/0.1. This and the primary's address and ports are empty while there is no
-    /// primary.
+    /// The id of the primary replica, such as core/0.1. This variable and the primary's address and port variables are empty
+    /// while there is no primary.
     /// </summary>
     public const string Primary = Prefix + "PRIMARY";
 
@@ -83,7 +84,8 @@ public static class InstanceVariables
     public const string User = Prefix + "USER";
 
     /// <summary>
-    /// The position up to which the receiver has the user's data, as printed by its import hook. Empty if it has none.
+    /// The position up to which the target instance has already imported the user's data, as printed by its 'import' hook. Empty
+    /// if nothing was imported.
     /// </summary>
     public const string Since = Prefix + "SINCE";
 

@@ -9,7 +9,8 @@ public static class LostHome
     public const long DefaultRetentionMs = 24 * 3_600_000;
 
     /// <summary>
-    /// The folder of all homes, relative to a node's data folder. An instance can adopt a path that starts with this prefix.
+    /// The folder that contains all instance data folders, relative to a node's data folder. 'pryvd component adopt' accepts
+    /// paths with this prefix.
     /// </summary>
     public const string Homes = "homes/";
 
@@ -25,8 +26,8 @@ public static class LostHome
         && !IsNodeInCluster(state, assignment);
 
     /// <summary>
-    /// Returns true if only a backup or an operator can recover the instance. If the home node was removed, that is the case only
-    /// when no replica with data remains to take over.
+    /// Returns true if only a backup or an operator can recover the instance. An instance whose node was removed counts as lost
+    /// only if no other replica with data remains.
     /// </summary>
     public static bool IsLost(ClusterState state, Assignment assignment) =>
         IsHomeNodeRemoved(state, assignment)
@@ -60,8 +61,8 @@ public static class LostHome
         assignment.Standby is { } standbyId && state.Nodes.Find(standbyId) is { IsRemoved: false } node ? node : null;
 
     /// <summary>
-    /// For an instance that a job moved: advice naming the previous node, which still has the data as of the move, newer than any
-    /// backup. The text ends with a space, or is empty if no node has that data.
+    /// Returns recovery advice for an instance that was moved, if the previous node still stores the data from before the move
+    /// and that data is newer than any backup. The text ends with a space, or is empty if no such data exists.
     /// </summary>
     public static string PreviousCopyAdvice(ClusterState state, Assignment assignment) =>
         state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job
@@ -73,7 +74,10 @@ public static class LostHome
             ? $"Node {node.Name} {PreviousCopyPhrase}: 'pryvd component adopt {assignment.Instance} --from {node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "
             : "";
 
-    /// <summary>When the current home is lost, the previous node keeps its copy for longer and reports this in a tag.</summary>
+    /// <summary>
+    /// Returns true if the previous node reports that it still stores the old data folder. A node retains that folder for longer
+    /// when the instance's current data is lost.
+    /// </summary>
     private static bool IsStillRetained(ClusterState state, Assignment assignment, Job job, Node node) =>
         state.Backups.GetValueOrDefault($"{assignment.Instance.First}") < job.ChangedMs
         && node.Warnings.Any(warning =>

@@ -4,12 +4,12 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Data that a removed instance left on a node. If the instance is recreated, it returns to that node, even if the node is
+/// Data that a removed instance left on a node. If the instance is recreated, it is placed on the same node, even if the node is
 /// unresponsive at first (invariant 11).
 /// </summary>
 /// <param name="Since">Index of the command that removed the instance.</param>
 /// <param name="Job">See <see cref="Assignment.HomeJob"/>.</param>
-/// <param name="WasPrimary">Whether this was the primary copy, which had all the data.</param>
+/// <param name="WasPrimary">Whether the data belonged to the primary replica and is therefore complete.</param>
 /// <param name="From">See <see cref="Assignment.HomeFrom"/>.</param>
 public sealed record OrphanedHome(
     InstanceId Instance,
@@ -22,7 +22,7 @@ public sealed record OrphanedHome(
 {
     public RollbackData Rollback { get; init; } = RollbackData.None;
 
-    /// <summary>The node that still has the instance's standby; null for none.</summary>
+    /// <summary>The node that still stores the instance's standby copy, or null.</summary>
     public NodeId? Standby { get; init; }
 
     public DataHistory History { get; init; } = DataHistory.None;

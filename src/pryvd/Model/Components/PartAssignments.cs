@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Derives an assignment for each part of an instance. Each looks like the assignment of a single-process instance, so the node
-/// starts, checks and stops it in the same way.
+/// Derives an assignment for each part of an instance. A part's assignment has the same form as the assignment of a
+/// single-process instance, so the node starts, checks and stops both with the same code.
 /// </summary>
 public static class PartAssignments
 {

@@ -58,7 +58,7 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
     public static IEnumerable<InstanceId> ProcessesOf(Assignment instance) =>
         PartAssignments.For(instance).Select(part => part.Instance);
 
-    /// <summary>Returns the copy that accepts writes for each instance.</summary>
+    /// <summary>Returns the assignment that accepts writes for each instance of the component.</summary>
     private static IEnumerable<Assignment?> ServingOf(ComponentTables running, string component) =>
         running
             .Assignments.ForComponent(component)

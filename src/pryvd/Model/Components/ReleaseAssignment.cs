@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Derives the assignment for the <c>release</c> hook of a new version. The node runs the hook as a run-once part alongside the
-/// running version: a process or container of the new version, with the instance's folders and variables.
+/// Derives the assignment that runs the <c>release</c> hook of a new version. The hook runs once, alongside the old version, as a
+/// process or container of the new version with the instance's folders and variables.
 /// </summary>
 public static class ReleaseAssignment
 {

@@ -1,7 +1,7 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>The replication position of a copy of an instance, in the component's own units.</summary>
-/// <param name="Generation">The copy's generation when it was queried.</param>
+/// <summary>The replication position of one replica, in units defined by the component.</summary>
+/// <param name="Generation">The replica's generation when it was queried.</param>
 /// <param name="Applied">The node's applied index before the query.</param>
-/// <param name="Value">Null if the copy could not report a position.</param>
+/// <param name="Value">Null if the replica could not report a position.</param>
 public sealed record ReplicaPosition(long Generation, long Applied, long? Value);

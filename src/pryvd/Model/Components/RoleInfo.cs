@@ -7,7 +7,8 @@ namespace Pryvd.Model.Components;
 public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
 {
     /// <summary>
-    /// Changes exactly when the running process must be notified. Empty if the process should continue unchanged.
+    /// A string that changes exactly when the running process must be notified of a new role or primary. Empty if the process
+    /// should continue unchanged.
     /// </summary>
     public string Fingerprint
     {
@@ -36,8 +37,8 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
 
         assignment = assignment.Parent ?? assignment;
 
-        // The state may be newer than the assignment, and this copy may already be the primary. A new assignment will follow in
-        // that case.
+        // The cluster state may be newer than the assignment and may already list this replica as the primary. In that case a new
+        // assignment will follow.
         var primary =
             assignment.Role == InstanceRole.Primary ? assignment : state.Running.Assignments.PrimaryOf(assignment.Instance);
         var node =
@@ -63,9 +64,9 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
         other is not null && Fingerprint == other.Fingerprint && Primary?.IsServing == other.Primary?.IsServing;
 }
 
-/// <summary>Describes the primary, the copy that accepts writes.</summary>
+/// <summary>Describes the primary replica, which accepts writes.</summary>
 /// <param name="Node">Name of the primary's node.</param>
-/// <param name="Address">Host of that node, without the port.</param>
+/// <param name="Address">Host of the primary's node, without the port.</param>
 /// <param name="IsServing">Whether the primary is healthy, as far as the cluster knows.</param>
 public sealed record PrimaryInfo(
     InstanceId Instance,

@@ -136,7 +136,7 @@ public sealed record RoutePath(string Path, IReadOnlyList<RouteTarget> Targets)
 /// <summary>An instance that serves a route.</summary>
 /// <param name="Node">Name of the instance's node.</param>
 /// <param name="Address">Host of the node, without the port.</param>
-/// <param name="Generation">The fencing token. Of two targets for the same instance, the one with the higher generation is
+/// <param name="Generation">The fencing token. If an instance has two targets, only the target with the higher generation is
 /// valid.</param>
 public sealed record RouteTarget(InstanceId Instance, string Node, string Address, int Port, long Generation)
 {

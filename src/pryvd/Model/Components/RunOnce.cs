@@ -1,8 +1,9 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Components that run once: an instance that exits with code 0 is done. The spec encodes this as a process check, which every
-/// version of pryvd accepts. A node that does not know this meaning restarts the instance when it exits.
+/// Support for run-once components, whose instances are done when they exit with code 0. The spec encodes run-once as a special
+/// process check, which every pryvd version accepts. Older nodes that do not recognize the check restart the instance when it
+/// exits.
 /// </summary>
 public static class RunOnce
 {
@@ -10,7 +11,9 @@ public static class RunOnce
 
     public static readonly CheckSpec Check = new("run-once", CheckKind.Process, "", Once, [], 1_000, 1_000, 1, 1, 0);
 
-    /// <summary>Returns true if the spec runs once. A spec with parts does only if all its parts do.</summary>
+    /// <summary>
+    /// Returns true if the spec describes a run-once component. For a component with parts, all parts must be run-once.
+    /// </summary>
     public static bool AppliesTo(ComponentSpec spec) =>
         spec.Parts.Count > 0
             ? spec.Parts.All(AppliesTo)

@@ -3,22 +3,25 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The subset of a spec with which a process is started. Only a change to this subset requires a restart. Count, placement,
-/// checks, routes and delays change without one. <see cref="SpecFields"/> classifies each field.
+/// The fields of a spec that are used to start a process. Only a change to these fields requires a restart; changes to count,
+/// placement, checks, routes and delays do not. <see cref="SpecFields"/> classifies each field.
 /// </summary>
 public static class RuntimeSpec
 {
-    /// <summary>Equal texts run the same.</summary>
-    /// <param name="withFiles">Whether files belong to it that take a restart. Until 0.6: nodes of 0.3 leave them out, so only a cluster without them does it.</param>
+    /// <summary>
+    /// Returns a fingerprint of the spec's runtime settings. Specs with equal fingerprints start identical processes.
+    /// </summary>
+    /// <param name="withFiles">Whether to include files whose change requires a restart. Until 0.6: nodes of version 0.3 omit
+    /// these files, so they are included only in a cluster without such nodes.</param>
     public static string Fingerprint(ComponentSpec spec, bool withFiles = false) =>
         SpecJson.Write(
             RuntimeFieldsOf(spec, withFiles) with
             {
                 // The checks of a part determine when other parts start.
                 Parts = [.. spec.Parts.Select(part => RuntimeFieldsOf(part, withFiles) with { Checks = part.Checks })],
-                // A primary runs the same way with one follower as with two.
+                // The exact number of followers does not affect how the primary is started.
                 Replicas = Math.Min(spec.Replicas, 2),
-                // Both policies keep the data in place.
+                // The 'move' and 'wait' policies both leave the data in place, so switching between them needs no restart.
                 Home = spec.Home == HomePolicy.Move ? HomePolicy.Wait : spec.Home,
             }
         );
@@ -29,8 +32,8 @@ public static class RuntimeSpec
             // An image is identified by its id, not by its name or source file.
             Artifact = spec.Image is null ? spec.Artifact : null,
             Image = spec.Image is { } image ? image with { Name = "" } : null,
-            // File contents are updated at run time, but a container gets its mount points and writable files at start. A file that
-            // requires a restart is rolled out like an update.
+            // File contents can be updated while the process runs, but a container's mount points and writable files are fixed at
+            // start. A change to a file that requires a restart is rolled out like an update.
             Files =
             [
                 .. withFiles ? spec.Files.Where(file => file.OnChange == FileChange.Restart) : [],
@@ -53,8 +56,8 @@ public static class RuntimeSpec
         };
 
     /// <summary>
-    /// Returns the fingerprint of one part. For a container it includes the names and addresses of all other parts, which the
-    /// container is given.
+    /// Returns the fingerprint of one part. For a container, the fingerprint includes the names and addresses of all other parts,
+    /// because they are passed to the container.
     /// </summary>
     private static string Fingerprint(ComponentSpec spec, ComponentSpec part, bool withFiles) =>
         Fingerprint(spec with { Parts = [part] }, withFiles)
@@ -70,8 +73,8 @@ public static class RuntimeSpec
         );
 
     /// <summary>
-    /// Returns the parts that keep running when an instance gets a new spec, each with its older run version. See
-    /// <see cref="Assignment.Unchanged"/>.
+    /// Returns the parts that keep running when an instance is assigned a new spec, each with the version in which the part last
+    /// changed. See <see cref="Assignment.Unchanged"/>.
     /// </summary>
     public static IReadOnlyDictionary<string, long> UnchangedParts(
         Assignment assignment,

@@ -23,13 +23,14 @@ public enum HomePolicy
     Anywhere,
 
     /// <summary>
-    /// Like <see cref="Wait"/> if the node is dead. If a running node is drained, the instance moves together with its data.
+    /// If the node is dead, the instance waits as with <see cref="Wait"/>. If a running node is drained, the instance moves
+    /// together with its data.
     /// </summary>
     Move,
 
     /// <summary>
-    /// The instance fails over to its standby once the node has been dead for so long that it may not return. It leaves a running
-    /// node as with <see cref="Move"/>.
+    /// The instance fails over to its standby once the node has been dead long enough to be presumed lost. If a running node is
+    /// drained, the instance moves as with <see cref="Move"/>.
     /// </summary>
     Standby,
 }
@@ -238,7 +239,7 @@ public sealed record StopPolicy(string Signal, int GraceMs)
 /// <summary>A host name that routes to healthy instances.</summary>
 /// <param name="Host">A DNS name or a <see cref="HostPattern"/>.</param>
 /// <param name="Port">Name of one of the component's ports.</param>
-/// <param name="ToFollowers">True to route to followers, false to route to the copies that accept writes.</param>
+/// <param name="ToFollowers">True to route to follower replicas, false to route to the instances that accept writes.</param>
 public sealed record RouteSpec(string Host, string Port, bool ToFollowers = false)
 {
     /// <summary>The path prefix of the route, such as /api. Empty matches all paths that no other route matches.</summary>

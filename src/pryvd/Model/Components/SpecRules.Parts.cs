@@ -5,14 +5,14 @@ public static partial class SpecRules
 {
     private const int MaxAddressLength = 45;
 
-    /// <summary>The parent of the folders that parts do not share with each other.</summary>
+    /// <summary>Name of the folder that contains each part's private (unshared) data folders.</summary>
     public const string PrivateFolders = "parts";
 
     private static IReadOnlyList<SpecError> ValidateWithParts(ComponentSpec spec, bool hasVars) =>
         [
             .. Identity(spec),
             .. spec.Unit.Count > 0
-                ? [new SpecError("unit", "parts are processes or containers, which have no unit; remove unit")]
+                ? [new SpecError("unit", "parts run as processes or containers, not as systemd units; remove 'unit'")]
                 : Array.Empty<SpecError>(),
             .. Parts(spec, hasVars),
             .. Ports(spec),
@@ -26,7 +26,7 @@ public static partial class SpecRules
 
     private static IEnumerable<SpecError> Parts(ComponentSpec spec, bool hasVars)
     {
-        // Sums the counts instead of enumerating the processes, because a file may request two billion.
+        // Sums the counts instead of enumerating the processes, because a component file may request two billion processes.
         if (spec.Parts.Sum(part => Math.Max(1L, part.Count)) is > SpecLimits.Parts and var processCount)
         {
             yield return TooMany("parts", (int)Math.Min(processCount, int.MaxValue), SpecLimits.Parts);
@@ -65,7 +65,7 @@ public static partial class SpecRules
     private static IEnumerable<SpecError> Part(ComponentSpec part, bool hasVars) =>
         [
             .. part.Driver == Driver.Systemd
-                ? [new SpecError("driver", "parts are processes or containers; remove driver")]
+                ? [new SpecError("driver", "parts cannot use the systemd driver; remove 'driver'")]
                 : Array.Empty<SpecError>(),
             .. part.EachBoot
                 ?
@@ -187,8 +187,8 @@ public static partial class SpecRules
         && (top.Length == name.Length || IsFolderPath($"/{name}"));
 
     /// <summary>
-    /// Returns true if a container path needs its own mount. A path below another data path is covered by that path's mount,
-    /// unless its folder is explicitly named as a subfolder of another folder.
+    /// Returns true if a container path needs its own mount. A path below another data path needs no mount, unless the spec
+    /// explicitly maps the path to a subfolder of a named folder.
     /// </summary>
     /// <param name="path">The path in the container.</param>
     /// <param name="all">All data paths.</param>
@@ -288,7 +288,7 @@ public static partial class SpecRules
 
         if (!hasOwnNetwork)
         {
-            return $"{part.Name} listens on the node itself, where it chooses the address; remove address";
+            return $"{part.Name} listens directly on the node and chooses its own address; remove 'address'";
         }
 
         var invalid = port.Address.Split(',').FirstOrDefault(address => !IsAddress(address));

@@ -9,7 +9,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "replicas",
-                $"replicas is {spec.Replicas}; an instance has 1 to {ComponentSpec.MaxReplicas} copies, the primary included"
+                $"replicas is {spec.Replicas}; expected 1 to {ComponentSpec.MaxReplicas}, including the primary"
             );
         }
 

@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Validates a spec: its limits, its internal references, and that its requirements can be met. The file parser shows all errors
-/// with their positions, and the command rejects a spec with the first one. That message is stored in the replicated reply.
+/// Validates a spec's limits, internal references and requirements. The file parser shows all errors with their positions. The
+/// replicated command rejects a spec with the first error and stores that message in its reply.
 /// </summary>
 public static partial class SpecRules
 {
@@ -41,12 +41,12 @@ public static partial class SpecRules
         "SIGSYS",
     ];
 
-    /// <summary>Whether nodes before 0.4 accept the signal, too.</summary>
+    /// <summary>Returns true if nodes older than version 0.4 also accept the signal.</summary>
     public static bool IsCommonSignal(string name) => Signals.Contains(name, StringComparer.Ordinal);
 
     /// <summary>
-    /// Returns true if the signal may be used to stop a component. Real-time signals are numbered: an init process in a container
-    /// stops on SIGRTMIN+3.
+    /// Returns true if the signal may be used to stop a component. Real-time signals are allowed, because an init process in a
+    /// container stops on SIGRTMIN+3.
     /// </summary>
     public static bool IsStopSignal(string name) =>
         Signals.Contains(name, StringComparer.Ordinal)
@@ -62,9 +62,10 @@ public static partial class SpecRules
             && number is > 0 and <= MaxRealTimeOffset
         );
 
-    /// <summary>All problems, in the order of the file's keys.</summary>
-    /// <param name="spec">What is judged.</param>
-    /// <param name="hasVars">Whether <see cref="ClusterVariables"/> may be named. Until 0.6: nodes of 0.1 refuse them.</param>
+    /// <summary>Returns all validation errors, in the order of the component file's keys.</summary>
+    /// <param name="spec">The spec to validate.</param>
+    /// <param name="hasVars">Whether the spec may reference <see cref="ClusterVariables"/>. Until 0.6: nodes of version 0.1
+    /// reject such references.</param>
     public static IReadOnlyList<SpecError> Validate(ComponentSpec spec, bool hasVars = true) =>
         spec.Parts.Count > 0
             ? ValidateWithParts(spec, hasVars)

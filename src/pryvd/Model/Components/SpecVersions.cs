@@ -25,7 +25,9 @@ public static class SpecVersions
         }
     }
 
-    /// <summary>Older nodes accept a part's count but start only one process.</summary>
+    /// <summary>
+    /// Returns true if a part has more than one process. Older nodes accept such a part but start only one process.
+    /// </summary>
     private static bool HasMultiProcessPart(JsonElement spec) =>
         spec.TryGetProperty("parts", out var parts)
         && parts.EnumerateArray().Any(part => part.TryGetProperty("count", out var count) && count.GetInt32() != 1);

@@ -1,6 +1,8 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Decides which instances have a standby: a complete point-in-time copy of the home on another node (S8).</summary>
+/// <summary>
+/// Decides which instances have a standby: a complete point-in-time copy of the instance's data on another node (S8).
+/// </summary>
 public static class Standbys
 {
     public const int MinIntervalMs = 1_000;
@@ -10,7 +12,7 @@ public static class Standbys
     private const int DefaultIntervalMs = 60_000;
 
     /// <summary>
-    /// Returns true if there is data to copy. Replicas are already copies, and per-node instances stay on their node.
+    /// Returns true if the component can have standbys: it stores data, is not replicated, and does not run on every node.
     /// </summary>
     public static bool AreSupported(ComponentSpec spec) => spec is { KeepsData: true, IsReplicated: false, OnEachNode: false };
 

@@ -1,7 +1,7 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The reasons in an instance's status on which other code acts. Everything else in the status detail is only for operators.
+/// Machine-readable reason codes in an instance's status. Code acts only on these codes; the status text is for operators.
 /// </summary>
 public enum StatusReason
 {
@@ -11,8 +11,8 @@ public enum StatusReason
     Done,
 
     /// <summary>
-    /// The checks changed while the instance was running. It counts as healthy until they have a result, but an update waits for
-    /// that result.
+    /// The health checks changed while the instance was running. The instance counts as healthy until the new checks return a
+    /// result, but an update waits for that result.
     /// </summary>
     ChecksAwaited,
 

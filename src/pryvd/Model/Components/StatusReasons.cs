@@ -1,12 +1,12 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The phrases that accompany a <see cref="StatusReason"/> in the detail of a status. They are for users; code decides on the
-/// reason.
+/// The phrases that describe each <see cref="StatusReason"/> in a status text. The phrases are for display only; code must use
+/// the reason code.
 /// </summary>
 public static class StatusReasons
 {
-    /// <summary>Follows the file name and precedes the reason.</summary>
+    /// <summary>Message fragment that goes between the file name and the cause of the error.</summary>
     public const string FormerFile = "could not be rendered, so the previous file is still in use";
 
     public const string TemplateRefused = "its template exceeds a limit: ";
@@ -19,13 +19,13 @@ public static class StatusReasons
 
     public const string HasRemovedUsers = "the data of removed users must be deleted first, which failed: ";
 
-    /// <summary>Follows the number of the new version.</summary>
+    /// <summary>Message fragment that goes after the new version's number.</summary>
     public const string GivenUp = "failed and is not retried";
 
-    /// <summary>Follows the port number and precedes the name of the other process.</summary>
+    /// <summary>Message fragment that goes between the port number and the name of the process that uses the port.</summary>
     public const string PortTaken = "was assigned by the cluster, but is in use by";
 
-    /// <summary>Returns the detail for a reason that has no further information.</summary>
+    /// <summary>Returns the status text for a reason that needs no additional information.</summary>
     public static string Sentence(this StatusReason reason) =>
         reason switch
         {

@@ -1,8 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Additional settings for an instance's unit, named as in systemd.exec(5), systemd.service(5), systemd.kill(5) and
-/// systemd.resource-control(5). Settings that other keys of the component file cover are excluded.
+/// The additional systemd settings that a component may specify, named as in systemd.exec(5), systemd.service(5), systemd.kill(5)
+/// and systemd.resource-control(5). Settings that have their own key in the component file are excluded.
 /// </summary>
 public static class SystemdSettings
 {

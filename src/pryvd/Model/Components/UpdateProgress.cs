@@ -22,8 +22,8 @@ public enum UpdatePhase
 }
 
 /// <summary>
-/// The phase of a component's update or restart, with the reason. It is derived from the replicated state alone, with the
-/// planner's rules, so every node can answer. The command line, the dashboard and the metrics show it.
+/// The phase of a component's update or restart, with an explanation, as shown by the CLI, the dashboard and the metrics. Every
+/// node can compute the phase from the replicated state, using the planner's rules.
 /// </summary>
 public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
 {
@@ -53,7 +53,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             .ToList();
         var updated = wanted.Where(assignment => assignment.RunVersion == component.RunVersion).ToList();
 
-        // Without instances the stage never ends, so it must not count as in progress.
+        // The update of a component without instances never finishes its stage, so the update must not count as in progress.
         var isInProgress =
             updated.Count < wanted.Count
             || (
@@ -108,7 +108,10 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
         return new UpdateProgress(UpdatePhase.Updating, $"{CountText(updated, wanted)} the new version");
     }
 
-    /// <summary>Why the data of an instance cannot be copied or rolled back without a person; null if nothing is in the way.</summary>
+    /// <summary>
+    /// Returns why an operator must intervene before the instance's data can be copied or rolled back, or null if no intervention
+    /// is needed.
+    /// </summary>
     private static string? DataObstacle(ClusterState state, Component component, Assignment assignment)
     {
         var data = assignment.Rollback;
@@ -135,7 +138,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
                     + $"'pryvd backup restore {assignment.Instance}' uses a backup instead, and {waive} continues with the newer data";
         }
 
-        // During a trial, the deadline ends the wait with a rollback.
+        // If the update can be rolled back automatically, the rollback at the deadline ends the wait, so no operator is needed.
         var isLate = state.TimeMs - state.PastMs(assignment.VersionAssignedMs) > component.Spec.EffectiveUpdatePolicy.DeadlineMs;
         var isAlone = !state.Nodes.Active.Any(node =>
             node.Id != assignment.Node && !node.IsUnresponsive && node.Role != NodeRole.Witness
@@ -145,7 +148,9 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             : null;
     }
 
-    /// <summary>Returns null if no restart is pending, or only on nodes that are unavailable.</summary>
+    /// <summary>
+    /// Returns the progress of a rolling restart, or null if no instance on an available node is waiting for a restart.
+    /// </summary>
     private static UpdateProgress? RestartProgress(ClusterState state, Component component, List<Assignment> wanted)
     {
         var restarted = wanted.Where(assignment => !assignment.IsRestartPending(component)).ToList();

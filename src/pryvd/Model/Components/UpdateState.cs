@@ -3,7 +3,9 @@ namespace Pryvd.Model.Components;
 /// <summary>The stage of the update to a component's current version.</summary>
 public enum UpdateStage
 {
-    /// <summary>The update is finished, or is not a trial. A failure halts it until an operator decides.</summary>
+    /// <summary>
+    /// The update is finished, or is not monitored by an update policy. A failure halts the update until an operator intervenes.
+    /// </summary>
     None,
 
     /// <summary>The canary instances run the new version while the others wait.</summary>
@@ -17,7 +19,9 @@ public enum UpdateStage
     /// </summary>
     Promoted,
 
-    /// <summary>A previous version is being restored. It is not tried out again and is never rolled back itself.</summary>
+    /// <summary>
+    /// A previous version is being restored. The restored version is not verified again and is never rolled back.
+    /// </summary>
     Returning,
 }
 
@@ -33,8 +37,9 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
     public bool IsTrial => Stage is UpdateStage.Canary or UpdateStage.Rolling or UpdateStage.Promoted;
 
     /// <summary>
-    /// Returns true if an instance in this state halts the update or fails the version on trial. A single crash does not fail a
-    /// trial: the node restarts the instance until the deadline or a crash loop.
+    /// Returns true if an instance in the given state halts the update or marks the new version as failed. Under an update
+    /// policy, a single crash is not a failure: the node restarts the instance until the deadline passes or a crash loop is
+    /// detected.
     /// </summary>
     public bool IsFailedBy(InstanceState state) =>
         state
@@ -46,10 +51,10 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
         || (state == InstanceState.Backoff && !IsTrial);
 
     /// <summary>Returns the initial state of the update to a new version.</summary>
-    /// <param name="previous">The component before the change, or null if it is new and needs no update.</param>
-    /// <param name="item">The component with its new spec and run version.</param>
+    /// <param name="previous">The component before the change, or null if the component is new.</param>
+    /// <param name="item">The component with its new spec and version.</param>
     /// <param name="isRollback">True if a rollback restores the spec of a previous version.</param>
-    /// <param name="byDefault">Whether a version is tried out even if its file has no update policy.</param>
+    /// <param name="byDefault">Whether the default update policy applies if the component file defines none.</param>
     public static UpdateState Start(Component? previous, Component item, bool isRollback, bool byDefault = true)
     {
         var isPaused = previous?.Update.IsPaused ?? false;
@@ -73,8 +78,8 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
     }
 
     /// <summary>
-    /// A scheduled or run-once component has already done its work with the previous version. A rollback must not make that
-    /// version do the work again.
+    /// Returns false for scheduled and run-once components. The previous version of such a component has already done its work,
+    /// and a rollback must not repeat that work.
     /// </summary>
     private static bool RunsContinuously(ComponentSpec spec) => spec.Schedule is null && !RunOnce.AppliesTo(spec);
 }

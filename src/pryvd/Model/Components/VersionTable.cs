@@ -18,8 +18,8 @@ public sealed record VersionTable
     public ComponentVersion? Find(string component, long version) => VersionsOf(component).GetValueOrDefault(version);
 
     /// <summary>
-    /// Returns the target of a rollback that names no version: the newest earlier version that ran and has a different spec. If
-    /// none is known to have run, the newest one that did not fail.
+    /// Returns the default rollback target: the newest earlier version that ran and has a different spec. If no such version is
+    /// known to have run, returns the newest earlier version that did not fail.
     /// </summary>
     public ComponentVersion? DefaultRollbackTarget(Component current) =>
         LastThatRan(current)

@@ -2,13 +2,16 @@ using System.Text.Json;
 
 namespace Pryvd.Model.Copies;
 
-/// <summary>The names of the catalogue's enums in the API and in JSON, such as <c>pre_update</c>.</summary>
+/// <summary>
+/// Converts the enums that describe data copies to and from their API and JSON names, such as <c>pre_update</c>.
+/// </summary>
 public static class CopyCodes
 {
     public static string Format<T>(T value)
         where T : struct, Enum => JsonNamingPolicy.SnakeCaseLower.ConvertName(value.ToString());
 
-    /// <param name="fallback">The result for a name that a later version has added.</param>
+    /// <summary>Parses the snake_case name of an enum value.</summary>
+    /// <param name="fallback">The result for an unknown name, such as a name added by a later version.</param>
     public static T Parse<T>(string name, T fallback)
         where T : struct, Enum => Enum.GetValues<T>().FirstOrDefault(value => Format(value) == name, fallback);
 }

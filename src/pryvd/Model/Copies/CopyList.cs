@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Copies;
 
-/// <summary>The copies on all nodes, newest first, and the nodes whose copies are unknown.</summary>
+/// <summary>The copies of instance data on all nodes, newest first, and the nodes that could not be listed.</summary>
 public sealed record CopyList(IReadOnlyList<DataCopy> Copies, IReadOnlyList<UnlistedNode> Unlisted);
 
 public sealed record UnlistedNode(NodeId Node, string Name, UnlistedReason Reason);
@@ -9,9 +9,9 @@ public enum UnlistedReason
 {
     NoAnswer,
 
-    /// <summary>The node runs a version before 0.5, which has no catalogue.</summary>
+    /// <summary>The node runs a version before 0.5, which cannot list its data copies.</summary>
     OldVersion,
 
-    /// <summary>The node was removed from the cluster. Its machine may still have data.</summary>
+    /// <summary>The node was removed from the cluster. The machine may still store instance data.</summary>
     Removed,
 }

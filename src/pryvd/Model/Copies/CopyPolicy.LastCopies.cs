@@ -4,23 +4,25 @@ namespace Pryvd.Model.Copies;
 
 public enum LastCopyKind
 {
-    /// <summary>The standby of an instance whose home is unavailable.</summary>
+    /// <summary>The standby of an instance whose main data folder is unavailable.</summary>
     Standby,
 
     /// <summary>A follower whose primary and other followers are unavailable.</summary>
     Replica,
 
-    /// <summary>A copy that an earlier operation left behind, of an instance whose home is unavailable.</summary>
+    /// <summary>An old data folder left by an earlier operation. The instance's current data folder is unavailable.</summary>
     Retired,
 
-    /// <summary>The data of an instance that was scaled away.</summary>
+    /// <summary>The data of an instance that was removed by scaling down.</summary>
     ScaledDown,
 
-    /// <summary>The data of a deleted component, which a rollback would bring back.</summary>
+    /// <summary>The data of a deleted component, which a rollback would restore.</summary>
     Deleted,
 }
 
-/// <summary>The only or newest available copy of an instance's data, other than the home of an assigned instance.</summary>
+/// <summary>
+/// The only or newest available copy of an instance's data. The current data folder of an assigned instance does not count.
+/// </summary>
 public sealed record LastCopy(InstanceId Instance, LastCopyKind Kind)
 {
     private const int MaxNamed = 10;
@@ -33,7 +35,7 @@ public sealed record LastCopy(InstanceId Instance, LastCopyKind Kind)
         {
             LastCopyKind.Standby => "its standby; the home is unavailable",
             LastCopyKind.Replica => "its last available replica",
-            LastCopyKind.Retired => "an earlier home; the current one is unavailable",
+            LastCopyKind.Retired => "an old data folder; the current folder is unavailable",
             LastCopyKind.ScaledDown => "scaled down",
             _ => "deleted, but not purged",
         };
@@ -46,10 +48,10 @@ public sealed record LastCopy(InstanceId Instance, LastCopyKind Kind)
     }
 }
 
-/// <summary>Which data would be lost with a node.</summary>
+/// <summary>Determines which data would be lost if a node were removed.</summary>
 public static partial class CopyPolicy
 {
-    /// <summary>The last copies on a node that the cluster's state knows about.</summary>
+    /// <summary>Returns the last remaining data copies on a node, based only on the cluster state.</summary>
     public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node)
     {
         var assigned = state.Running.Assignments.All.Select(held => LastCopyOn(state, node, held));
@@ -57,8 +59,11 @@ public static partial class CopyPolicy
         return [.. assigned.Concat(removed).OfType<LastCopy>()];
     }
 
-    /// <summary>The same, checked against the folders that exist, and with those that earlier operations left behind.</summary>
-    /// <param name="catalog">The copies on all nodes that answered, which must include this node.</param>
+    /// <summary>
+    /// Returns the last remaining data copies on a node, checked against the folders that actually exist. Includes folders left
+    /// by earlier operations.
+    /// </summary>
+    /// <param name="catalog">The data copies on all nodes that responded, which must include this node.</param>
     public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node, IReadOnlyList<DataCopy> catalog)
     {
         var retired = catalog
@@ -77,8 +82,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Whether removing the node needs an explicit flag. An unresponsive node cannot hand its data over, and a deleted component
-    /// was abandoned by an operator, so these cases only cause a warning.
+    /// Returns true if this data copy blocks removing the node unless an explicit flag is passed. Data on an unresponsive node
+    /// cannot be transferred, and a deleted component was abandoned by an operator, so those two cases only cause a warning.
     /// </summary>
     public static bool Refuses(ClusterState state, NodeId node, LastCopy copy) =>
         IsAnswering(state, node) && copy.Kind != LastCopyKind.Deleted;

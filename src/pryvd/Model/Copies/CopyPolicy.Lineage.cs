@@ -2,31 +2,36 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Copies;
 
-/// <summary>Whether a standby may become the home without a person's decision, or why not.</summary>
+/// <summary>Whether an instance may fail over to its standby automatically, and if not, why.</summary>
 public enum StandbyVerdict
 {
     Allowed,
 
-    /// <summary>No round has completed yet.</summary>
+    /// <summary>No standby sync has completed yet.</summary>
     Incomplete,
 
-    /// <summary>The copy is from before the instance's data was replaced.</summary>
+    /// <summary>The standby was synced before the instance's data was replaced.</summary>
     Replaced,
 
-    /// <summary>Rounds have failed for so long that a failover would lose more than the operator expects.</summary>
+    /// <summary>Standby syncs have failed for so long that a failover would lose more data than the operator expects.</summary>
     TooOld,
 
-    /// <summary>The home is on an older disk, which may still be newer than the copy.</summary>
+    /// <summary>
+    /// The instance's node was restored from an older disk image, but that data may still be newer than the standby.
+    /// </summary>
     OlderThanHome,
 }
 
-/// <summary>Which copy an instance may start from, and which copy may be overwritten.</summary>
+/// <summary>Decides which copy of its data an instance may start from, and which copy may be overwritten.</summary>
 public static partial class CopyPolicy
 {
     private const long DefaultMaxStandbyAgeMs = 3_600_000;
     private const long MaxMissedRounds = 3;
 
-    /// <summary>Whether a folder with this marker is the current home, and not an older copy.</summary>
+    /// <summary>
+    /// Returns true if the job id and generation in a data folder's marker file show that the folder is current and not an
+    /// outdated copy.
+    /// </summary>
     public static bool MayStartFromHome(Assignment order, long job, long generation) =>
         job >= order.HomeJob && generation >= order.HomeFrom;
 
@@ -52,22 +57,31 @@ public static partial class CopyPolicy
         return mayHomeBeNewer ? StandbyVerdict.OlderThanHome : StandbyVerdict.Allowed;
     }
 
-    /// <summary>A node that takes no new instances still takes over those whose standby it has: no other node can.</summary>
+    /// <summary>
+    /// Returns true if the node may take over an instance whose standby it stores. Draining nodes and nodes in maintenance also
+    /// qualify, because no other node stores the standby.
+    /// </summary>
     public static bool AcceptsFailover(Node keeper) =>
         keeper.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance;
 
-    /// <summary>Whether the copy is complete, of the current lineage, and made in the current term of its node.</summary>
+    /// <summary>
+    /// Returns true if the standby is complete and matches the instance's current data lineage and standby term.
+    /// </summary>
     public static bool IsCurrent(Assignment held, StandbyCopy? copy) =>
         copy is { IsComplete: true } && copy.Lineage == held.History.Lineage && copy.Term == held.History.StandbyTerm;
 
     /// <summary>
-    /// Whether a home may be copied over the standby on a node. The home must also pass <see cref="MayStartFromHome"/>.
-    /// An unverified disk may be an older image, whose state does not know that the standby is newer.
+    /// Returns true if the standby on a node may be overwritten with the instance's data. The data folder must also pass
+    /// <see cref="MayStartFromHome"/>. The source disk must be verified, because a node restored from an older disk image does
+    /// not know that the standby is newer.
     /// </summary>
     public static bool MayOverwriteStandby(Assignment held, NodeId keeper, bool isDiskVerified) =>
         isDiskVerified && held.Standby == keeper;
 
-    /// <summary>Whether the cluster makes copies of the instance, which would be newer if its node's disk were an old image.</summary>
+    /// <summary>
+    /// Returns true if the instance has standbys, replicas or backups. These would be newer than the instance's data if its node
+    /// were restored from an old disk image.
+    /// </summary>
     public static bool MayHaveNewerCopy(ClusterState state, Assignment held)
     {
         if (!held.Spec.KeepsData || held.Role == InstanceRole.Follower)
@@ -81,8 +95,11 @@ public static partial class CopyPolicy
             || LastBackupMs(state, held.Instance) > 0;
     }
 
-    /// <summary>Whether a standby of this moment proves that the disk of the home is an older image.</summary>
-    /// <param name="homesMs">Until when that disk says it was in use. Every round records this before its copy counts.</param>
+    /// <summary>
+    /// Returns true if the standby's snapshot time proves that the instance's node was restored from an older disk image.
+    /// </summary>
+    /// <param name="homesMs">The last-used time recorded on the node's disk. Every standby sync updates this time before the sync
+    /// counts as complete.</param>
     public static bool ProvesOldDisk(ClusterState state, NodeId node, InstanceId instance, long homesMs, long standbyMs)
     {
         var disk = new OldDisk(homesMs, 0, default);
@@ -97,14 +114,19 @@ public static partial class CopyPolicy
             return state.Running.OrphanedHomes.GetValueOrDefault(instance) is { From: 0 } left && left.Node == node;
         }
 
-        // A round from before the home arrived here was recorded on the disk of another node.
+        // A standby sync from before the instance moved to this node was recorded on the previous node's disk, so it proves
+        // nothing about this disk.
         var job = state.Jobs.GetValueOrDefault(held.HomeJob);
         var isFromFormerHome = job is not null && (job.IsOpen || !(disk with { Ms = job.ChangedMs }).IsBefore(standbyMs));
         return held.Node == node && !isFromFormerHome && !HasLostHome(state, held);
     }
 
-    /// <summary>Whether a home on an older disk must not be started from, because newer or other data may exist.</summary>
-    /// <param name="standbyMs">Moment of its standby; null if unknown, in which case the standby may be newer.</param>
+    /// <summary>
+    /// Returns true if the instance must not start from its data on an older disk image, because newer or different data may
+    /// exist.
+    /// </summary>
+    /// <param name="standbyMs">Snapshot time of the instance's standby. Null if unknown, in which case the standby may be
+    /// newer.</param>
     public static bool IsOutdated(ClusterState state, Assignment held, OldDisk disk, long? standbyMs)
     {
         var isStandbyNewer = IsMember(state, held.Standby) && (standbyMs is not { } momentMs || disk.IsBefore(momentMs));
@@ -116,7 +138,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Whether an old disk image has an outdated home of a removed instance. Its other copies can be as new as the removal.
+    /// Returns true if a removed instance's data on an old disk image is outdated. The instance's standby or replicas may contain
+    /// data up to the time of the removal.
     /// </summary>
     public static bool IsOutdated(ClusterState state, OrphanedHome left, OldDisk disk)
     {
@@ -125,11 +148,16 @@ public static partial class CopyPolicy
         return isOtherCopyNewer || IsOutdated(state, left.Instance, left.History, disk);
     }
 
-    /// <summary>Whether a removed instance must not start empty when it is placed again, because a copy of its data exists.</summary>
+    /// <summary>
+    /// Returns true if a copy of a removed instance's data still exists. In that case the instance must not start empty when it
+    /// is recreated.
+    /// </summary>
     public static bool HasSurvivingCopy(ClusterState state, OrphanedHome left) =>
         left.From > 0 || IsMember(state, left.Standby) || LastBackupMs(state, left.Instance) > 0;
 
-    /// <summary>Whether the home cannot be read now, so that its other copies may be all that is left.</summary>
+    /// <summary>
+    /// Returns true if the instance's data folder is unreachable or lost, so that only standbys and other copies may remain.
+    /// </summary>
     public static bool IsHomeUnavailable(ClusterState state, Assignment held) =>
         !IsAnswering(state, held.Node) || HasLostHome(state, held);
 

@@ -7,13 +7,13 @@ namespace Pryvd.Model.Copies;
 /// <content>Decides which copies are retired or deleted, and when.</content>
 public static partial class CopyPolicy
 {
-    /// <summary>How long a retired copy is kept unless a job or a setting says otherwise.</summary>
+    /// <summary>How long a retired data folder is retained, unless a job or a setting overrides the duration.</summary>
     public const long DefaultRetentionMs = LostHome.DefaultRetentionMs;
 
-    /// <summary>Stands between the instance and the job in the name of a retired home.</summary>
+    /// <summary>The separator between the instance id and the job id in the name of a retired data folder.</summary>
     public const string RetiredSuffix = ".moved-";
 
-    /// <summary>Minimum time for which a copy is retained after it was last needed.</summary>
+    /// <summary>Minimum time for which a data copy is retained after it was last needed.</summary>
     private const long MinRemainingMs = DefaultRetentionMs / 2;
 
     private const long MsPerHour = 3_600_000;
@@ -22,12 +22,13 @@ public static partial class CopyPolicy
     private const string RehomeKind = "rehome";
     private const string RestoreKind = "restore";
 
-    /// <summary>Returns a decision for each copy that must change. Deleting is safe only if the state is current.</summary>
-    /// <param name="copies">All copies of one node.</param>
-    /// <param name="runningSinceMs">
-    /// Since when the node has run without a leap of the clock. A copy that expired earlier gets another day, because the
-    /// outage may also have destroyed the current data.
-    /// </param>
+    /// <summary>
+    /// Returns a decision for each data copy that must be retired, updated or deleted. Deleting is safe only if the cluster state
+    /// is up to date.
+    /// </summary>
+    /// <param name="copies">All data copies on one node.</param>
+    /// <param name="runningSinceMs">Since when the node has run without a clock jump. A data copy that expired earlier is
+    /// retained for another day, because the outage may also have destroyed the current data.</param>
     public static IReadOnlyList<RetentionDecision> PlanRetention(
         IReadOnlyList<DataCopy> copies,
         ClusterState state,
@@ -53,7 +54,10 @@ public static partial class CopyPolicy
         return decisions;
     }
 
-    /// <summary>Whether a machine that was removed from the cluster deletes the copy after its waiting time.</summary>
+    /// <summary>
+    /// Returns true if a machine that was removed from the cluster may delete this data copy after the waiting period, because
+    /// the instance runs elsewhere.
+    /// </summary>
     /// <param name="elsewhere">The instances that are healthy on other nodes.</param>
     public static bool IsSuperseded(DataCopy copy, IReadOnlyCollection<string> elsewhere) =>
         copy.Role is not (CopyRole.Orphaned or CopyRole.PreUpdate) && elsewhere.Contains($"{copy.Instance}");
@@ -62,20 +66,24 @@ public static partial class CopyPolicy
     public static bool IsPurged(ClusterState state, string component, long generation) =>
         generation < state.Running.EmptyFrom(component);
 
-    /// <summary>The job that gave a home of this node to another node, or null.</summary>
-    /// <param name="homeJob">The job that brought the home here. Job numbers only grow, so a stale state does no harm.</param>
+    /// <summary>Returns the id of the job that moved the instance from this node to another node, or null.</summary>
+    /// <param name="homeJob">Id of the job that moved the data to this node. Job ids only increase, so an outdated cluster state
+    /// is harmless.</param>
     public static long? GivenAwayBy(ClusterState state, NodeId self, InstanceId instance, long homeJob) =>
         HomeLocation(state, instance) is var (node, last) && node != self && last > homeJob ? last : null;
 
-    /// <summary>Whether the copy that a job brought to this node will never become the home.</summary>
+    /// <summary>Returns true if the data that a job copied to this node will never become the instance's active data.</summary>
     public static bool IsAbandoned(ClusterState state, NodeId self, InstanceId instance, long job) =>
         IsJobOver(state, job) && HomeLocation(state, instance) != (self, job);
 
-    /// <summary>Whether a job has ended. A job that this state does not know yet has not.</summary>
+    /// <summary>Returns true if the job has ended. Returns false for a job that is not yet in this cluster state.</summary>
     public static bool IsJobOver(ClusterState state, long job) =>
         !state.Jobs.IsEmpty && job <= state.Jobs.Keys.Last() && state.Jobs.GetValueOrDefault(job) is not { IsOpen: true };
 
-    /// <summary>Whether a node must keep its pre-update copy of an instance, whether or not it still has the standby.</summary>
+    /// <summary>
+    /// Returns true if the node must retain its pre-update snapshot of the instance, even if the node no longer stores the
+    /// standby.
+    /// </summary>
     public static bool NeedsPreUpdateCopy(ClusterState state, InstanceId instance, NodeId node, long nowMs)
     {
         var data = RollbackDataOf(state, instance);
@@ -87,12 +95,12 @@ public static partial class CopyPolicy
         return data.ReturnTo > 0 || IsUpdating(state, instance) || nowMs - copy.MomentMs < DefaultRetentionMs;
     }
 
-    /// <summary>Whether the rounds of a standby may overwrite its pre-update copy.</summary>
-    /// <param name="copyMs">The point in time of the pre-update copy.</param>
+    /// <summary>Returns true if the pre-update snapshot has expired, so that standby syncs may overwrite it.</summary>
+    /// <param name="copyMs">The time of the pre-update snapshot.</param>
     public static bool HasPreUpdateCopyExpired(ClusterState state, InstanceId instance, NodeId node, long copyMs, long nowMs) =>
         nowMs - copyMs > DefaultRetentionMs && !IsUpdating(state, instance) && !NeedsPreUpdateCopy(state, instance, node, nowMs);
 
-    /// <summary>Adds to a scanned record what only the cluster state knows.</summary>
+    /// <summary>Completes the record of a scanned data folder with information from the cluster state.</summary>
     public static DataCopy Describe(DataCopy copy, ClusterState state, long nowMs)
     {
         if (copy.Instance is not { } instance || copy.Role is not (CopyRole.Home or CopyRole.Standby))
@@ -114,7 +122,7 @@ public static partial class CopyPolicy
         return IsLive(state, copy) ? copy with { TimeMs = nowMs } : copy with { Reason = CopyReason.LeftBehind };
     }
 
-    /// <summary>Whether the copy is the data that an assigned instance runs on, or starts on next.</summary>
+    /// <summary>Returns true if an assigned instance is running on this data copy or will use it at its next start.</summary>
     public static bool IsLive(ClusterState state, DataCopy copy)
     {
         if (AssignmentOfCopy(state, copy) is not { } assignment || assignment.Node != copy.Node)
@@ -130,12 +138,12 @@ public static partial class CopyPolicy
         };
     }
 
-    /// <summary>Whether the copy is complete and known to be data of its instance.</summary>
+    /// <summary>Returns true if the data copy is complete and its marker file confirms that it belongs to the instance.</summary>
     public static bool IsGood(DataCopy copy) =>
         copy is { IsComplete: true, HasMarker: true, Role: not (CopyRole.Staging or CopyRole.Trash or CopyRole.Orphaned) };
 
-    /// <summary>Whether deleting the copy may leave its instance without data, or with older data only.</summary>
-    /// <param name="all">The copies on all nodes that answered.</param>
+    /// <summary>Returns true if deleting this data copy may leave the instance with no data, or with only older data.</summary>
+    /// <param name="all">The data copies on all nodes that responded.</param>
     public static bool IsLastGood(ClusterState state, DataCopy copy, IEnumerable<DataCopy> all)
     {
         if (copy.Instance is not { } instance || !copy.IsComplete || copy.Role == CopyRole.Trash)
@@ -143,25 +151,26 @@ public static partial class CopyPolicy
             return false;
         }
 
-        // The target of a move is the home even before its first start has renamed it.
+        // The staging folder on a move's target node counts as the instance's data even before the first start renames the
+        // folder.
         if (copy.Role == CopyRole.Staging && HomeLocation(state, instance) != (copy.Node, copy.Job))
         {
             return false;
         }
 
-        // A pre-update copy is deleted together with the standby that contains it.
+        // A pre-update snapshot is deleted together with the standby folder that contains the snapshot.
         var others = all.Where(other => other.Instance?.First == instance.First)
             .Where(other => other.Node != copy.Node || other.Folder != copy.Folder || IsStandbyOf(copy, other));
         return !others.Any(other => Replaces(state, other, copy));
     }
 
-    /// <summary>Whether an operator may delete the copy.</summary>
-    /// <param name="all">The copies on all nodes that answered.</param>
+    /// <summary>Checks whether an operator may delete the data copy.</summary>
+    /// <param name="all">The data copies on all nodes that responded.</param>
     public static DeleteVerdict CheckDelete(ClusterState state, DataCopy copy, IEnumerable<DataCopy> all)
     {
         var assignment = AssignmentOfCopy(state, copy);
 
-        // An instance keeps running in its folder if the marker is deleted or damaged meanwhile.
+        // A running instance continues to use its data folder even if the marker file has since been deleted or damaged.
         var runsHere =
             assignment?.Node == copy.Node
             && assignment.Wanted
@@ -233,7 +242,10 @@ public static partial class CopyPolicy
         };
     }
 
-    /// <summary>A staging copy is never purged: a backup that is being restored has the marker of its own time.</summary>
+    /// <summary>
+    /// Returns true if the data copy belongs to a purged component. Staging folders are exempt, because a backup that is being
+    /// restored contains an old marker file.
+    /// </summary>
     private static bool IsCopyPurged(ClusterState state, DataCopy copy)
     {
         if (copy.Role is not (CopyRole.Home or CopyRole.Standby or CopyRole.Retired))
@@ -296,7 +308,7 @@ public static partial class CopyPolicy
             return Change(copy, copy with { Reason = CopyReason.LeftBehind, ExpiresMs = LeftBehindExpiry(context) });
         }
 
-        // The data that the job took along is lost, so an operator needs time to find this copy.
+        // The moved data was lost on its new node, so retain this old folder longer to give an operator time to find it.
         var isHomeRemoved = state.Nodes.Find(HomeLocation(state, instance).Node) is { IsRemoved: true };
         if (copy.Job > 0 && copy.Reason != CopyReason.LeftBehind && (isHomeRemoved || WasRehomedAfter(state, instance, copy.Job)))
         {
@@ -322,7 +334,8 @@ public static partial class CopyPolicy
             var servesHere = home is not null && IsLive(context.State, home) && context.State.Running.IsServing(assignment);
             isKept = !servesHere || MayRollBack(standby, context);
 
-            // A standby of another lineage has data that the home never had, so it expires like a retired home.
+            // A standby from a different data lineage contains writes that the current data lacks, so the standby is retained
+            // until it expires instead of being deleted now.
             if (!isKept && (!IsGood(standby) || standby.Lineage == home!.Lineage))
             {
                 return Deletion(standby);
@@ -343,7 +356,10 @@ public static partial class CopyPolicy
         return DecideExpiry(standby, context);
     }
 
-    /// <summary>Extends the expiry while the copy may be needed, so that time is left when the instance continues.</summary>
+    /// <summary>
+    /// Deletes an expired data copy, or extends its expiry while the copy may be needed, so that some retention time remains
+    /// after the instance recovers.
+    /// </summary>
     private static RetentionDecision? DecideExpiry(DataCopy copy, RetentionContext context)
     {
         if (!MayBeNeeded(copy, context) && copy.ExpiresMs >= context.RunningSinceMs)
@@ -355,7 +371,10 @@ public static partial class CopyPolicy
         return isShort ? Change(copy, copy with { ExpiresMs = context.NowMs + DefaultRetentionMs }) : null;
     }
 
-    /// <summary>Whether the copy may be the last good one, because the home is lost, unreachable or does not work.</summary>
+    /// <summary>
+    /// Returns true if this data copy may be the last good copy, because the instance's current data is lost, unreachable or not
+    /// working.
+    /// </summary>
     private static bool MayBeNeeded(DataCopy copy, RetentionContext context)
     {
         var state = context.State;
@@ -371,7 +390,7 @@ public static partial class CopyPolicy
     private static bool IsFailing(ClusterState state, Assignment assignment) =>
         HasLostHome(state, assignment) || state.Running.StatusOf(assignment)?.State == InstanceState.CrashLoop;
 
-    /// <summary>Whether the instance works with the data that a move took from the copy.</summary>
+    /// <summary>Returns true if the instance has run successfully since its data was moved from the source folder.</summary>
     private static bool HasRunWell(ClusterState state, DataCopy source)
     {
         if (AssignmentOfCopy(state, source) is not { } assignment || assignment.HomeJob < source.Job)
@@ -384,7 +403,9 @@ public static partial class CopyPolicy
             || assignment.Runs.Any(run => run.StartMs > source.TimeMs && run.Failure.Length == 0);
     }
 
-    /// <summary>Whether a running or recent update may still need the pre-update copy in the standby.</summary>
+    /// <summary>
+    /// Returns true if a running or recent update may still need the pre-update snapshot stored in the standby folder.
+    /// </summary>
     private static bool MayRollBack(DataCopy standby, RetentionContext context)
     {
         if (standby.Role != CopyRole.Standby || context.PreUpdate is not { } preUpdate)
@@ -395,7 +416,7 @@ public static partial class CopyPolicy
         return IsAwaitedByUpdate(context.State, preUpdate) || context.NowMs < preUpdate.ExpiresMs;
     }
 
-    /// <summary>Whether an update or a data rollback is under way that may take the pre-update copy from this folder.</summary>
+    /// <summary>Returns true if an update or data rollback in progress may need the pre-update snapshot in this folder.</summary>
     private static bool IsAwaitedByUpdate(ClusterState state, DataCopy copy) =>
         IsUpdating(state, copy.Instance!.Value)
         || (RollbackDataOf(state, copy.Instance.Value) is { ReturnTo: > 0 } data && data.Copy?.Node == copy.Node);
@@ -406,7 +427,9 @@ public static partial class CopyPolicy
     private static bool IsUpdating(ClusterState state, InstanceId instance) =>
         state.Running.Components.GetValueOrDefault(instance.Component) is { Update.Stage: not UpdateStage.None };
 
-    /// <summary>The move that took this home's data to another node. Null if the instance continued without the data.</summary>
+    /// <summary>
+    /// Returns the move job that copied this data folder to another node, or null if the instance continued without the data.
+    /// </summary>
     private static Job? MoveThatCopied(ClusterState state, DataCopy home, long lastJob) =>
         JobsOn(state, home.Instance!.Value)
             .Where(job =>
@@ -427,7 +450,10 @@ public static partial class CopyPolicy
     private static IEnumerable<Job> OpenJobsOn(ClusterState state, InstanceId instance) =>
         JobsOn(state, instance).Where(job => job.IsOpen);
 
-    /// <summary>The node that has the home, and the job that brought it there. The node id is empty if there is none.</summary>
+    /// <summary>
+    /// Returns the node that stores the instance's data, and the id of the job that moved the data to that node. The node id is
+    /// empty if no node stores the data.
+    /// </summary>
     private static (NodeId Node, long Job) HomeLocation(ClusterState state, InstanceId instance)
     {
         if (state.Running.Assignments.Find(instance) is { } assignment)
@@ -449,8 +475,9 @@ public static partial class CopyPolicy
     private static RetentionDecision? Change(DataCopy copy, DataCopy next) =>
         next == copy ? null : new RetentionDecision(copy, RetentionAction.Update, next);
 
-    /// <param name="LocalHome">The home of the same instance on the same node.</param>
-    /// <param name="PreUpdate">The pre-update copy of the same instance on the same node.</param>
+    /// <summary>The inputs to the retention decision for one data copy.</summary>
+    /// <param name="LocalHome">The instance's main data folder on the same node.</param>
+    /// <param name="PreUpdate">The instance's pre-update snapshot on the same node.</param>
     private sealed record RetentionContext(
         ClusterState State,
         long NowMs,

@@ -12,50 +12,61 @@ public sealed record DataCopy
 
     public required CopyRole Role { get; init; }
 
-    /// <summary>The short id by which commands name the copy. It changes when the folder is renamed or replaced.</summary>
+    /// <summary>
+    /// The short id that identifies this data copy in CLI commands. The id changes when the folder is renamed or replaced.
+    /// </summary>
     public string Id { get; init; } = "";
 
-    /// <summary>Null if the name of the folder does not start with an instance.</summary>
+    /// <summary>The instance that owns the data, or null if the folder name does not start with an instance id.</summary>
     public InstanceId? Instance { get; init; }
 
     public string Component => Folder.Split('/')[0];
 
-    /// <summary>The subfolder with the data of a standby or a pre-update copy. Empty for all other copies.</summary>
+    /// <summary>
+    /// The subfolder that contains the data of a standby or a pre-update snapshot. Empty for all other kinds of data copy.
+    /// </summary>
     public string Tree { get; init; } = "";
 
-    /// <summary>The path below <c>homes</c> that has the files of the instance.</summary>
+    /// <summary>The path, relative to <c>homes</c>, that contains the instance's files.</summary>
     public string DataFolder => Tree.Length == 0 ? Folder : $"{Folder}/{Tree}";
 
     public CopyReason Reason { get; init; }
 
-    /// <summary>The job that fills or has retired the folder, or that turns the standby into the home. 0 for none.</summary>
+    /// <summary>
+    /// Id of the job that is writing this folder, retired it, or is promoting it from standby to active data. 0 if there is none.
+    /// </summary>
     public long Job { get; init; }
 
-    /// <summary>Whether the data has a readable marker of this cluster.</summary>
+    /// <summary>Whether the folder contains a readable marker file that belongs to this cluster.</summary>
     public bool HasMarker { get; init; }
 
-    /// <summary>From the marker: the job that brought the data to the node on which it was the home.</summary>
+    /// <summary>Id of the job that moved the data to the node where the instance ran, as recorded in the marker file.</summary>
     public long HomeJob { get; init; }
 
-    /// <summary>From the marker: the generation of the assignment under which the home was created.</summary>
+    /// <summary>The assignment generation under which the data folder was created, as recorded in the marker file.</summary>
     public long Generation { get; init; }
 
-    /// <summary>Equal for all copies of one history of writes. A restore starts a new lineage. 0 if unknown.</summary>
+    /// <summary>
+    /// Identifies the data's write history. All copies of the same data share a lineage, and a restore starts a new lineage. 0 if
+    /// unknown.
+    /// </summary>
     public long Lineage { get; init; }
 
     /// <summary>The point in time that the data represents. 0 if unknown.</summary>
     public long TimeMs { get; init; }
 
-    /// <summary>Null if the folder was not measured.</summary>
+    /// <summary>The folder's size in bytes, or null if it was not measured.</summary>
     public long? Bytes { get; init; }
 
-    /// <summary>The earliest time at which the copy is deleted. Null if none is set.</summary>
+    /// <summary>The earliest time at which this data copy may be deleted, or null if no expiry is set.</summary>
     public long? ExpiresMs { get; init; }
 
-    /// <summary>False while data is missing, as in a standby before the end of its first round.</summary>
+    /// <summary>False while data is missing, for example in a standby whose first sync has not finished.</summary>
     public bool IsComplete { get; init; } = true;
 
-    /// <summary>True for the source of a move until the instance has been healthy on the target.</summary>
+    /// <summary>
+    /// True if this folder is the source of a move and the instance has not yet been healthy on the target node.
+    /// </summary>
     public bool AwaitsHealth { get; init; }
 
     /// <summary>A mount point at or below the folder, which prevents renaming and deleting it. Empty for none.</summary>
@@ -67,7 +78,7 @@ public enum CopyRole
     /// <summary>The folder in which the instance runs, or ran last on this node.</summary>
     Home,
 
-    /// <summary>The working copy of a move, a restore or a backup.</summary>
+    /// <summary>A temporary folder used by a move, a restore or a backup.</summary>
     Staging,
 
     Standby,
@@ -75,7 +86,7 @@ public enum CopyRole
     /// <summary>The data from before an update, kept inside the folder of a standby.</summary>
     PreUpdate,
 
-    /// <summary>A previous home, kept until it expires.</summary>
+    /// <summary>A former data folder of the instance, retained until it expires.</summary>
     Retired,
 
     /// <summary>A folder whose deletion has started.</summary>
@@ -85,7 +96,7 @@ public enum CopyRole
     Orphaned,
 }
 
-/// <summary>Why a copy exists, where its role does not say so.</summary>
+/// <summary>Why a data copy exists, in cases that its <see cref="CopyRole"/> does not explain.</summary>
 public enum CopyReason
 {
     None,
@@ -93,23 +104,25 @@ public enum CopyReason
     /// <summary>A move copied the data to another node.</summary>
     Moved,
 
-    /// <summary>The instance continued without this data, so its last writes may exist only here.</summary>
+    /// <summary>
+    /// The instance continued on another node without this data, so its last writes may exist only in this folder.
+    /// </summary>
     LeftBehind,
 
-    /// <summary>A restore or an operator gave the instance other data.</summary>
+    /// <summary>A restore or an operator replaced the instance's data.</summary>
     Replaced,
 
-    /// <summary>The node no longer keeps the standby of the instance.</summary>
+    /// <summary>The node is no longer the instance's standby node.</summary>
     FormerStandby,
 
-    /// <summary>The instance was removed, by a lower count or with its component.</summary>
+    /// <summary>The instance was removed by scaling down or by deleting its component.</summary>
     Unassigned,
 
     NoMarker,
 
     Unreadable,
 
-    /// <summary>The marker names another cluster or another instance.</summary>
+    /// <summary>The folder's marker file belongs to another cluster or another instance.</summary>
     Foreign,
 
     UnknownName,

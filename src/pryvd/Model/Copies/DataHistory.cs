@@ -1,6 +1,8 @@
 namespace Pryvd.Model.Copies;
 
-/// <summary>The replicated history of an instance's data. It outlives a delete or a scale-down.</summary>
+/// <summary>
+/// The replicated history of an instance's data. The history is retained after the instance is deleted or scaled down.
+/// </summary>
 public sealed record DataHistory
 {
     public static readonly DataHistory None = new();
@@ -11,19 +13,24 @@ public sealed record DataHistory
     /// </summary>
     public long Lineage { get; init; }
 
-    /// <summary>Cluster time of that replacement.</summary>
+    /// <summary>Cluster time at which the instance's data was last replaced.</summary>
     public long ReplacedMs { get; init; }
 
-    /// <summary>Log index at which the standby node was chosen. A copy that the node kept in an earlier term is stale.</summary>
+    /// <summary>
+    /// Log index at which the current standby node was chosen. Standby data synced under an earlier value is stale.
+    /// </summary>
     public long StandbyTerm { get; init; }
 
-    /// <summary>The previous standby node, until its successor has a complete copy.</summary>
+    /// <summary>The previous standby node. Set until the new standby node has completed its first sync.</summary>
     public NodeId? FormerStandby { get; init; }
 
     /// <summary>The <see cref="StandbyTerm"/> of <see cref="FormerStandby"/>.</summary>
     public long FormerStandbyTerm { get; init; }
 
-    /// <summary>Cluster time at which the instance was removed, so no copy is newer. 0 while the instance is assigned.</summary>
+    /// <summary>
+    /// Cluster time at which the instance was removed, or 0 while it is assigned. No copy of the data can be newer than this
+    /// time.
+    /// </summary>
     public long UsedMs { get; init; }
 
     public DataHistory WithoutFormerStandby() => this with { FormerStandby = null, FormerStandbyTerm = 0 };

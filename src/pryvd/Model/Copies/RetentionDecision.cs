@@ -1,12 +1,12 @@
 namespace Pryvd.Model.Copies;
 
-/// <summary>The action that a node must take for one of its copies.</summary>
+/// <summary>The retention action that a node must apply to one of its data copies.</summary>
 /// <param name="Next">The record after <see cref="RetentionAction.Retire"/> or <see cref="RetentionAction.Update"/>.</param>
 public sealed record RetentionDecision(DataCopy Copy, RetentionAction Action, DataCopy Next);
 
 public enum RetentionAction
 {
-    /// <summary>Rename a home that now belongs to another node.</summary>
+    /// <summary>Rename the data folder of an instance that now runs on another node.</summary>
     Retire,
 
     /// <summary>Store a new expiry or reason.</summary>
@@ -14,23 +14,25 @@ public enum RetentionAction
 
     Delete,
 
-    /// <summary>The copy is due to be retired or deleted, but a file system is mounted in it.</summary>
+    /// <summary>The data folder is due to be retired or deleted, but a file system is mounted inside the folder.</summary>
     Blocked,
 }
 
-/// <summary>Whether an operator may delete a copy.</summary>
+/// <summary>Whether an operator may delete a copy of an instance's data.</summary>
 public enum DeleteVerdict
 {
     Allowed,
 
-    /// <summary>The copy is the current data of an instance.</summary>
+    /// <summary>The folder contains an instance's current data and cannot be deleted.</summary>
     Live,
 
-    /// <summary>A job, an update or the standby rounds use the copy.</summary>
+    /// <summary>The folder is in use by a job, an update or standby syncs.</summary>
     InUse,
 
     Mounted,
 
-    /// <summary>Allowed only if the operator accepts the loss.</summary>
+    /// <summary>
+    /// The folder is the last good copy of the data. Deletion is allowed only if the operator accepts the data loss.
+    /// </summary>
     LastGoodCopy,
 }

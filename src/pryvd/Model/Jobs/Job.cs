@@ -66,13 +66,13 @@ public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
     /// <summary>Decisions about instances that are applied together with the step.</summary>
     public ImmutableArray<JobDecision> Instances { get; init; } = [];
 
-    /// <summary>Changes of users' homes that are applied together with the step.</summary>
+    /// <summary>Moves of users between instances that are applied together with the step.</summary>
     public ImmutableArray<UserHomeChange> Users { get; init; } = [];
 
-    /// <summary>The subjects that the step backed up (<see cref="ClusterState.Backups"/>).</summary>
+    /// <summary>The keys in <see cref="ClusterState.Backups"/> of everything that the step backed up.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
-    /// <summary>The step only requires leadership to move to another node.</summary>
+    /// <summary>True if the step only needs Raft leadership to be transferred to another node.</summary>
     public bool NeedsOtherLeader { get; init; }
 }
 
@@ -100,8 +100,8 @@ public enum JobState
 }
 
 /// <summary>
-/// Moves a user to another home, together with a step of a job. It is rejected if either instance has stopped or moved since the
-/// decision.
+/// Reassigns a user to another instance as part of a job step. The change is rejected if either instance has stopped or moved
+/// since the decision.
 /// </summary>
 /// <param name="Key">The key of the <see cref="Users.UserName"/>.</param>
 /// <param name="FromGeneration">Generation of the source's assignment.</param>
@@ -115,8 +115,8 @@ public sealed record UserHomeChange(string Key, InstanceId From, long FromGenera
     public string NewName { get; init; } = "";
 
     /// <summary>
-    /// Instead of a move, all of the user's data is to be deleted from <see cref="From"/>. If that is the user's home, the user
-    /// is removed.
+    /// If true, all of the user's data is deleted from <see cref="From"/> instead of being moved. If the user is assigned to that
+    /// instance, the user is also removed from the cluster.
     /// </summary>
     public bool RemovesUser { get; init; }
 }

@@ -3,28 +3,33 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Jobs;
 
-/// <summary>A job's decision about an instance. It names the versions of the records on which it is based (O4).</summary>
+/// <summary>A job's decision about an instance, with the versions of the records that the decision is based on (O4).</summary>
 /// <param name="Instance">An instance that has an assignment.</param>
 /// <param name="Action">One of the action constants of this type.</param>
 /// <param name="Reason">An explanation for operators.</param>
 public sealed record JobDecision(InstanceId Instance, string Action, string Reason)
 {
-    /// <summary>Stops the instance on its node and keeps its home.</summary>
+    /// <summary>Stops the instance and retains its data folder.</summary>
     public const string Stop = "stop";
 
     /// <summary>Restarts the instance on its node.</summary>
     public const string Restart = "restart";
 
-    /// <summary>Makes the copy the primary. The previous primary becomes a follower.</summary>
+    /// <summary>Promotes the replica to primary. The previous primary becomes a follower.</summary>
     public const string MakePrimary = "promote";
 
-    /// <summary>Makes another node, which has all the data, the instance's home. Only a job can decide this.</summary>
+    /// <summary>
+    /// Reassigns the instance to another node that already stores all of its data. Only a job can request this action.
+    /// </summary>
     public const string Move = "move";
 
-    /// <summary>The data from before an update, or a backup, has replaced the data that a rollback was waiting to replace.</summary>
+    /// <summary>Records that a pending data rollback is complete: the pre-update data or a backup has been restored.</summary>
     public const string DataReturned = "data_returned";
 
-    /// <summary>Its data was replaced. Copies of the previous data do not take over by themselves.</summary>
+    /// <summary>
+    /// Records that the instance's data was replaced. The instance will not fail over automatically to copies of the previous
+    /// data.
+    /// </summary>
     public const string Replace = "replace";
 
     /// <summary>For a move, the target node.</summary>
@@ -33,7 +38,7 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// <summary>For a move, the port numbers on the target node.</summary>
     public IReadOnlyDictionary<string, int> Ports { get; init; } = new SortedDictionary<string, int>(StringComparer.Ordinal);
 
-    /// <summary>For the move of a failover, from command set 5 on: the time of the standby.</summary>
+    /// <summary>For a failover, the snapshot time of the standby. Set since command set version 5.</summary>
     public long CopyMomentMs { get; init; }
 
     public required long ComponentVersion { get; init; }

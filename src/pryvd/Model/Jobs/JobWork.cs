@@ -12,25 +12,26 @@ public sealed record JobWork
     /// <summary>Reboots the machine. The task is done when the machine is back.</summary>
     public const string Reboot = "reboot";
 
-    /// <summary>Backs up the subject that <see cref="Command"/> names: an instance on the node, or the cluster state.</summary>
+    /// <summary>Backs up the instance or the cluster state, as named in <see cref="Command"/>.</summary>
     public const string Save = "save";
 
     /// <summary>
-    /// Downloads a backup next to an instance's home and verifies it. <see cref="Command"/> names the instance and the backup.
+    /// Downloads a backup into a folder next to the instance's data folder and verifies the backup. <see cref="Command"/> names
+    /// the instance and the backup.
     /// </summary>
     public const string Fetch = "fetch";
 
-    /// <summary>Replaces the home with the downloaded backup.</summary>
+    /// <summary>Replaces the instance's data folder with the downloaded backup.</summary>
     public const string Put = "put";
 
     /// <summary>Deletes the backups that the retention policy does not keep.</summary>
     public const string Prune = "tidy";
 
-    /// <summary>Copies the home of the job's instance to this node.</summary>
+    /// <summary>Copies the data folder of the job's instance to this node.</summary>
     public const string Copy = "copy";
 
     /// <summary>
-    /// Prepares the standby of the job's instance to become its home. The result is the snapshot time of its data, in
+    /// Prepares the standby of the job's instance to become the active data folder. The result is the standby's snapshot time, in
     /// milliseconds of cluster time.
     /// </summary>
     public const string Take = "take";
@@ -57,12 +58,12 @@ public sealed record JobWork
     public const string UserBack = "user-back";
 
     /// <summary>
-    /// Deletes the backups of the job's user, and reports until when backups of the instances in <see cref="Command"/> are
+    /// Deletes the backups of the job's user. Also reports how long the backups of the instances in <see cref="Command"/> are
     /// retained.
     /// </summary>
     public const string UserForget = "user-forget";
 
-    /// <summary>Lists the other data that a node has of the instances that <see cref="Command"/> names.</summary>
+    /// <summary>Lists the remaining data copies that the node stores for the instances in <see cref="Command"/>.</summary>
     public const string UserRemains = "user-remains";
 
     private const string RunPrefix = "_job-";
@@ -88,7 +89,8 @@ public sealed record JobWork
         long.Parse(id.AsSpan(id.IndexOf('-', StringComparison.Ordinal) + 1), CultureInfo.InvariantCulture);
 
     /// <summary>
-    /// Returns the instance id under which drivers and logs know a job's commands. No component can have such a name.
+    /// Returns the pseudo instance id that identifies a job's commands in drivers and logs. The id cannot collide with a
+    /// component name.
     /// </summary>
     public static InstanceId RunOf(long job) => new(string.Create(CultureInfo.InvariantCulture, $"{RunPrefix}{job}"), 0);
 

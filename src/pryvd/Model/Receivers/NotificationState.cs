@@ -4,13 +4,13 @@ using Pryvd.Model.Alerts;
 namespace Pryvd.Model.Receivers;
 
 /// <summary>
-/// The notifications sent to a receiver, so that the next leader can continue from there. It is recorded after each message. It
-/// is also recorded while a message is delayed, if an alert might resolve before it is sent.
+/// Records which notifications were sent to a receiver, so that a new leader can resume. The state is saved after each message,
+/// and also while a message is delayed if an alert might resolve before the message is sent.
 /// </summary>
 /// <param name="Receiver">Name of the receiver.</param>
-/// <param name="Error">Why the last messages could not be delivered, or empty if they were.</param>
+/// <param name="Error">Why the last messages could not be delivered, or empty after a successful delivery.</param>
 /// <param name="SentMs">Cluster time at which the last message was delivered.</param>
-/// <param name="DelayMs">Minimum time between that message and the next.</param>
+/// <param name="DelayMs">Minimum time between the last message and the next.</param>
 /// <param name="Open">Alerts that are active, or whose resolution has not been sent, by <see cref="Notice.Key"/>.</param>
 public sealed record NotificationState(
     string Receiver,

@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Receivers;
 
 /// <summary>
-/// A notification receiver and its filters (V7): the value of a <c>pryvd.notify.NAME</c> variable. It is always a secret, because
-/// anyone who knows the address can post to it.
+/// A notification receiver and its filters (V7), stored in a <c>pryvd.notify.NAME</c> variable. The variable is always a secret,
+/// because anyone who knows the receiver's URL can post messages.
 /// </summary>
 public sealed record ReceiverSetting
 {
@@ -89,7 +89,7 @@ public enum ReceiverType
     Ntfy,
     Teams,
 
-    /// <summary>Alertmanager is sent the current alerts repeatedly, and notifies operators itself.</summary>
+    /// <summary>Repeatedly sends the current alerts to Alertmanager, which then notifies operators.</summary>
     Alertmanager,
 
     Http,

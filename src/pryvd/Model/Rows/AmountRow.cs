@@ -3,8 +3,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Rows that hold a name and a number: table graces (keyed by node id), user_counts (keyed by instance) and backups (time of the
-/// last backup, keyed by subject).
+/// Serializes rows that consist of a name and a number. Used by the tables 'graces' (keyed by node id), 'user_counts' (keyed by
+/// instance) and 'backups' (time of the last backup, keyed by the backed-up object).
 /// </summary>
 public static class AmountRow
 {

@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Writes one JSON object with stable bytes. The bytes go into the digest, so they must not depend on a library version, as the
-/// escaping of System.Text.Json does. Only characters that JSON requires are escaped.
+/// Writes one JSON object in a byte-stable format, escaping only the characters that JSON requires. The bytes are hashed into the
+/// state digest, so System.Text.Json is not used: its escaping depends on the library version.
 /// </summary>
 public sealed class CanonicalJson
 {

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table commissioned, keyed by node name.</summary>
+/// <summary>Serializes a row of the 'commissioned' table, keyed by node name.</summary>
 public static class CommissionedRow
 {
     public static byte[] Write(Commissioned commissioned) => Build(commissioned).End();

@@ -2,7 +2,10 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>The fields of a <see cref="DataHistory"/> in the rows of assignments and left homes. Empty ones are omitted.</summary>
+/// <summary>
+/// Serializes the <see cref="DataHistory"/> fields in rows of the 'assignments' and 'left_homes' tables. Empty fields are
+/// omitted.
+/// </summary>
 internal static class DataHistoryRow
 {
     public static CanonicalJson History(this CanonicalJson json, DataHistory history) =>

@@ -12,8 +12,8 @@ public static class EventRow
         WriteHeader(item, scratch).Text("subject", item.Subject).Json("old", item.OldValue).Json("new", item.NewValue).Close();
 
     /// <summary>
-    /// Writes an event that created a version of a variable. The values are stored only in the history, and the history key also
-    /// identifies the subject.
+    /// Writes an event that created a new version of a variable. The row stores only the variable's history key; the name and
+    /// values are read from the history.
     /// </summary>
     /// <param name="history">The history key of the new version.</param>
     public static ReadOnlySpan<byte> Write(Event item, ReadOnlySpan<char> history, CanonicalJson scratch) =>

@@ -3,7 +3,7 @@ using Pryvd.Model.Receivers;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table told, which holds the notification state, keyed by receiver name.</summary>
+/// <summary>Serializes a row of the 'told' table, which stores the notification state, keyed by receiver name.</summary>
 public static class NotificationStateRow
 {
     public static byte[] Write(NotificationState notifications) =>

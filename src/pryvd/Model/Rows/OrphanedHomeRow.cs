@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table left_homes, keyed by instance.</summary>
+/// <summary>Serializes a row of the 'left_homes' table, which tracks the data of removed instances, keyed by instance.</summary>
 public static class OrphanedHomeRow
 {
     public static byte[] Write(OrphanedHome item) =>

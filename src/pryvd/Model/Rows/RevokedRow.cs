@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table revoked, keyed by the certificate's serial number.</summary>
+/// <summary>Serializes a row of the 'revoked' table, keyed by the certificate's serial number.</summary>
 public static class RevokedRow
 {
     public static byte[] Write(RevokedCertificate revoked) =>

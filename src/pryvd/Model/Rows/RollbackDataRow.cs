@@ -2,7 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>The field "rollback" of assignments and left homes. It is omitted when empty, so older rows stay the same.</summary>
+/// <summary>
+/// Serializes the "rollback" field in rows of the 'assignments' and 'left_homes' tables. The field is omitted when empty, so that
+/// older rows remain unchanged.
+/// </summary>
 internal static class RollbackDataRow
 {
     private const string Field = "rollback";

@@ -31,8 +31,8 @@ public static class Tables
     public static readonly Table NodeHistory = OnDisk("node_history");
 
     /// <summary>
-    /// Variables are also in memory and make up most of the state, so they have their own reader and writer
-    /// (<see cref="VarRow"/>).
+    /// The table of variables. Variables are also held in memory and make up most of the state, so they have a dedicated reader
+    /// and writer (<see cref="VarRow"/>).
     /// </summary>
     public static readonly Table Vars = OnDisk("vars");
 
@@ -90,7 +90,10 @@ public static class Tables
 
     public static readonly Table Specs = OnDisk("specs");
 
-    /// <summary>Assignments are also in memory, but are loaded separately because each needs its spec from another row.</summary>
+    /// <summary>
+    /// The table of assignments. Assignments are also held in memory, but are loaded separately because each needs its spec from
+    /// another row.
+    /// </summary>
     public static readonly Table Assignments = OnDisk("assignments");
 
     public static readonly Table<InstanceStatus> InstanceStatuses = InMemory(

@@ -6,8 +6,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// A row of table former_users, keyed by <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c>, so that an instance's tombstones sort in order
-/// of removal. The row that stands for all pruned tombstones sorts last, with the key <c>COMPONENT/ORDINAL/~</c>.
+/// Serializes a row of the 'former_users' table. The key <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c> sorts an instance's tombstones
+/// in order of removal. One summary row replaces all pruned tombstones and sorts last, with the key <c>COMPONENT/ORDINAL/~</c>.
 /// </summary>
 public static class UserTombstoneRow
 {
@@ -41,7 +41,7 @@ public static class UserTombstoneRow
             ? (new InstanceId(component, number), position)
             : null;
 
-    /// <summary>Returns the key prefix that only the tombstones of this instance have.</summary>
+    /// <summary>Returns the row key prefix of this instance's tombstones.</summary>
     public static string PrefixOf(InstanceId instance) =>
         string.Create(CultureInfo.InvariantCulture, $"{instance.Component}/{instance.Ordinal}/");
 

@@ -2,7 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Schema;
 
-/// <summary>The file and storage format of checks. In a file, the key that names the target also determines the kind.</summary>
+/// <summary>
+/// The file and storage format of health checks. In a component file, the key that holds the check's target (such as 'http' or
+/// 'tcp') also determines the kind of check.
+/// </summary>
 internal static class CheckCodecs
 {
     private const int SecondMs = SpecLimits.SecondMs;
@@ -23,7 +26,7 @@ internal static class CheckCodecs
                 "/health",
                 isHealthCheck: true
             ),
-            "a check that takes longer fails",
+            "time after which a check fails",
             "consecutive failures that make the instance unhealthy",
             "consecutive successes that make the instance healthy again"
         )
@@ -38,8 +41,8 @@ internal static class CheckCodecs
         );
 
     /// <summary>
-    /// The format of the check that verifies a new version. It needs only one result, so its default timeout is longer and one
-    /// failure is enough.
+    /// The format of the check that verifies a new version. This check needs only one result, so its default timeout is longer
+    /// than for a health check and a single failure is final.
     /// </summary>
     public static readonly RecordCodec<CheckSpec> Verify = AddTimingKeys(
             AddTargetKeys(
@@ -50,8 +53,8 @@ internal static class CheckCodecs
                 "/version",
                 isHealthCheck: false
             ),
-            "an attempt that takes longer fails",
-            "consecutive attempts that must fail",
+            "time after which an attempt fails",
+            "consecutive failed attempts after which verification fails",
             "consecutive attempts that must pass"
         )
         .AddStored("startup_ms", Codecs.Time, c => c.StartupMs, (c, ms) => c with { StartupMs = ms }, always: 1);

@@ -22,7 +22,9 @@ internal static class Codecs
         IsPlain = true,
     };
 
-    /// <summary>Stored only as a flag that says whether anything is rolled back.</summary>
+    /// <summary>
+    /// The codec for the 'rollback' key. Only a boolean is stored, which records whether any rollback is enabled.
+    /// </summary>
     public static readonly FieldCodec<RollbackScope> Rollback = new ScalarCodec<RollbackScope>(
         new EitherSchema(new BooleanSchema(), new KeywordSchema(["data"])),
         text =>
@@ -105,7 +107,7 @@ internal static class Codecs
 
     /// <summary>A single string or a list of strings.</summary>
     public static readonly FieldCodec<IReadOnlyList<string>> Strings = new StringListCodec(
-        new EitherSchema(new StringSchema("a text"), new ListSchema(new StringSchema("a text"), "a list of texts"))
+        new EitherSchema(new StringSchema("a text"), new ListSchema(new StringSchema("a text"), "a list of strings"))
     )
     {
         WritesSingleAsScalar = true,
@@ -145,10 +147,11 @@ internal static class Codecs
             (row, name, text) => _ = text is null ? row.Null(name) : row.Text(name, text)
         );
 
-    /// <param name="first">Words that 0.1 knows.</param>
-    /// <param name="second">Words that 0.2 knows, too.</param>
-    /// <param name="third">Words that 0.3 knows, too.</param>
-    /// <param name="fourth">Words that 0.4 knows, too.</param>
+    /// <summary>Creates the codec for an enum value written as a keyword.</summary>
+    /// <param name="first">Keywords supported since version 0.1.</param>
+    /// <param name="second">Keywords added in 0.2.</param>
+    /// <param name="third">Keywords added in 0.3.</param>
+    /// <param name="fourth">Keywords added in 0.4.</param>
     public static FieldCodec<T> Choice<T>(string first = "", string second = "", string third = "", string fourth = "")
         where T : struct, Enum =>
         new ScalarCodec<T>(

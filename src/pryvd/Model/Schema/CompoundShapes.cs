@@ -38,7 +38,7 @@ internal sealed record SchemaKey(string Name, ValueSchema Schema, string Descrip
 internal sealed record ObjectSchema(IReadOnlyList<SchemaKey> Keys, IReadOnlyList<string> OneOf, IReadOnlyList<string> AtMostOneOf)
     : ValueSchema
 {
-    /// <summary>Maps the key names of other tools to ours, for suggestions.</summary>
+    /// <summary>Maps key names used by other tools to pryvd's key names, for "Did you mean" suggestions.</summary>
     private static readonly Dictionary<string, string> Synonyms = new(StringComparer.Ordinal)
     {
         ["name"] = "component",

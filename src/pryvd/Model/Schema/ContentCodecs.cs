@@ -2,10 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Schema;
 
-/// <summary>The file and storage format of what an instance finds on its node: its artifact or image, and its files.</summary>
+/// <summary>The file and storage format of a component's artifact, container image and rendered files.</summary>
 internal static class ContentCodecs
 {
-    /// <summary>Until 0.6: as many as nodes of 0.3 take.</summary>
+    /// <summary>Until 0.6: the maximum number of data paths that nodes of version 0.3 accept.</summary>
     private const int LegacyMaxDataPaths = 16;
 
     private static readonly SchemaKey Sha256 = new(
@@ -159,11 +159,14 @@ internal static class ContentCodecs
             Codecs.Flag,
             f => f.IsWritten,
             (f, isWritten) => f with { IsWritten = isWritten },
-            "container [parts](#parts) only: the container writes to the file. It is created once, as the entry of `data` with the same name as `path`, and then moves with the data",
+            "container [parts](#parts) only: whether the container writes to the file. A writable file is created once, as the `data` entry named by `path`, and then moves with the data",
             since: 4
         );
 
-    /// <summary>Includes the hash: the cluster already has the content, so the file itself need not exist.</summary>
+    /// <summary>
+    /// Writes an artifact reference including its hash. The cluster already stores the content, so the file does not need to
+    /// exist locally.
+    /// </summary>
     public static YamlMap Write(ArtifactRef artifact) =>
         YamlNodes.Map(
             ("file", YamlNodes.From(artifact.Name)),
@@ -172,8 +175,8 @@ internal static class ContentCodecs
         );
 
     /// <summary>
-    /// Reads the data key, which holds folder names with container paths, only the paths, or the name of a plain process's
-    /// folder.
+    /// Reads the 'data' key. Its value is a map of folder names to container paths, a list of container paths, or the folder name
+    /// for a plain process.
     /// </summary>
     public static ComponentSpec WithData(ComponentSpec spec, YamlMap file) =>
         file.Find("data") switch

@@ -19,7 +19,7 @@ internal sealed class Field<T>
     /// <summary>Used instead of a default to mark a required key.</summary>
     public const string Required = "required";
 
-    /// <summary>Null if files express this field through other keys.</summary>
+    /// <summary>The field's key in component files, or null if the field is set through other keys.</summary>
     public SchemaKey? Key { get; init; }
 
     /// <summary>Help text in Markdown.</summary>
@@ -41,7 +41,9 @@ internal sealed class Field<T>
 
     public Func<T, YamlMap, T> Read { get; init; } = (record, _) => record;
 
-    /// <summary>Returns the value for a file, or null if it equals that of the second record, which holds the defaults.</summary>
+    /// <summary>
+    /// Returns the field's YAML value, or null if the value equals the default. The second argument is the record of defaults.
+    /// </summary>
     public Func<T, T, YamlNode?> Write { get; init; } = (_, _) => null;
 
     public Func<T, RowReader, T> Load { get; init; } = (record, _) => record;

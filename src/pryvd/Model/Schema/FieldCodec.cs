@@ -29,7 +29,8 @@ internal abstract class FieldCodec<T>
     public virtual bool IsSame(T one, T other) => EqualityComparer<T>.Default.Equals(one, other);
 
     /// <summary>
-    /// Returns the version of the command set that nodes need for the stored value. An unreleased value needs the newest.
+    /// Returns the command set version that nodes need to read the stored value. A value that no release supports yet requires
+    /// the newest version.
     /// </summary>
     public virtual uint RequiredVersion(JsonElement stored, uint newest) => 1;
 }

@@ -59,7 +59,7 @@ internal static class PlacementCodecs
             Codecs.Word,
             c => c.Key,
             (c, key) => c with { Key = key },
-            "key of the tag; datacenter, group and node count as tags. On its own: the node must have the tag, with any value",
+            "key of the tag; datacenter, group and node count as tags. If no other key is set, the node must have the tag, with any value",
             Field<TagConstraint>.Required,
             "key",
             always: 1
@@ -115,7 +115,7 @@ internal static class PlacementCodecs
                 since: 3
             )
             .AddStored("address", Codecs.Word, p => p.Address, (p, address) => p with { Address = address }, since: 4),
-        new MapSchema(Port, "names with auto or a number"),
+        new MapSchema(Port, "a map of port names to auto or a number"),
         ReadPort,
         port => (port.Name, WritePort(port))
     );
@@ -132,9 +132,10 @@ internal static class PlacementCodecs
                 since: 2
             )
             .AddStored("path", Codecs.Word, r => r.Path, (r, path) => r with { Path = path }, since: 3)
-            // Patterns are flagged, so that they never reach older nodes that would take them for host names.
+            // Host patterns are stored with a flag, so that they are never sent to older nodes, which would treat them as literal
+            // host names.
             .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, since: 3),
-        new MapSchema(Route, "host names with names of ports"),
+        new MapSchema(Route, "a map of host names to port names"),
         ReadRoute,
         route =>
             (

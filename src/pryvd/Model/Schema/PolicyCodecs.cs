@@ -3,8 +3,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// The file and storage format of the nested sections of a component file, which say how it is started, stopped, limited and
-/// updated.
+/// The file and storage format of the nested sections that control how a component is started, stopped, limited and updated.
 /// </summary>
 internal static class PolicyCodecs
 {
@@ -88,7 +87,7 @@ internal static class PolicyCodecs
             Codecs.Number(1, 1_000),
             r => r.LoopCrashes,
             (r, crashes) => r with { LoopCrashes = crashes },
-            "crashes within the window that make a crash loop",
+            "number of crashes within the window that counts as a crash loop",
             always: 1
         )
         .Add(
@@ -125,7 +124,7 @@ internal static class PolicyCodecs
             s => s.Signal,
             (s, signal) => s with { Signal = signal },
             "signal that asks the instance to stop",
-            "SIGTERM, or the one that the image names",
+            "SIGTERM, or the image's stop signal",
             always: 1
         )
         .Add(

@@ -21,7 +21,9 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
     /// <summary>If true, the value of the first key may be written instead of the whole mapping.</summary>
     public bool HasShortForm { get; init; }
 
-    /// <summary>If true, keys that the file omits get the values of the empty record, not of the defaults passed in.</summary>
+    /// <summary>
+    /// If true, omitted keys use the values of <see cref="Empty"/> instead of the defaults that the caller passes.
+    /// </summary>
     public bool IgnoresInheritedDefaults { get; init; }
 
     public T Empty => empty;
@@ -111,7 +113,7 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
             }
         );
 
-    /// <summary>Adds a stored field that files express through other keys.</summary>
+    /// <summary>Adds a field that is stored but has no key of its own in component files.</summary>
     public RecordCodec<T> AddStored<TValue>(
         string name,
         FieldCodec<TValue> codec,

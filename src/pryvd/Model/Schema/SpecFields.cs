@@ -10,7 +10,7 @@ namespace Pryvd.Model.Schema;
 /// </summary>
 internal static class SpecFields
 {
-    /// <summary>The value of count that requests one instance per node.</summary>
+    /// <summary>The value of the 'count' key that requests one instance per node.</summary>
     public const string EachNode = "each_node";
 
     private const string Required = Field<ComponentSpec>.Required;
@@ -23,7 +23,7 @@ internal static class SpecFields
         "read_only_data shares tty stdin_open domainname dns_search dns_opt cpuset cpu_shares memswap_limit "
         + "mem_swappiness oom_score_adj device_cgroup_rules runtime cgroup_parent cgroup userns_mode uts storage_opt";
 
-    /// <summary>Until 0.6: as many as nodes of 0.3 take.</summary>
+    /// <summary>Until 0.6: the maximum number of environment variables that nodes of version 0.3 accept.</summary>
     private const int LegacyMaxVariables = 256;
 
     private static readonly string[] ContentKeys = ["artifact", "image"];
@@ -49,7 +49,7 @@ internal static class SpecFields
         [
             .. Keys(KeyScope.Component)
                 .Select(field =>
-                    field.Key!.Name == Parts ? field.Key with { Schema = new MapSchema(Part, "names with programs") } : field.Key
+                    field.Key!.Name == Parts ? field.Key with { Schema = new MapSchema(Part, "a map of part names to programs") } : field.Key
                 ),
         ],
         [],
@@ -59,7 +59,9 @@ internal static class SpecFields
         AnyOf = ["command", "image", Parts],
     };
 
-    /// <summary>The keys that describe a process. A component with parts has them in each part instead.</summary>
+    /// <summary>
+    /// The keys that describe a process. In a component with parts, these keys belong in each part instead of at the top level.
+    /// </summary>
     public static readonly IReadOnlyList<string> ProcessKeys =
     [
         .. Table
@@ -93,7 +95,7 @@ internal static class SpecFields
                 Codecs.Word,
                 s => s.Name,
                 (s, name) => s with { Name = name },
-                "its name: letters, digits and `._-`, at most 63",
+                "the component's name: letters, digits and `._-`, at most 63 characters",
                 Required,
                 "name",
                 always: 1,
@@ -173,7 +175,7 @@ internal static class SpecFields
                 s => s.Command,
                 (s, command) => s with { Command = command },
                 "program and arguments, as a list or as one string in which only quotes are special. `./x` is in the artifact, `/x` on the machine; a bare name is searched in the standard directories",
-                "the image's own; required without one",
+                "the image's command; required without an image",
                 always: 1
             )
             .AddKey(
@@ -186,7 +188,7 @@ internal static class SpecFields
                 (s, _) =>
                     s.Container.TryGetValue(ContainerSettings.Entrypoint, out var arguments) ? YamlNodes.From(arguments) : null,
                 "with `image`: replaces the image's entry point, which gets `command` as its arguments, [see below](#containers)",
-                "the image's own"
+                "the image's entry point"
             )
             .AddKey(
                 "container",
@@ -212,7 +214,7 @@ internal static class SpecFields
             .Add(
                 "environment",
                 new WidenedCodec<IReadOnlyDictionary<string, string>>(
-                    new MapCodec<string>(Codecs.Word, new MapSchema(new StringSchema("a text"), "names with texts")),
+                    new MapCodec<string>(Codecs.Word, new MapSchema(new StringSchema("a text"), "a map of names to strings")),
                     all => all.EnumerateObject().Count() <= LegacyMaxVariables
                 ),
                 s => s.Environment,
@@ -233,7 +235,7 @@ internal static class SpecFields
                 PlacementCodecs.Ports,
                 s => s.Ports,
                 (s, ports) => s with { Ports = ports },
-                "names, each with a number or `auto` to let the cluster assign one",
+                "port names, each with a number or `auto` to let the cluster assign a number",
                 always: 1,
                 scope: KeyScope.Component
             )
@@ -266,7 +268,7 @@ internal static class SpecFields
                 PolicyCodecs.Resources,
                 s => s.Resources,
                 (s, resources) => s with { Resources = resources },
-                "what one instance needs: `cpu` in cores (`0.5`) or millicores (`500m`), and `memory` (`256MiB`)",
+                "resources that one instance needs: `cpu` in cores (`0.5`) or millicores (`500m`), and `memory` (`256MiB`)",
                 "not counted",
                 always: 1
             )
@@ -275,8 +277,8 @@ internal static class SpecFields
                 PolicyCodecs.Limits,
                 s => s.Limits,
                 (s, limits) => s with { Limits = limits },
-                "the most that one instance may use: `cpu`, `memory` and `tasks`. Needs `driver: systemd` or an `image`",
-                "the driver's own",
+                "resource limits for one instance: `cpu`, `memory` and `tasks`. Needs `driver: systemd` or an `image`",
+                "the driver's own limits",
                 since: 1
             )
             .Add(
@@ -344,7 +346,7 @@ internal static class SpecFields
                 WithUser,
                 (s, _) => s.UserAndGroup is { } user ? YamlNodes.From(user) : null,
                 "the user to run as, by name or number; for a container also `USER:GROUP`. The data changes owner when this key is added or changed, and returns to its previous owners when it is removed; a file with a hard link outside the data folder is not changed",
-                "the daemon's, or the image's"
+                "the daemon's user, or the image's user"
             )
             .AddStored("user", Codecs.TextOrNone(), s => s.User, (s, user) => s with { User = user }, always: 1)
             .Add(
@@ -360,7 +362,7 @@ internal static class SpecFields
                 Codecs.Number(0, 100),
                 s => s.Priority,
                 (s, priority) => s with { Priority = priority },
-                "0 to 100; higher ones are placed first",
+                "0 to 100; components with a higher priority are placed first",
                 always: 1,
                 isHotReloadable: true,
                 scope: KeyScope.Component
@@ -413,7 +415,7 @@ internal static class SpecFields
                 },
                 s => s.Hooks,
                 (s, hooks) => s with { Hooks = hooks },
-                "commands by which the component takes part in moves, replicas and backups of its data, [see data.md](data.md#hooks)",
+                "commands that run during moves, replication and backups of the component's data, [see data.md](data.md#hooks)",
                 since: 2,
                 isHotReloadable: true
             )
@@ -466,7 +468,7 @@ internal static class SpecFields
                 "after",
                 new MapCodec<PartStage>(
                     Codecs.Choice<PartStage>(third: "running healthy done"),
-                    new MapSchema(Codecs.Choice<PartStage>().Schema, "names of parts with running, healthy or done")
+                    new MapSchema(Codecs.Choice<PartStage>().Schema, "a map of part names to running, healthy or done")
                 ),
                 s => s.After,
                 (s, after) => s with { After = after },
@@ -566,7 +568,7 @@ internal static class SpecFields
                 "unit",
                 new MapCodec<IReadOnlyList<string>>(
                     Codecs.Strings,
-                    new MapSchema(Codecs.Strings.Schema, "names of settings with texts, such as ProtectSystem: strict")
+                    new MapSchema(Codecs.Strings.Schema, "a map of setting names to strings, such as ProtectSystem: strict")
                 ),
                 s => s.Unit,
                 (s, unit) => s with { Unit = unit },
@@ -597,8 +599,8 @@ internal static class SpecFields
                 Codecs.Text("datacenter, group or the key of a tag"),
                 s => s.StaysIn,
                 (s, key) => s with { StaysIn = key },
-                "the boundary that an instance and its data never leave: `datacenter`, `group` or the key of a tag, [see data.md](data.md#data-residency)",
-                "it may go to any node",
+                "restricts an instance and its data to one `datacenter`, one `group` or one value of a tag key, [see data.md](data.md#data-residency)",
+                "no restriction",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
                 since: 4
@@ -632,7 +634,7 @@ internal static class SpecFields
             _ => spec,
         };
 
-    /// <summary>Only a container can have a group other than its user's.</summary>
+    /// <summary>Reads the 'user' key. Only a container may specify a group, as USER:GROUP.</summary>
     private static ComponentSpec WithUser(ComponentSpec spec, YamlMap file)
     {
         var user = file.Find("user") is YamlText text ? text.Value : null;

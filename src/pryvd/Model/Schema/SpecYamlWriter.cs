@@ -10,7 +10,9 @@ internal static class SpecYamlWriter
 {
     public static YamlMap ToYaml(ComponentSpec spec) => ToYaml(KeyScope.Component, spec, spec.Ports, [ImageSpec.DefaultData]);
 
-    /// <summary>Converts a part. Its ports and hooks are stored with the component.</summary>
+    /// <summary>
+    /// Converts a part to YAML. The part's ports and hooks are read from the parent component, where they are stored.
+    /// </summary>
     public static YamlMap PartToYaml(ComponentSpec parent, ComponentSpec part) =>
         ToYaml(
             KeyScope.Part,

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// The allowed values at one position in a component file. Both the parser and the published JSON Schema use it.
+/// Describes the allowed values at one position in a component file. Used by both the parser and the published JSON Schema.
 /// </summary>
 internal abstract record ValueSchema
 {

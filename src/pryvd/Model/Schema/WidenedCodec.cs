@@ -3,9 +3,12 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Schema;
 
-/// <summary>A form of which nodes of 0.3 take less. Until 0.6: what they would refuse needs command set 4.</summary>
-/// <param name="codec">It.</param>
-/// <param name="isLegacyCompatible">Whether they take a stored value, too.</param>
+/// <summary>
+/// Wraps a codec whose allowed values were extended after version 0.3. Until 0.6: values that 0.3 nodes reject require command
+/// set version 4.
+/// </summary>
+/// <param name="codec">The wrapped codec.</param>
+/// <param name="isLegacyCompatible">Returns true if 0.3 nodes accept the stored value.</param>
 internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, bool> isLegacyCompatible) : FieldCodec<T>
 {
     public override ValueSchema Schema => codec.Schema;
@@ -30,7 +33,7 @@ internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, boo
 
 internal static class WidenedCodecExtensions
 {
-    /// <summary>Makes numbers above the old limit require the newest command set.</summary>
+    /// <summary>Wraps a number codec so that values above the limit of version 0.3 require a newer command set version.</summary>
     /// <param name="codec">The codec for the number.</param>
     /// <param name="legacyMax">The highest value that nodes of 0.3 accept.</param>
     public static FieldCodec<int> WithLegacyMax(this FieldCodec<int> codec, int legacyMax) =>

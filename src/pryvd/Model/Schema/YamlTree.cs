@@ -14,7 +14,8 @@ internal abstract record YamlNode(SourcePosition At)
     public abstract string Kind { get; }
 
     /// <summary>
-    /// In compose files, the YAML tag that says how the value merges with that of an earlier file. Empty for the default merge.
+    /// In compose files, the YAML tag that controls how this value is merged with the value from an earlier file. Empty for the
+    /// default merge.
     /// </summary>
     public string Tag { get; init; } = "";
 }

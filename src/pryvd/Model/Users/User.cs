@@ -5,7 +5,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Model.Users;
 
 /// <summary>
-/// Records which instance of a component has a user's data. There may be a million users, so these records are only on disk.
+/// Records which instance of a component stores a user's data. There may be a million users, so these records are stored only on
+/// disk.
 /// </summary>
 /// <param name="Key">The key of the <see cref="UserName"/>.</param>
 /// <param name="Name">The text of the user's name.</param>
@@ -16,11 +17,14 @@ public sealed record User(string Component, string Key, string Name, int Home, L
     public InstanceId Instance => new(Component, Home);
 
     /// <summary>
-    /// Log position at which the name was given to this user, in the format of <see cref="UserTombstone.RemovedAt"/>. An earlier user
-    /// with the same name is a different user.
+    /// Log position at which this user was created, in the format of <see cref="UserTombstone.RemovedAt"/>. The position
+    /// distinguishes this user from earlier users with the same name.
     /// </summary>
     public string CreatedAt => StoredCreatedAt ?? UserTombstoneRow.Position(Epoch.First, Changed);
 
-    /// <summary>The creation position, or null if it is entry <see cref="Changed"/> of the first epoch.</summary>
+    /// <summary>
+    /// The stored value of <see cref="CreatedAt"/>, or null if the user was created at log index <see cref="Changed"/> in the
+    /// first epoch.
+    /// </summary>
     public string? StoredCreatedAt { get; init; }
 }

@@ -4,7 +4,7 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Model.Users;
 
 /// <summary>
-/// The payload of an event about users: their names, and the instance that now has them or previously had them.
+/// The payload of an event about users: the user names, and the instance that the users were added to or removed from.
 /// </summary>
 public static class UserEvent
 {
@@ -13,13 +13,15 @@ public static class UserEvent
     /// <summary>Maximum total length of the names in one event. Event values are truncated beyond 4,096 characters.</summary>
     private const int MaxCharacters = 3_500;
 
-    /// <summary>Returns the subject by which events and jobs refer to a user.</summary>
+    /// <summary>Returns the identifier that events and jobs use for a user.</summary>
     public static string SubjectOf(string component, string key) => $"{Subject}{component}/{key}";
 
-    /// <summary>Returns the subject by which jobs refer to a user's data on an instance that is not the user's home.</summary>
+    /// <summary>
+    /// Returns the identifier that jobs use for a copy of a user's data on an instance to which the user is not assigned.
+    /// </summary>
     public static string CopyOf(InstanceId instance, string key) => $"{Subject}{instance}/{key}";
 
-    /// <summary>Extracts the user's key from either kind of subject.</summary>
+    /// <summary>Extracts the user's key from an identifier created by <see cref="SubjectOf"/> or <see cref="CopyOf"/>.</summary>
     public static string KeyOf(string subject) => subject[(subject.LastIndexOf('/') + 1)..];
 
     public static string Write(InstanceId instance, IEnumerable<string> names) =>

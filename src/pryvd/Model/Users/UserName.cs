@@ -13,7 +13,7 @@ public sealed record UserName(string Text, string Key)
     /// <summary>In UTF-8 bytes. This is the maximum length of an e-mail address.</summary>
     public const int MaxBytes = 254;
 
-    /// <summary>The punctuation that a name may contain. None of it allows a path to escape from a folder.</summary>
+    /// <summary>The punctuation allowed in a user name. None of these characters enables path traversal.</summary>
     private const string Punctuation = "._-+@'";
 
     /// <summary>Pairs of a confusable character and the character that it looks like.</summary>
@@ -32,12 +32,12 @@ public sealed record UserName(string Text, string Key)
         return error.Length == 0 ? new UserName(normalized, Skeleton(normalized)) : null;
     }
 
-    /// <summary>Returns the lookup key of a name. The key of a prefix of a name is a prefix of that name's key.</summary>
+    /// <summary>Returns the lookup key of a name. Prefixes are preserved, so the key can be used for prefix searches.</summary>
     public static string KeyOf(string text) => Skeleton(NameNormalizer.Normalize(text));
 
     /// <summary>
-    /// Returns true if a command may record the name. Like all command behaviour, this rule never changes. <see cref="Parse"/>
-    /// may become stricter.
+    /// Returns true if a replicated command may store the name. This rule must never change, whereas <see cref="Parse"/> may
+    /// become stricter.
     /// </summary>
     public static bool IsStorable(string text) =>
         text.Length > 0

@@ -3,15 +3,15 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Users;
 
 /// <summary>
-/// Records that a user was removed from an instance or moved away. Copies of the instance's data may still contain the user's
-/// data, and such a copy may be restored.
+/// Records that a user was removed from an instance or moved away. Backups and standbys of the instance may still contain the
+/// user's data, and may be restored later.
 /// </summary>
 /// <param name="Key">The key of the <see cref="UserName"/>.</param>
 /// <param name="Name">The user's name, which is passed to the hook.</param>
 /// <param name="RemovedAt">Log position of the removal, in a form that sorts as text.</param>
 /// <param name="TimeMs">Cluster time of the removal.</param>
-/// <param name="IsDeletionPending">Whether the data still existed at that time: the instance was not running, so its component could not
-/// delete it, or it had a read replica.</param>
+/// <param name="IsDeletionPending">Whether the user's data still existed after the removal, because the instance was not running
+/// or stored a read replica.</param>
 public sealed record UserTombstone(
     InstanceId Instance,
     string Key,

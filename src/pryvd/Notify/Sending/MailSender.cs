@@ -82,7 +82,8 @@ internal static class MailSender
     }
 
     /// <summary>
-    /// A password never crosses the network unencrypted. A local mail server needs no TLS, and has no certificate for localhost.
+    /// Chooses the TLS mode. A password is never sent over the network unencrypted. A local mail server needs no TLS and has no
+    /// certificate for localhost.
     /// </summary>
     private static SecureSocketOptions SecurityOf(ReceiverSetting setting, HostAndPort server) =>
         (setting.User.Length > 0, IsLoopback(server.Host)) switch

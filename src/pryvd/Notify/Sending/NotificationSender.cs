@@ -10,7 +10,7 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
 {
     private const int MaxResponseBytes = 4_096;
 
-    /// <summary>Below the Linux limit for a single argument.</summary>
+    /// <summary>Maximum length of a command argument, chosen to stay below the Linux limit for a single argument.</summary>
     private const int MaxArgumentLength = 100_000;
 
     private readonly Lazy<HttpClient> _http = new(() =>
@@ -48,7 +48,7 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
                 _ => SendHttpAsync(WebhookRequests.Create(to, notification), limit),
             });
 
-    /// <summary>Tells a dead man's switch that the cluster is healthy.</summary>
+    /// <summary>Pings a dead man's switch service to report that the cluster is healthy.</summary>
     public Task<DeliveryResult> PingAsync(ReceiverSetting to, TimeSpan timeout, CancellationToken cancel) =>
         WithTimeoutAsync(to, timeout, cancel, limit => SendHttpAsync(WebhookRequests.CreatePing(to), limit, IsIgnoredPing));
 

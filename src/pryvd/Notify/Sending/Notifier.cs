@@ -15,8 +15,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Notify.Sending;
 
 /// <summary>
-/// Sends the leader's notifications (V7). It polls the notices that the status command shows, and delivers to each receiver
-/// independently, so that a slow one delays no other.
+/// Sends notifications from the leader (V7). Polls the alerts that the status command shows and delivers to each receiver
+/// independently, so that a slow receiver does not delay the others.
 /// </summary>
 internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls leader, RunCommand run)
 {
@@ -60,7 +60,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     }
 
     /// <summary>
-    /// Contains a failure, so that it stops neither the cluster nor the other receivers. The work is retried in the next round.
+    /// Runs the action and catches failures, so that an error stops neither the cluster nor delivery to other receivers. The work
+    /// is retried in the next iteration.
     /// </summary>
     private async Task TryAsync(Func<Task> action)
     {
@@ -100,8 +101,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             _sessions.Clear();
         }
 
-        // Handle finished deliveries before anything that may fail. Otherwise the same completed task would start the next round
-        // immediately.
+        // Handle finished deliveries before any step that may throw. Otherwise the unhandled completed task would wake the loop
+        // again immediately.
         foreach (var receiver in _sessions.Values)
         {
             HandleDeliveryResult(receiver);
@@ -163,8 +164,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     }
 
     /// <summary>
-    /// Returns the session of a receiver. A new version of the setting may change the address but keeps the notification state.
-    /// An unreadable setting is retried like an unreachable receiver.
+    /// Returns the delivery session for a receiver. When the receiver's setting changes, the notification state is preserved. An
+    /// unreadable setting is retried like an unreachable receiver.
     /// </summary>
     private async Task<ReceiverSession> GetSessionAsync(ClusterState state, ExtraVar item)
     {
@@ -246,8 +247,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         }
         else if (receiver.Scheduler.MayTry(now) && (receiver.RepeatedAt is null || now - receiver.RepeatedAt >= RepeatInterval))
         {
-            // After an error, Alertmanager is called even without alerts, to see whether it is reachable again. Silences do not
-            // apply to it: it has its own, and would treat omitted alerts as resolved.
+            // After an error, Alertmanager is called even without alerts, to test whether it is reachable again. pryvd's silences
+            // are not applied, because Alertmanager has its own silences and would treat omitted alerts as resolved.
             var alerts = _alerts.Firing.Where(wants).ToList();
             var ages = alerts.ToDictionary(alert => alert.Key, alert => _alerts.AgeOf(alert.Key), StringComparer.Ordinal);
             if (setting.Type != ReceiverType.Alertmanager)

@@ -66,7 +66,7 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         var state = session.Store.Read().State;
         var item = ReceiverSetting.In(state.Vars).FirstOrDefault(item => item.Name.Key == ReceiverSetting.Prefix + name)
             ?? throw Errors.NotFound(
-                $"There is no receiver '{Model.Clip.To(name, Model.Names.MaxName)}'; 'pryvd notify list' shows those that exist."
+                $"There is no receiver '{Model.Clip.To(name, Model.Names.MaxName)}'; 'pryvd notify list' shows the existing receivers."
             );
         using var sender = new NotificationSender(run);
         var (setting, cluster) = (await _receivers.OpenAsync(item, cancel), session.Identity.Cluster.ClusterName);
@@ -98,7 +98,9 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         };
     }
 
-    /// <summary>Uses the cluster time, because the client's clock may be wrong.</summary>
+    /// <summary>
+    /// Sets or removes silences. The end time is computed from the cluster time, because the client's clock may be wrong.
+    /// </summary>
     private async Task<SetSilenceReply> SilenceAsync(SetSilenceRequest request, Model.Actor caller)
     {
         var session = host.RequireSession();
@@ -112,7 +114,7 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         if (request.Names.FirstOrDefault(name => !Silence.IsKnownName(state, name) && !silences.ContainsKey(name)) is { } unknown)
         {
             throw Errors.NotFound(
-                $"There is no component, node or kind of notices '{Model.Clip.To(unknown, Model.Names.MaxName)}'; kinds are {string.Join(", ", NoticeKinds.AllNames)}."
+                $"There is no component, node or alert kind named '{Model.Clip.To(unknown, Model.Names.MaxName)}'; the alert kinds are {string.Join(", ", NoticeKinds.AllNames)}."
             );
         }
 
@@ -149,7 +151,10 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         return new SetSilenceReply { UntilMs = Math.Max(untilMs, silences.GetValueOrDefault(Silence.Everything)) };
     }
 
-    /// <summary>Returns the destination without the secret parts of a URL, which would let others post to it.</summary>
+    /// <summary>
+    /// Returns the receiver's destination for display. For a URL, only the scheme and server are shown, because the full URL
+    /// would let others post messages.
+    /// </summary>
     private static string DisplayAddress(ReceiverSetting setting) =>
         setting.Type is ReceiverType.Mail or ReceiverType.Command
             ? setting.To

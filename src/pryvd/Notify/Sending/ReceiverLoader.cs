@@ -9,7 +9,9 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Notify.Sending;
 
-/// <summary>Decrypts and parses the settings of receivers. Only the leader uses it, and the leader has the keys.</summary>
+/// <summary>
+/// Decrypts and parses the settings of notification receivers. Runs only on the leader, which holds the decryption keys.
+/// </summary>
 internal sealed class ReceiverLoader(NodeHost host, LeaderCalls leader)
 {
     private static readonly TimeSpan DecryptTimeout = TimeSpan.FromSeconds(5);

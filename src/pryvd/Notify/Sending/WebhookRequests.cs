@@ -136,8 +136,8 @@ internal static class WebhookRequests
     }
 
     /// <summary>
-    /// Returns false for a header that belongs to another collection, such as Content-Type. Removing such a header would throw,
-    /// so it is added first as a test.
+    /// Sets a header, or returns false if the header belongs to another collection, such as Content-Type. Removing such a header
+    /// would throw, so the method first tries to add the header as a test.
     /// </summary>
     private static bool TrySet(HttpHeaders headers, string name, string value) =>
         headers.TryAddWithoutValidation(name, value) && headers.Remove(name) && headers.TryAddWithoutValidation(name, value);
@@ -148,7 +148,10 @@ internal static class WebhookRequests
             Headers = { ContentType = new MediaTypeHeaderValue("application/json") },
         };
 
-    /// <summary>The text is the body. Everything else goes into headers, which allow only one line of ASCII.</summary>
+    /// <summary>
+    /// Builds the request for ntfy. The message text is the body; the title, priority and tags are sent in headers, which allow
+    /// only one line of ASCII.
+    /// </summary>
     private static HttpRequestMessage Ntfy(ReceiverSetting setting, Notification notification)
     {
         var request = new HttpRequestMessage(HttpMethod.Post, setting.To)

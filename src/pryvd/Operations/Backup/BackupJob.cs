@@ -7,13 +7,13 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Backs up instances, users and the cluster state (S5), one at a time, each on its own node. A subject is locked only while it
-/// is being backed up, and one that another job has locked is postponed. A failure does not stop the remaining subjects, but the
-/// job then ends as failed and names it.
+/// Backs up instances, users and the cluster state (S5), one item at a time, each on the node that stores it. An item is locked
+/// only while it is being backed up, and items locked by other jobs are postponed. If an item fails, the job continues, then ends
+/// as failed and lists the failed items.
 /// </summary>
 public static class BackupJob
 {
-    /// <summary>The subject name of the cluster state.</summary>
+    /// <summary>The name that identifies the cluster state in a backup job.</summary>
     public const string Cluster = "cluster";
 
     private const string Name = "backup";
@@ -30,16 +30,19 @@ public static class BackupJob
     private const char TornResult = 't';
     private const char FailedResult = 'f';
     private const string ReasonNotKept =
-        "the job kept no reason, because too many backups had problems; 'pryvd backup create' retries it";
+        "the reason was not recorded, because too many backups had problems; 'pryvd backup create' retries the backup";
     private const int MaxFailuresLength = 2_000;
 
     /// <summary>If a node is unresponsive for longer, its data is skipped until the next backup.</summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>A node that has started a backup gets longer to return, because its work then continues.</summary>
+    /// <summary>
+    /// How long to wait for a dead node that has already started a backup. The timeout is longer because the backup continues if
+    /// the node returns.
+    /// </summary>
     private static readonly TimeSpan DeadNodeTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>How long to wait when other jobs have locked all remaining subjects.</summary>
+    /// <summary>How long to wait when other jobs have locked all items that remain to be backed up.</summary>
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>Added to the time that an instance is allowed for stopping.</summary>
@@ -62,8 +65,8 @@ public static class BackupJob
     }
 
     /// <summary>
-    /// Returns the subjects of a full backup: the cluster state, and every instance that has data and is not excluded by its
-    /// file, named by its first copy.
+    /// Returns the names of all items in a full backup: the cluster state, and every instance that has data and is not excluded
+    /// by its component file. A replicated instance is named by its first replica.
     /// </summary>
     public static IEnumerable<string> Everything(ClusterState state) =>
         state
@@ -81,7 +84,9 @@ public static class BackupJob
             .Select(name => InstanceId.TryParse(name, out var instance) ? instance : (InstanceId?)null)
             .OfType<InstanceId>();
 
-    /// <summary>The instances that exist, with or without a node, and that the schedule does not save.</summary>
+    /// <summary>
+    /// Returns the instances that scheduled backups do not include, whether or not they are assigned to a node.
+    /// </summary>
     public static IEnumerable<InstanceId> Unscheduled(ClusterState state) =>
         state
             .Running.Components.Values.SelectMany(component => component.Spec.Instances())
@@ -89,15 +94,18 @@ public static class BackupJob
             .Select(instance => instance.First)
             .Except(Scheduled(state));
 
-    /// <summary>A finished run-once instance on a removed node has left nothing that needs a backup.</summary>
+    /// <summary>
+    /// Returns true for a finished run-once instance on a removed node. Such an instance has no data left to back up.
+    /// </summary>
     private static bool IsFinishedAndRemoved(ClusterState state, Assignment assignment) =>
         state.Nodes.Find(assignment.Node) is null or { IsRemoved: true }
         && RunOnce.IsDone(assignment, state.Running.StatusOf(assignment));
 
     /// <summary>
-    /// Returns the subjects for a scheduled backup, least recently backed up first. Returns none while another backup is running.
+    /// Returns the items for the next scheduled backup, least recently backed up first. Returns an empty list while another
+    /// backup is running.
     /// </summary>
-    /// <param name="max">Maximum number of subjects.</param>
+    /// <param name="max">Maximum number of items.</param>
     public static IReadOnlyList<string> Next(ClusterState state, int max) =>
         state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name)
             ? []
@@ -197,8 +205,8 @@ public static class BackupJob
     }
 
     /// <summary>
-    /// Returns true while the instance is still stopping. Operators stop an instance that cannot be backed up while it writes,
-    /// and it may write until it has exited.
+    /// Returns true while the instance is still stopping. The backup must wait, because operators stop an instance to get a
+    /// consistent backup, and the instance may write until it has exited.
     /// </summary>
     private static bool IsStopping(StepInput input, string name) =>
         InstanceId.TryParse(name, out var instance)
@@ -208,8 +216,8 @@ public static class BackupJob
         && input.Waited < TimeSpan.FromMilliseconds(assignment.Spec.MaxStopMs) + StopMargin;
 
     /// <summary>
-    /// A backup of the cluster state contains the job that took it. A cluster restored from that backup has a new epoch and must
-    /// not continue the job.
+    /// Checks the progress of the current item's backup. The job fails if the epoch has changed: a cluster restored from a backup
+    /// still contains the job that created the backup, and must not continue that job.
     /// </summary>
     private static StepResult CheckProgress(Job job, StepInput input, int at, string name, JobWork work) =>
         !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal)
@@ -235,7 +243,7 @@ public static class BackupJob
                 _ => StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, work.Node)}"),
             };
 
-    /// <summary>Old backups do no harm, so a failure to delete them does not fail the job.</summary>
+    /// <summary>Deletes old backups. A failure does not fail the job, because leftover backups are harmless.</summary>
     private static StepResult Prune(Job job, StepInput input)
     {
         var result = job.Work is { } work ? input.ResultOf(work) : null;
@@ -251,7 +259,7 @@ public static class BackupJob
                 {
                     null => job.Work is null
                         ? ""
-                        : "; old backups may not have been deleted, because the node that did that is dead",
+                        : "; old backups may not have been deleted, because the node that was deleting them is dead",
                     { State: WorkState.Done, Detail: "" } => "",
                     { State: WorkState.Done } => $"; {result.Detail}",
                     _ => $"; old backups were not deleted: {result.Detail}",
@@ -284,7 +292,9 @@ public static class BackupJob
             );
     }
 
-    /// <summary>Returns a message for each subject whose latest backup is not a consistent point-in-time copy.</summary>
+    /// <summary>
+    /// Returns a message for each instance or user whose latest backup is not a consistent point-in-time snapshot.
+    /// </summary>
     public static IEnumerable<string> InconsistentBackups(ClusterState state)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -301,7 +311,7 @@ public static class BackupJob
     }
 
     /// <summary>
-    /// Returns the subjects whose latest backup attempt failed, each with the reason. Instances that no longer exist are omitted.
+    /// Returns the items whose latest backup attempt failed, each with the reason. Instances that no longer exist are omitted.
     /// </summary>
     public static IEnumerable<(string Name, string Why)> FailedBackups(ClusterState state)
     {
@@ -336,7 +346,10 @@ public static class BackupJob
 
     private static bool IsTorn(WorkResult result) => result.Detail.Contains(BackupSettings.Torn, StringComparison.Ordinal);
 
-    /// <summary>A leader before 0.5 records only reasons, so the results of its steps are derived from those.</summary>
+    /// <summary>
+    /// Returns one result character per finished item. Leaders before version 0.5 record only the failure reasons, so missing
+    /// results are derived from those reasons.
+    /// </summary>
     private static string ResultsOf(Job job)
     {
         var recorded = job.Get(Results);
@@ -376,7 +389,7 @@ public static class BackupJob
 
     public static string DisplayName(string name) => name == Cluster ? "the cluster's state" : UserOf(name)?.Key ?? name;
 
-    /// <summary>Returns the component and key of a user subject, or null for any other subject.</summary>
+    /// <summary>Returns the component and user key if the backup item is a user, otherwise null.</summary>
     public static (string Component, string Key)? UserOf(string name) =>
         name.Split('/') is [_, var component, var key] && name.StartsWith(UserEvent.Subject, StringComparison.Ordinal)
             ? (component, key)

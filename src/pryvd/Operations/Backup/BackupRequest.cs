@@ -23,9 +23,9 @@ internal static class BackupRequest
         }
     }
 
-    /// <summary>Returns the subjects to back up.</summary>
+    /// <summary>Returns the names of the instances, users and cluster state to back up.</summary>
     /// <param name="find">Looks up a user by component and key.</param>
-    /// <exception cref="Grpc.Core.RpcException">A subject does not exist or keeps no data.</exception>
+    /// <exception cref="Grpc.Core.RpcException">A requested item does not exist or stores no data.</exception>
     public static IReadOnlyList<string> Resolve(ClusterState state, Func<string, string, User?> find, CreateBackupRequest request)
     {
         var instances =
@@ -52,7 +52,7 @@ internal static class BackupRequest
             yield return state.Running.Assignments.ServingOf(user.Instance) is { } assignment
             && !assignment.Spec.Hooks.ContainsKey(HookNames.Export)
                 ? throw Errors.Conflict(
-                    $"Individual users of {component} cannot be backed up: the component has no {HookNames.Export} hook. 'pryvd backup create {user.Instance}' backs up the whole instance."
+                    $"Individual users of {component} cannot be backed up: the component has no '{HookNames.Export}' hook. 'pryvd backup create {user.Instance}' backs up the whole instance."
                 )
                 : UserEvent.SubjectOf(component, user.Key);
         }

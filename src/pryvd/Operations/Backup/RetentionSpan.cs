@@ -2,13 +2,15 @@ using Pryvd.Model;
 
 namespace Pryvd.Operations;
 
-/// <summary>An upper bound for the age of any copy of data, by the policy for backups.</summary>
+/// <summary>Computes the maximum age that any copy of the data can reach under the backup retention policy.</summary>
 public static class RetentionSpan
 {
-    /// <summary>How long after the last backup an old disk may still come back.</summary>
+    /// <summary>Number of days after the last backup during which a node may still return with an old disk.</summary>
     private const int DaysOfDisks = 183;
 
-    /// <summary>More than a century counts as forever, which also keeps extreme policies within the range of dates.</summary>
+    /// <summary>
+    /// A retention of more than a century counts as unlimited. This limit also prevents date overflow with extreme policies.
+    /// </summary>
     private const int MostDays = 36_525;
 
     /// <summary>Returns how long copies of deleted data may still exist, or null for no limit.</summary>

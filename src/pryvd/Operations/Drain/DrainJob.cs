@@ -7,8 +7,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Drains a node: it gets no new instances, and those that can run elsewhere are moved. The planner moves them, and the job only
-/// waits.
+/// Drains a node: no new instances are placed on the node, and movable instances are moved to other nodes. The planner performs
+/// the moves; the job only waits for them.
 /// </summary>
 public static class DrainJob
 {
@@ -31,7 +31,8 @@ public static class DrainJob
             .With(AcceptsLoss, acceptsLoss);
 
     /// <summary>
-    /// Returns the instances on the node that can run elsewhere, and the primaries that a replica can take over from.
+    /// Returns the instances that must leave the node: instances that can run elsewhere, and primaries that can switch over to a
+    /// replica.
     /// </summary>
     internal static IReadOnlyList<string> InstancesToMove(ClusterState state, Node node) =>
         [
@@ -46,7 +47,8 @@ public static class DrainJob
         ];
 
     /// <summary>
-    /// An instance that is stopped or has finished its single run stays on the node. It is moved if it has to run again.
+    /// Returns true if the instance is stopped or is a finished run-once instance. Such an instance stays on the drained node
+    /// until it has to run again.
     /// </summary>
     private static bool IsAtRest(ClusterState state, Assignment assignment)
     {
@@ -103,7 +105,10 @@ public static class DrainJob
             );
     }
 
-    /// <summary>An instance that still depends on its standby on the node. One that no other node could take is not waited for.</summary>
+    /// <summary>
+    /// Returns an instance that still depends on its standby on this node, or null. The drain does not wait for a standby that no
+    /// other node could store.
+    /// </summary>
     private static Assignment? AwaitedStandby(StepInput input, Node node)
     {
         if (node.IsUnresponsive)

@@ -5,8 +5,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Moves instances with <c>home: move</c> or <c>standby</c> off a draining node. Each gets its own job, and only a few run at a
-/// time.
+/// Moves instances with <c>home: move</c> or <c>home: standby</c> off a draining node. Each instance is moved by a separate job,
+/// and only a few jobs run at a time.
 /// </summary>
 public static class DrainMoves
 {
@@ -16,7 +16,7 @@ public static class DrainMoves
     /// <summary>Delay after a move that failed or was cancelled.</summary>
     private const long RetryDelayMs = 60_000;
 
-    /// <summary>Whether the instance takes its data along when it leaves a draining node.</summary>
+    /// <summary>Returns true if the instance's data is moved together with the instance when its node is drained.</summary>
     public static bool MovesWithData(Assignment assignment) =>
         assignment is { Spec.Home: HomePolicy.Move or HomePolicy.Standby, HomeMade: true, Role: not InstanceRole.Primary };
 

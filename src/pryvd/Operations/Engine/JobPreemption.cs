@@ -5,12 +5,12 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Ends jobs whose instance is on a dead node. Such a job can neither finish nor undo its steps, and it must not delay a
-/// failover. A node that returns treats the job as any other that ended: it deletes unfinished copies and thaws its instances.
+/// Ends jobs whose instance is on a dead node. Such a job can neither finish nor undo its steps, and must not delay a failover.
+/// If the node returns, it cleans up as after any ended job: it deletes partially copied data and resumes frozen writes.
 /// </summary>
 public static class JobPreemption
 {
-    /// <summary>The open job that has to give way before the instance can fail over; null if there is none.</summary>
+    /// <summary>Returns the open job that must be preempted before the instance can fail over, or null.</summary>
     public static Job? BlockingJob(ClusterState state, Assignment assignment)
     {
         var job = JobRules.OpenJobOn(state, assignment.Instance);
@@ -19,17 +19,19 @@ public static class JobPreemption
             return null;
         }
 
-        // A failover gives way only after it has moved the instance, when the new node has died, too.
+        // A failover job is preempted only if it has already moved the instance and the new node has also died.
         var isPendingFailover = job.Kind == FailoverJob.Kind.Name && assignment.HomeJob != job.Id;
         return isPendingFailover ? null : job;
     }
 
-    /// <summary>The job after it has released the instance.</summary>
+    /// <summary>
+    /// Returns the job's record after its lock on the instance is released. A backup job continues; any other job fails.
+    /// </summary>
     public static Job Preempt(ClusterState state, Job job, Assignment assignment)
     {
         if (job.Kind == BackupJob.Kind.Name)
         {
-            // A backup reports the instance as not saved and continues with the others.
+            // A backup job reports the instance as not saved and continues with the remaining instances.
             return job with { Subjects = job.Subjects.Remove(JobRules.SubjectOf(assignment.Instance)) };
         }
 

@@ -37,15 +37,15 @@ public static class JobRules
 
     private const string InstanceSubject = "instance/";
 
-    /// <summary>Returns the first record of a job, which already includes the result of its first step.</summary>
+    /// <summary>Returns the initial record of a new job, including the result of its first step.</summary>
     public static JobChange Start(Job job, StepInput input) => Next(job, input) ?? new JobChange(job, []);
 
-    /// <summary>The next change, or null while there is nothing to change.</summary>
+    /// <summary>Evaluates the job's current step and returns the change to apply, or null if nothing changes.</summary>
     public static JobChange? Next(Job job, StepInput input)
     {
         if (job.State == JobState.Halted && IsLost(job, input))
         {
-            // An operator could only let this job end, so it ends without approval.
+            // The instance's node was removed, so ending the job is the only option and needs no operator approval.
             return Next(Approve(job), input) is { Job.IsOpen: false } end ? end : null;
         }
 
@@ -91,24 +91,26 @@ public static class JobRules
             Message = "",
         };
 
-    /// <summary>Returns the job subject that reserves an instance for one job.</summary>
+    /// <summary>Returns the lock name that reserves an instance for one job.</summary>
     public static string SubjectOf(InstanceId instance) => $"{InstanceSubject}{instance}";
 
-    /// <summary>Returns the instance that a subject names, or null for other kinds of subject.</summary>
+    /// <summary>Returns the instance in a job's lock name, or null if the lock is not for an instance.</summary>
     public static InstanceId? InstanceOf(string subject) =>
         subject.StartsWith(InstanceSubject, StringComparison.Ordinal)
         && InstanceId.TryParse(subject[InstanceSubject.Length..], out var instance)
             ? instance
             : null;
 
-    /// <summary>The open job that has the instance as a subject. There is at most one.</summary>
+    /// <summary>Returns the open job that holds the lock on the instance, or null. At most one job can hold the lock.</summary>
     public static Job? OpenJobOn(ClusterState state, InstanceId instance)
     {
         var subject = SubjectOf(instance);
         return state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Subjects.Contains(subject));
     }
 
-    /// <summary>The job after a person has cancelled it; null if it is past the step that cannot be undone.</summary>
+    /// <summary>
+    /// Returns the job's record after an operator cancels it, or null if the job has reached a step that cannot be undone.
+    /// </summary>
     /// <param name="stopNow">Whether a running command is stopped instead of awaited.</param>
     public static Job? Cancel(ClusterState state, Job job, bool stopNow)
     {
@@ -193,7 +195,8 @@ public static class JobRules
     }
 
     /// <summary>
-    /// The next step starts within the same change, unless it first has to see this step's changes to nodes, instances or users.
+    /// Starts the next step within the same change. If the finished step changed nodes, instances or users, the next step waits
+    /// until those changes are applied.
     /// </summary>
     private static JobChange StartNextStep(Job job, StepResult result, StepInput input) =>
         result.Nodes.Count + result.Instances.Count + result.Users.Count == 0
@@ -232,7 +235,8 @@ public static class JobRules
         };
 
     /// <summary>
-    /// A waiting job is written only if its record or its message has changed, or if the step changes something else.
+    /// Returns a change for a waiting job only if the step changed the job's record, its message, or any nodes, instances or
+    /// users. Otherwise returns null.
     /// </summary>
     private static JobChange? ChangeIfDifferent(Job job, StepResult result) =>
         result.Job is not null

@@ -10,7 +10,7 @@ public sealed record StepInput
 {
     public required ClusterState State { get; init; }
 
-    /// <summary>Time since this leader first saw the job in its current form.</summary>
+    /// <summary>How long this leader has seen the job's record unchanged.</summary>
     public TimeSpan Waited { get; init; }
 
     /// <summary>The cluster time, which is consistent across leaders.</summary>
@@ -65,7 +65,9 @@ public sealed record StepInput
     /// <summary>Whether a node was removed from the cluster. Removal is permanent.</summary>
     public bool IsRemoved(NodeId node) => State.Nodes.Find(node) is null or { IsRemoved: true };
 
-    /// <summary>Whether the instance was deleted or scaled away, so that no node can be given its home.</summary>
+    /// <summary>
+    /// Returns true if the instance was deleted or scaled down, so that its data cannot be moved to another node.
+    /// </summary>
     public bool IsBeingRemoved(Assignment assignment) =>
         State.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { Deleting: false } component
         || !component.Spec.Has(assignment.Instance);
@@ -78,7 +80,10 @@ public sealed record StepInput
             AssignmentChanged = assignment.Changed,
         };
 
-    /// <summary>Starts a new lineage, once a job has replaced the data of an instance and before that instance starts.</summary>
+    /// <summary>
+    /// Returns the decision that records a replacement of the instance's data and starts a new data lineage. Call after a job has
+    /// replaced the data and before the instance starts.
+    /// </summary>
     public IReadOnlyList<JobDecision> Replaced(Assignment assignment, string reason) =>
         DataHistories.AreKnown(State) ? [Decide(assignment, JobDecision.Replace, reason)] : [];
 }

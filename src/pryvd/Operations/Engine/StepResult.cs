@@ -16,10 +16,10 @@ public sealed record StepResult(StepOutcome Outcome, string Message)
     /// <summary>Instance changes that are applied atomically with the step.</summary>
     public IReadOnlyList<JobDecision> Instances { get; init; } = [];
 
-    /// <summary>Users that get a new home atomically with the step.</summary>
+    /// <summary>Moves of users to other instances that are applied atomically with the step.</summary>
     public IReadOnlyList<UserHomeChange> Users { get; init; } = [];
 
-    /// <summary>Subjects (instances or the cluster) that have a new backup.</summary>
+    /// <summary>The instances, or the cluster state, that the step backed up.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
     /// <summary>The step to continue with, or null for the next one in the list.</summary>

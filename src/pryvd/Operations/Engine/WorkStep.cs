@@ -3,13 +3,14 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// The part of a step that runs on a node. The work is assigned once and awaited. After a failure it is assigned again only if an
-/// operator retries.
+/// Helpers for job steps that run a task on a node. The task is assigned once and awaited. A failed task is assigned again only
+/// if an operator retries the job.
 /// </summary>
 internal static class WorkStep
 {
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>Assigns the task to its node if necessary, and waits for the result.</summary>
     /// <param name="task">The work for the node.</param>
     /// <param name="description">Describes the work in messages, such as "the command".</param>
     public static StepResult Do(Job job, StepInput input, JobWork task, string description, TimeSpan timeout)
@@ -53,8 +54,8 @@ internal static class WorkStep
     }
 
     /// <summary>
-    /// Like <see cref="End"/>, but stops a running copy instead of waiting for it. The node deletes the partial copy when the job
-    /// has finished.
+    /// Like <see cref="End"/>, but stops a running data transfer instead of waiting for it. The node deletes the partially copied
+    /// data when the job has finished.
     /// </summary>
     public static StepResult Stop(Job job, StepInput input) =>
         job.Work is { Stop: false } work
@@ -65,8 +66,8 @@ internal static class WorkStep
             : End(job, input);
 
     /// <summary>
-    /// Waits for the work to finish, so that a cancelled job leaves nothing running. After a request to stop now, an unresponsive
-    /// node is not waited for.
+    /// Waits for the node's task to finish, so that a cancelled job leaves nothing running. If an immediate stop was requested,
+    /// does not wait for an unresponsive node.
     /// </summary>
     public static StepResult End(Job job, StepInput input)
     {

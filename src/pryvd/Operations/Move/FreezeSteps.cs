@@ -5,14 +5,15 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Steps that freeze the writes of the job's instance with its hooks, and thaw them whether or not the job succeeds.
+/// Job steps that pause and resume an instance's writes through its 'freeze' and 'thaw' hooks. Writes are resumed even if the job
+/// fails.
 /// </summary>
 internal static class FreezeSteps
 {
     private static readonly JobField<bool> Frozen = JobField.Flag("frozen");
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>Does nothing if the instance is not running, because nothing writes then.</summary>
+    /// <summary>Runs the 'freeze' hook. The hook is skipped if the instance is not running.</summary>
     public static StepResult Freeze(Job job, StepInput input)
     {
         if (
@@ -28,7 +29,7 @@ internal static class FreezeSteps
         return result.Outcome == StepOutcome.Halt ? StepResult.RollBack(result.Message) : result;
     }
 
-    /// <summary>Thaws the instance on its current node, as soon as it runs there.</summary>
+    /// <summary>Runs the 'thaw' hook as soon as the instance is running on its current node.</summary>
     public static StepResult Thaw(Job job, StepInput input)
     {
         var done = StepResult.Done(job.Message) with { Job = job.With(Frozen, false) with { Work = null } };
@@ -61,7 +62,7 @@ internal static class FreezeSteps
             { Outcome: StepOutcome.Halt } failed => done with
             {
                 Message =
-                    $"{job.Message}; {assignment.Instance} may still refuse writes: {failed.Message}. 'pryvd component restart {assignment.Instance}' fixes that",
+                    $"{job.Message}; {assignment.Instance} may still refuse writes: {failed.Message}. To fix this, run 'pryvd component restart {assignment.Instance}'",
             },
             { Outcome: StepOutcome.Done } => done,
             var wait => wait with { Message = job.Message },

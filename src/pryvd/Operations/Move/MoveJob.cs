@@ -12,7 +12,7 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class MoveJob
 {
-    /// <summary>Command of the work that makes the final copy after the instance has stopped.</summary>
+    /// <summary>The work command that requests the final copy pass, which runs after the instance has stopped.</summary>
     public const string FinalPass = "last";
 
     /// <summary>The bandwidth limit in bytes per second, or absent for no limit.</summary>
@@ -31,7 +31,9 @@ public static class MoveJob
     private static readonly JobField<string> From = Job.From;
     private static readonly JobField<string> To = JobField.Text("to");
 
-    /// <summary>An unresponsive node may be restarting. The copy resumes if it is back within this time.</summary>
+    /// <summary>
+    /// How long the copy step waits for an unresponsive node, which may be restarting, before the move is rolled back.
+    /// </summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromMinutes(30);
 
     /// <summary>Timeout for an unresponsive node while the instance is stopped.</summary>
@@ -62,7 +64,9 @@ public static class MoveJob
             Step = Kind.Steps[0].Name,
         }.With(To, to ?? "");
 
-    /// <summary>Whether the job is at the final copy, for which the source waits until the instance has stopped.</summary>
+    /// <summary>
+    /// Whether the job has reached the final copy pass. In this pass the source node waits for the instance to stop.
+    /// </summary>
     public static bool IsFinalPass(Job job) => job is { Step: "switch", State: JobState.Running };
 
     /// <summary>Returns the instance that the job moves between the two nodes, or null if it is not such a move.</summary>
@@ -77,7 +81,7 @@ public static class MoveJob
     public static Node? SourceOf(ClusterState state, Job job) => state.Nodes.FindActive(job.Get(From));
 
     /// <summary>
-    /// Returns the assignment to find a destination for, without its location constraint if the job lifts that.
+    /// Returns the assignment to use for placement. The location constraint is removed if the job overrides the constraint.
     /// </summary>
     public static Assignment ForPlacement(Job job, Assignment assignment) =>
         job.Get(MayLeave) ? assignment with { Spec = assignment.Spec with { StaysIn = "" } } : assignment;

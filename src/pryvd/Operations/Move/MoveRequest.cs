@@ -62,7 +62,8 @@ internal static class MoveRequest
     }
 
     /// <summary>
-    /// A primary hands over its role first. If the target node already has a replica, that switchover is all that is needed.
+    /// Creates the move job. A primary first switches over to a replica; if the target node already has a replica, only a
+    /// switchover job is created.
     /// </summary>
     private static Job CreateJob(ClusterState state, Assignment assignment, Node? to, MoveInstanceRequest request)
     {

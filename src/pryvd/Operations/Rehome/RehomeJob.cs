@@ -5,9 +5,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Assigns an instance that has lost its data to an active node (S7). The instance does not start there: its home counts as
-/// already created, so it never starts empty without consent (invariant 11). As with any lost home, an operator then supplies a
-/// backup or a folder, or confirms an empty start.
+/// Assigns an instance that has lost its data to an active node (S7). The instance does not start automatically, because it must
+/// never start empty without consent (invariant 11). An operator must first supply a backup or a data folder, or confirm an empty
+/// start.
 /// </summary>
 public static class RehomeJob
 {

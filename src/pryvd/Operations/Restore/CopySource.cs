@@ -2,12 +2,17 @@ using Pryvd.Model;
 
 namespace Pryvd.Operations;
 
-/// <summary>A copy on a node as the source of a restore. The job stores it as text, in the place of the id of a backup.</summary>
+/// <summary>
+/// Identifies a retained data folder on a node as the source of a restore. The job stores this value as text instead of a backup
+/// id.
+/// </summary>
 public sealed record CopySource(NodeId Node, string Id)
 {
     private const string Prefix = "copy";
 
-    /// <summary>Null if the text names another kind of source.</summary>
+    /// <summary>
+    /// Parses the text form. Returns null if the text refers to another kind of restore source, such as a backup.
+    /// </summary>
     public static CopySource? Parse(string text) =>
         text.Split(':') is [Prefix, var node, var id] ? new CopySource(new NodeId(node), id) : null;
 

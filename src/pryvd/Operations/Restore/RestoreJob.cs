@@ -8,9 +8,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Restores an instance from a backup (S5). The backup is fetched next to the home and verified while the instance still runs.
-/// Only then is the instance stopped and its home replaced. If it does not become healthy, the previous data is put back. After a
-/// successful restore, followers start empty and copy the primary again.
+/// Restores an instance from a backup (S5). The backup is downloaded and verified while the instance is still running. Then the
+/// instance is stopped and its data folder is replaced. If the instance does not become healthy, the previous data is restored.
+/// After a successful restore, followers start empty and replicate from the primary again.
 /// </summary>
 public static class RestoreJob
 {
@@ -20,7 +20,7 @@ public static class RestoreJob
     /// <summary>Mode of <see cref="JobWork.Put"/>: sets the data aside and leaves the home empty.</summary>
     public const string Empty = "empty";
 
-    /// <summary>Used instead of a backup id to select the copy that the standby has from before an update.</summary>
+    /// <summary>Special backup id that selects the pre-update snapshot stored on the standby node.</summary>
     public const string PreUpdate = "kept";
 
     private const string Restored = "restored";
@@ -36,10 +36,13 @@ public static class RestoreJob
     /// <summary>The hooks that have already run on the restored data.</summary>
     private static readonly JobField<IReadOnlyList<string>> HooksRun = JobField.List("ran");
 
-    /// <summary>The time of the pre-update copy, in cluster time.</summary>
+    /// <summary>Key of the job value that stores the time of the pre-update snapshot, in cluster time.</summary>
     private static readonly JobField<long?> CopyMs = JobField.OptionalInteger("copy_ms");
 
-    /// <summary>Set when the job has replaced the data for a rollback. The newer data is not put back after that.</summary>
+    /// <summary>
+    /// Key of the job value that is set once the job has rolled back the data. From then on, a failure does not restore the newer
+    /// data.
+    /// </summary>
     private static readonly JobField<bool> RolledBack = JobField.Flag("rolled_back");
 
     private const long MsPerHour = 3_600_000;
@@ -82,8 +85,8 @@ public static class RestoreJob
         }.With(Copy, copy);
 
     /// <summary>
-    /// Whether the instance was recently restored, or reassigned without its data. Copies elsewhere may then be newer than its
-    /// current data.
+    /// Whether the instance was recently restored or reassigned without its data. If so, other nodes may store newer data than
+    /// the instance now uses.
     /// </summary>
     public static bool WasRecentlyReplaced(ClusterState state, InstanceId instance) =>
         state.Jobs.Values.Any(job =>
@@ -94,8 +97,8 @@ public static class RestoreJob
         );
 
     /// <summary>
-    /// Returns the snapshot time of the pre-update copy that a job fetches. Several nodes may have such a copy, from different
-    /// updates.
+    /// Returns the time of the pre-update snapshot that the job fetches. The time identifies the snapshot, because nodes may
+    /// store snapshots from different updates.
     /// </summary>
     public static long SnapshotTimeOf(Job job) =>
         job.Work?.Command.Split(' ') is [_, var snapshotTime, PreUpdate]
@@ -103,7 +106,9 @@ public static class RestoreJob
             ? snapshotTimeMs
             : 0;
 
-    /// <summary>The copy from the catalogue that a job restores. Null for all other jobs.</summary>
+    /// <summary>
+    /// Returns the retained data folder that the job restores from, or null if the job does not restore from one.
+    /// </summary>
     public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job.Get(Copy)) : null;
 
     private static StepResult Fetch(Job job, StepInput input) => WithAssignment(job, input, assignment =>
@@ -232,7 +237,10 @@ public static class RestoreJob
             };
         });
 
-    /// <summary>Adds to a successful put what it means for a rollback of the data.</summary>
+    /// <summary>
+    /// After the data was replaced successfully, adds the rollback details to the step result: the time range of discarded
+    /// writes, and the completion of any pending data rollback.
+    /// </summary>
     private static StepResult WithRollback(Job job, StepInput input, StepResult put)
     {
         if (put is not { Outcome: StepOutcome.Done, NextStep: null, Job: { } next })
@@ -292,8 +300,8 @@ public static class RestoreJob
 
             if (!input.IsResponsive(assignment.Node))
             {
-                // The instance may be serving there and accepting writes, so do not roll back. The start timeout restarts when the
-                // node answers again.
+                // Do not roll back while the node is unresponsive, because the instance may be accepting writes. The start
+                // timeout restarts when the node responds again.
                 return StepResult.Wait(
                     $"{NodeOf(input, assignment)}, where {assignment.Instance} is starting with the restored data, does not answer"
                 );
@@ -318,12 +326,12 @@ public static class RestoreJob
                 );
             }
 
-            return StepResult.Wait($"waits until {assignment.Instance} is healthy with it");
+            return StepResult.Wait($"waits until {assignment.Instance} is healthy with the restored data");
         });
 
     /// <summary>
-    /// The hooks of a container run inside it, so it can check the restored data only now. The backup was taken between
-    /// <c>freeze</c> and <c>thaw</c>, so the instance may refuse writes until <c>thaw</c> has run.
+    /// Runs the post-restore hooks once the instance is running. A container's check hook cannot run earlier, because it runs
+    /// inside the container. The 'thaw' hook is needed because the backup was taken while writes were frozen.
     /// </summary>
     private static StepResult Check(Job job, StepInput input, Assignment assignment, string message)
     {
@@ -375,8 +383,8 @@ public static class RestoreJob
             };
 
     /// <summary>
-    /// A follower with newer data than its primary could take over with that data, or fail to replicate. It stays stopped until
-    /// its data has been set aside.
+    /// Empties the data folder of each follower, so that followers replicate from the restored primary. Followers stay stopped
+    /// until then, because their newer data could break replication or become the primary's data.
     /// </summary>
     private static StepResult ResetFollowers(Job job, StepInput input)
     {

@@ -21,7 +21,10 @@ public static class RollJob
     private static readonly JobField<bool> NeedsApproval = JobField.Flag("asks");
     private static readonly JobField<IReadOnlyList<string>> Ignored = JobField.List("ignored");
 
-    /// <summary>If no move happens for this long, the remaining instances have nowhere to go and stop with the machine.</summary>
+    /// <summary>
+    /// If no instance has moved for this long, the drain is considered stuck and the remaining instances are stopped with the
+    /// machine.
+    /// </summary>
     private static readonly TimeSpan StuckTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>How long to watch a node after its update, because failures show up within this time.</summary>
@@ -186,7 +189,10 @@ public static class RollJob
                 : [],
         };
 
-    /// <summary>No work starts on a node that an operator has returned to service in the meantime (O4).</summary>
+    /// <summary>
+    /// Runs a step only if the node is still in maintenance. No new work starts if an operator has returned the node to service
+    /// (O4).
+    /// </summary>
     private static StepResult InMaintenance(Job job, StepInput input, Func<Node, StepResult> step) =>
         WithNode(job, input, node =>
             job.Work is not null || PreviousNodeState.Desired(node) == NodeState.Maintenance

@@ -57,7 +57,7 @@ internal static class RollRequest
         if (request.Ignore.FirstOrDefault(name => !state.Running.Components.ContainsKey(name)) is { } unknown)
         {
             throw Errors.NotFound(
-                $"There is no component '{Clip.To(unknown, 64)}' to ignore; 'pryvd component list' shows those that exist."
+                $"There is no component '{Clip.To(unknown, 64)}' to ignore; 'pryvd component list' shows all components."
             );
         }
 

@@ -6,8 +6,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Finds the instances with <c>home: standby</c> that fail over automatically, because their node has been unresponsive or
-/// without their data for too long (S8).
+/// Finds the instances with <c>home: standby</c> that are due for automatic failover (S8). An instance is due when its node has
+/// been unresponsive, or its data has been lost, for too long.
 /// </summary>
 public static class AutomaticFailovers
 {
@@ -61,7 +61,10 @@ public static class AutomaticFailovers
         state.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost
         && timeMs - state.PastMs(lost.SinceMs) >= state.Settings.StandbyAfterMs;
 
-    /// <summary>An open job is no obstacle if it gives way. A failover that did not move the instance is retried after a pause.</summary>
+    /// <summary>
+    /// Whether a failover may start now. An open job prevents the failover unless that job can be preempted. A failover that did
+    /// not move the instance is retried after a delay.
+    /// </summary>
     private static bool IsRetryDue(ClusterState state, Assignment assignment, long timeMs)
     {
         if (JobRules.OpenJobOn(state, assignment.Instance) is not null && JobPreemption.BlockingJob(state, assignment) is null)

@@ -6,9 +6,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// After a failed update, instances with <c>rollback: data</c> get their pre-update data back together with the previous version
-/// (S8). The planner leaves them unchanged until a job has restored the data, so that the previous version never runs on the
-/// newer data.
+/// Schedules jobs that restore the pre-update data of instances with <c>rollback: data</c> after a failed update (S8). The
+/// planner does not change an instance until its data is restored, so the previous version never runs on the newer data.
 /// </summary>
 public static class DataRollbackScheduler
 {
@@ -37,8 +36,8 @@ public static class DataRollbackScheduler
     public static IEnumerable<Job> Due(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
         RecordedDue(state, copyOf, nowMs).Concat(UnrecordedDue(state, copyOf, nowMs));
 
-    /// <summary>The node and time of the copy from before the update; null if none is known.</summary>
-    /// <param name="reported">What nodes report. It is used for a copy that was made while a node had 0.4.</param>
+    /// <summary>Returns the node and time of the pre-update snapshot, or null if none is known.</summary>
+    /// <param name="reported">The reported standby status. Used for snapshots taken while a node ran version 0.4.</param>
     public static (NodeId Node, long MomentMs)? CopyOf(ClusterState state, Assignment assignment, StandbyCopy? reported)
     {
         if (assignment.Rollback.Copy is { } copy)
@@ -53,7 +52,7 @@ public static class DataRollbackScheduler
             : null;
     }
 
-    /// <summary>Why the copy cannot be brought back now; null if it can.</summary>
+    /// <summary>Returns the reason why the pre-update snapshot cannot be restored now, or null if it can be restored.</summary>
     public static string? Obstacle(ClusterState state, Assignment assignment, StandbyCopy? reported)
     {
         if (CopyOf(state, assignment, reported) is not { } copy)
@@ -67,7 +66,9 @@ public static class DataRollbackScheduler
             : $"node {node?.Name ?? copy.Node.Value}, which has the copy, is down";
     }
 
-    /// <summary>The last job that failed to bring the data back for the present version, or was cancelled.</summary>
+    /// <summary>
+    /// Returns the instance's latest job if that job was a failed or cancelled data rollback for the current component version.
+    /// </summary>
     public static Job? LastFailure(ClusterState state, Component component, Assignment assignment) =>
         JobsOf(state, assignment).LastOrDefault() is { State: JobState.Failed or JobState.Cancelled } job
         && job.Get(ForVersion) == component.Version
@@ -75,8 +76,8 @@ public static class DataRollbackScheduler
             : null;
 
     /// <summary>
-    /// Until 0.6: whether a reported copy lies exactly between the version that comes back and the one that wrote the data. A
-    /// node may also report a copy from before some earlier update.
+    /// Until 0.6: whether a reported snapshot was taken during the update from the rollback target to the version that wrote the
+    /// current data. A node may also report a snapshot from an earlier update.
     /// </summary>
     private static bool IsUnrecordedCopy(ClusterState state, Assignment assignment, PreUpdateSnapshot preUpdate) =>
         preUpdate.Version == DataRollbacks.DataVersionOf(assignment)

@@ -13,18 +13,26 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class FailoverJob
 {
-    /// <summary>Set when the leader started the job and no person chose the standby.</summary>
+    /// <summary>Key of the job value that is set when the leader started the failover automatically.</summary>
     public static readonly JobField<bool> ByItself = JobField.Flag("by_itself");
 
-    /// <summary>The lineage of the instance when the job began.</summary>
+    /// <summary>
+    /// Key of the job value that stores the instance's data lineage at the start of the job. The lineage changes when the data is
+    /// replaced.
+    /// </summary>
     private static readonly JobField<long> Lineage = JobField.Integer("lineage");
 
-    /// <summary>Set when the standby is from before the instance's data was replaced.</summary>
+    /// <summary>
+    /// Key of the job value that is set if the standby is older than the last replacement of the instance's data.
+    /// </summary>
     private static readonly JobField<bool> Replaced = JobField.Flag("replaced");
 
     private const string Name = "failover";
 
-    /// <summary>The instance. It is set when the instance is assigned to the standby node, so it shows that the failover has happened.</summary>
+    /// <summary>
+    /// Key of the job value that stores the instance id. The value is set only after the instance has been reassigned to the
+    /// standby node.
+    /// </summary>
     private static readonly JobField<InstanceId?> FailedOver = JobField.Instance("instance");
 
     private static readonly JobField<string> To = JobField.Text("to");
@@ -37,7 +45,9 @@ public static class FailoverJob
     /// </summary>
     private static readonly JobField<bool> Lost = JobField.Flag("lost");
 
-    /// <summary>When a clean shutdown stopped the instance; absent if its node failed.</summary>
+    /// <summary>
+    /// Key of the job value that stores when a clean shutdown stopped the instance. The value is absent if the node failed.
+    /// </summary>
     private static readonly JobField<long?> ShutdownMs = JobField.OptionalInteger("shutdown_ms");
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
@@ -62,7 +72,10 @@ public static class FailoverJob
             job.IsOpen && job.Kind == Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance)
         );
 
-    /// <summary>The time of the standby that the job gave to its instance; 0 for other jobs, and before that step.</summary>
+    /// <summary>
+    /// Returns the snapshot time of the standby that the job promoted. Returns 0 before the promotion and for other kinds of
+    /// jobs.
+    /// </summary>
     public static long MomentOf(Job job) => job.Kind == Name ? job.Get(SnapshotMs) : 0;
 
     /// <summary>Returns the reason why an instance cannot fail over to its standby, or null if it can.</summary>
@@ -99,15 +112,15 @@ public static class FailoverJob
         state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
 
     /// <summary>
-    /// A machine that is only partitioned keeps running instances without a lease, and does not learn that another node has taken
-    /// over (invariant 7).
+    /// Returns an error message if the instance may still be running on its old node, or null. An instance without a lease keeps
+    /// running during a network partition, even after a failover (invariant 7).
     /// </summary>
     private static string? FindFencingError(Job job, ClusterState state, Assignment assignment) =>
         assignment is { Spec.Exclusive: true, IsLeased: false }
         && !job.Get(MachineOff)
         && state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: NodeState.Dead } home
         && !HasLostData(state, assignment)
-            ? $"node {home.Name} does not answer, but its machine may still run {assignment.Instance}, and both copies would write. Switch that machine off, and confirm it with --machine-off"
+            ? $"node {home.Name} does not answer, but may still be running {assignment.Instance}, so a failover could leave two processes accepting writes. Switch that machine off, and confirm with --machine-off"
             : null;
 
     private static StepResult Check(Job job, StepInput input)
@@ -115,13 +128,13 @@ public static class FailoverJob
         var instance = MoveJob.InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } assignment)
         {
-            return Fail($"there is no {instance}; 'pryvd component list' shows what there is");
+            return Fail($"there is no instance {instance}; 'pryvd component list' shows all instances");
         }
 
         var isReplaced = input.StandbyOf(assignment) is { IsComplete: true } copy && copy.Lineage != assignment.History.Lineage;
         if (isReplaced && job.Get(ByItself))
         {
-            return Fail($"the standby of {instance} is from before its data was replaced");
+            return Fail($"the standby of {instance} is outdated: the instance's data was replaced after the standby was last refreshed");
         }
 
         job = job.With(Lineage, assignment.History.Lineage).With(Replaced, isReplaced);
@@ -309,7 +322,10 @@ public static class FailoverJob
     private static long Number(string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    /// <summary>The interval ends at the shutdown. After a failure only its upper bound is known, the time of the failover.</summary>
+    /// <summary>
+    /// Describes the time range of lost writes. The range ends at the clean shutdown or, after a node failure, at the time of the
+    /// failover.
+    /// </summary>
     private static string LostWrites(Job job)
     {
         var (fromMs, shutdownMs) = (job.Get(SnapshotMs), job.Get(ShutdownMs) ?? 0);

@@ -5,21 +5,25 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Operations;
 
-/// <summary>A standby may have been made while a job had frozen one user. After a failover, those users are thawed.</summary>
+/// <summary>
+/// Runs the 'thaw' hook after a failover for users whose writes may have been frozen by a job when the standby was taken.
+/// </summary>
 public static class FrozenUsers
 {
     private static readonly JobField<string> User = JobField.Text("thaw_user");
 
-    /// <summary>The last job whose user has been thawed.</summary>
+    /// <summary>Key of the job value that stores the id of the last job whose frozen user has been thawed.</summary>
     private static readonly JobField<long> DoneUpTo = JobField.Integer("thawed_job");
 
-    /// <summary>The user whom a failover is thawing; null for other jobs.</summary>
+    /// <summary>Returns the user for whom a failover job is running the 'thaw' hook, or null if there is none.</summary>
     public static UserMove? Read(Job job) =>
         job.Get(User).Length == 0
             ? null
             : new UserMove(job.Get(User), MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsFinalPass: false);
 
-    /// <summary>The next change of the failover job; null when no user is left to thaw.</summary>
+    /// <summary>
+    /// Advances the failover job by running the 'thaw' hook for the next user. Returns null when no frozen user remains.
+    /// </summary>
     public static StepResult? Thaw(Job failover, StepInput input, Assignment assignment, long standbyMs)
     {
         if (CommandVersions.FindNodeBehind(input.State, CommandVersions.Fifth) is not null)
@@ -58,7 +62,7 @@ public static class FrozenUsers
             return false;
         }
 
-        // A job that still has the user as its subject runs the hook itself.
+        // Skip a user who is locked by an open job, because that job runs the 'thaw' hook itself.
         var (component, key) = (assignment.Instance.Component, UserEvent.KeyOf(job.Subjects[0]));
         var subject = UserEvent.SubjectOf(component, key);
         return UserOf(job)!.From.Component == component

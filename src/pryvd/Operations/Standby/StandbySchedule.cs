@@ -6,10 +6,12 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Decides when a node makes the rounds of its standbys.</summary>
+/// <summary>Decides when a node refreshes its standbys. One refresh is called a round.</summary>
 public static class StandbySchedule
 {
-    /// <summary>A round reads and writes a lot. Urgent rounds have as many slots again.</summary>
+    /// <summary>
+    /// Maximum number of concurrent standby refreshes, which are I/O-intensive. Urgent refreshes may run up to twice this limit.
+    /// </summary>
     public const int MaxParallelRounds = 2;
 
     /// <summary>Failures in a row that are retried at the normal interval.</summary>
@@ -19,10 +21,12 @@ public static class StandbySchedule
 
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
 
-    /// <summary>The longest hold that the guard grants.</summary>
+    /// <summary>The longest time for which the guard pauses an instance.</summary>
     private static readonly TimeSpan MaxHoldOfStopped = TimeSpan.FromMinutes(1);
 
-    /// <summary>Whether a regular round may start. Rounds continue during the long steps of jobs, so the standby stays recent.</summary>
+    /// <summary>
+    /// Whether a scheduled standby refresh may start. Refreshes continue during long job steps, so that the standby stays recent.
+    /// </summary>
     public static bool MayCopy(ClusterState state, Assignment assignment) =>
         state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false }
         && (JobRules.OpenJobOn(state, assignment.Instance) is not { } job || AllowsRounds(job, assignment));
@@ -32,8 +36,8 @@ public static class StandbySchedule
         state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status ? state.PastMs(status.SinceMs) : null;
 
     /// <summary>
-    /// The version for which the next complete round is kept as the pre-update copy; null if none is wanted now. The caller
-    /// passes the state from before that round.
+    /// Returns the component version that needs a pre-update snapshot from the next complete standby refresh, or null if none
+    /// does. Pass the cluster state from before the refresh.
     /// </summary>
     public static long? VersionToKeep(ClusterState state, Assignment assignment, PreUpdateSnapshot? kept)
     {
@@ -50,14 +54,14 @@ public static class StandbySchedule
             return Standbys.NeedsPreUpdateCopy(component, assignment) ? component.Version : null;
         }
 
-        // The version in the status shows that the node has obeyed this stop, and not an earlier one.
+        // Compare the versions, so that a status left over from an earlier stop is not mistaken for the current stop.
         var hasStopped =
             state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status
             && status.SpecVersion == assignment.RunVersion;
         return hasStopped && DataRollbacks.AwaitsCopy(component, assignment) ? component.Version : null;
     }
 
-    /// <summary>Whether an update is waiting for the next round.</summary>
+    /// <summary>Whether a component update is waiting for the next standby refresh.</summary>
     public static bool IsAwaitedByUpdate(ClusterState state, Assignment assignment, StandbyCopy? standby)
     {
         if (VersionToKeep(state, assignment, standby?.PreUpdate) is not null)
@@ -69,23 +73,32 @@ public static class StandbySchedule
             && DataRollbacks.AwaitsCatchUp(state, component, assignment, standby);
     }
 
-    /// <summary>Whether the copy is of an earlier lineage or term, so that no failover is automatic before the next round.</summary>
+    /// <summary>
+    /// Whether automatic failover is blocked until the next standby refresh, because the standby belongs to an earlier data
+    /// lineage or term.
+    /// </summary>
     public static bool IsAwaitedByFailover(ClusterState state, Assignment assignment, StandbyCopy? standby) =>
         standby is { IsComplete: true }
         && !CopyPolicy.IsCurrent(assignment, standby)
         && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
 
-    /// <summary>Whether a new pre-update copy replaces the previous one. Until 0.6 the standby node may have to decide that.</summary>
+    /// <summary>
+    /// Whether a new pre-update snapshot replaces the previous snapshot. Until 0.6 the standby node may have to make this
+    /// decision.
+    /// </summary>
     public static bool ReplacesKeptCopy(ClusterState state, Assignment assignment) =>
         DataRollbacks.AreRecorded(state)
         || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion)
             is not { Fate: not VersionOutcome.Ran };
 
-    /// <summary>Time limit for a round's last pass. Pausing an instance that is not running delays no requests.</summary>
+    /// <summary>
+    /// Returns how long the instance may be paused for the last pass of a standby refresh. The limit is higher for a stopped
+    /// instance, because no requests are delayed.
+    /// </summary>
     public static TimeSpan MaxHold(ClusterState state, bool isRunning) =>
         isRunning ? TimeSpan.FromMilliseconds(state.Settings.PauseLimitMs) : MaxHoldOfStopped;
 
-    /// <summary>The pause after the end of a failed round.</summary>
+    /// <summary>Returns the delay before a failed standby refresh is retried.</summary>
     public static TimeSpan Backoff(TimeSpan interval, int failures)
     {
         if (failures <= FailuresWithoutBackoff)
@@ -97,17 +110,20 @@ public static class StandbySchedule
         return backoff < MaxBackoff ? backoff : MaxBackoff;
     }
 
-    /// <summary>The rounds that start now: urgent ones first, then the oldest copies.</summary>
-    /// <param name="running">The number of rounds in progress.</param>
+    /// <summary>Selects the standby refreshes to start now: urgent refreshes first, then the oldest standbys.</summary>
+    /// <param name="running">The number of refreshes in progress.</param>
     public static IEnumerable<DueRound> Choose(IEnumerable<DueRound> due, int running) =>
         due.OrderByDescending(round => round.IsUrgent)
             .ThenBy(round => round.MomentMs)
             .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent ? 2 : 1));
 
-    /// <summary>These steps neither change the home nor take the standby.</summary>
+    /// <summary>
+    /// Whether the standby may be refreshed during the job's current step. Steps that modify the instance's data or promote the
+    /// standby prevent a refresh.
+    /// </summary>
     private static bool AllowsRounds(Job job, Assignment assignment)
     {
-        // The restore may be reading the standby itself, which rounds would overwrite.
+        // A refresh must not overwrite the standby while a restore may be reading from that standby.
         if (job.Step == "fetch" && RestoreJob.SourceOf(job) is { } source)
         {
             return source.Node != assignment.Standby;
@@ -117,6 +133,7 @@ public static class StandbySchedule
     }
 }
 
-/// <param name="MomentMs">The time of the present copy; 0 if there is none.</param>
-/// <param name="IsUrgent">Whether an update or a job is waiting for the round.</param>
+/// <summary>A standby refresh that is due.</summary>
+/// <param name="MomentMs">The snapshot time of the current standby, or 0 if there is none.</param>
+/// <param name="IsUrgent">Whether an update or a job is waiting for the refresh.</param>
 public sealed record DueRound(Assignment Assignment, long MomentMs, bool IsUrgent);

@@ -5,7 +5,7 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Starts a switchover job for a primary that must go away (H3), because its node is draining or because the number of replicas
+/// Starts a switchover job when a primary must be moved or removed (H3), because its node is draining or the number of replicas
 /// was reduced.
 /// </summary>
 public static class AutomaticSwitchovers
@@ -13,7 +13,7 @@ public static class AutomaticSwitchovers
     /// <summary>Delay after a job that failed or was cancelled.</summary>
     private const long RetryDelayMs = 60_000;
 
-    /// <summary>Whether the primary must go away and a healthy replica that stays can take over.</summary>
+    /// <summary>Whether the primary is about to be moved or removed, and a healthy remaining replica can take over.</summary>
     public static bool IsDue(ClusterState state, Assignment assignment) =>
         assignment is { Role: InstanceRole.Primary, Wanted: true }
         && (!IsWithinCount(state, assignment) || state.Nodes.Find(assignment.Node)?.State == NodeState.Draining)
@@ -39,7 +39,7 @@ public static class AutomaticSwitchovers
             .DistinctBy(assignment => assignment.Instance.Component)
             .Select(assignment => SwitchoverJob.Create(assignment.Instance, OtherReplicas(state, assignment), to: null));
 
-    /// <summary>Whether a replica will stay where it is, and so is a suitable primary.</summary>
+    /// <summary>Whether a replica is a suitable primary: the replica is not being removed, and its node is ready.</summary>
     public static bool Stays(ClusterState state, Assignment copy) =>
         IsWithinCount(state, copy) && state.Nodes.Find(copy.Node)?.State == NodeState.Ready;
 

@@ -20,7 +20,9 @@ public static class SwitchoverJob
     /// <summary>Set when an operator accepts losing the data that the new primary lacks.</summary>
     private static readonly JobField<bool> AcceptLoss = JobField.Flag("accept_loss");
 
-    /// <summary>Short, because no replica accepts writes in the meantime.</summary>
+    /// <summary>
+    /// Timeout for handing over the primary role. The timeout is short because no replica accepts writes during the handover.
+    /// </summary>
     private static readonly TimeSpan HandoverTimeout = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
@@ -36,8 +38,8 @@ public static class SwitchoverJob
     );
 
     /// <summary>
-    /// The switchover as steps of another job, which must have all replicas as its subjects. The steps do nothing if that job's
-    /// instance is not a primary.
+    /// The switchover steps, for embedding in another job that locks all replicas. The steps do nothing if the job's instance is
+    /// not a primary.
     /// </summary>
     public static IEnumerable<JobStep> EmbeddedSteps =>
         Kind.Steps.Select(step =>
@@ -110,7 +112,7 @@ public static class SwitchoverJob
             );
     }
 
-    /// <summary>Lets the component end its writes with its own hook before it is stopped.</summary>
+    /// <summary>Runs the 'demote' hook, so that the primary can finish its writes before it is stopped.</summary>
     private static StepResult Demote(Job job, StepInput input)
     {
         if (
@@ -141,7 +143,7 @@ public static class SwitchoverJob
     {
         if (PrimaryOf(job, input) is not { } primary || SuccessorOf(job, input) is not { } successor)
         {
-            return StepResult.RollBack("the roles or the copies were changed in the meantime");
+            return StepResult.RollBack("the replicas or their roles changed during the switchover");
         }
 
         if (CanTakeOver(successor, input) && IsPrimaryAbandoned(job, input, primary))
@@ -176,8 +178,8 @@ public static class SwitchoverJob
     {
         if (successor.Spec.Hooks.ContainsKey(HookNames.Position))
         {
-            // The position reported after the stop is final. A component that cannot report one must have sent everything before
-            // it exited.
+            // Use the replication position reported after the primary stopped as the final position. A component that cannot
+            // report a position must replicate all writes before exiting.
             var last = Math.Max(
                 job.Get(Position) ?? throw new FormatException($"job {job.Id} has no position"),
                 CurrentPosition(input, primary, primary)?.Value ?? 0
@@ -196,7 +198,7 @@ public static class SwitchoverJob
                 return job.Get(AcceptLoss)
                     ? Promote(job, input, primary, successor)
                     : StepResult.RollBack(
-                        $"{successor.Instance} {(successorPosition is { } reached ? $"is at position {Text(reached)} of {Text(last)} and does not catch up" : $"cannot take over: its hook {HookNames.Position} fails")}, so {primary.Instance} stays the primary"
+                        $"{successor.Instance} {(successorPosition is { } reached ? $"is at position {Text(reached)} of {Text(last)} and is not catching up" : $"cannot take over: its '{HookNames.Position}' hook fails")}, so {primary.Instance} stays the primary"
                     );
             }
         }
@@ -239,7 +241,7 @@ public static class SwitchoverJob
             : StepResult.Wait(job.Message);
     }
 
-    /// <summary>Undoes the demotion with a restart, after which the primary accepts writes whatever the hook did.</summary>
+    /// <summary>Undoes the 'demote' hook by restarting the primary, so that the primary accepts writes again.</summary>
     private static StepResult Restart(Job job, StepInput input)
     {
         if (WorkStep.End(job, input) is { Outcome: StepOutcome.Wait } wait)
@@ -259,13 +261,15 @@ public static class SwitchoverJob
             : done;
     }
 
-    /// <summary>Waits for the planner to start the primary again, now that the job no longer locks it.</summary>
+    /// <summary>Waits for the planner to restart the primary after the job has released its lock.</summary>
     private static StepResult AwaitPrimaryRestart(Job job, StepInput input) =>
         PrimaryOf(job, input) is { Wanted: false } primary && input.IsResponsive(primary.Node) && input.Waited < HandoverTimeout
             ? StepResult.Wait($"starting {primary.Instance} again")
             : StepResult.Done();
 
-    /// <summary>A primary whose node does not answer can neither be stopped nor send its remaining data.</summary>
+    /// <summary>
+    /// Whether to continue without the primary: the operator accepted data loss, and the primary's node is unresponsive.
+    /// </summary>
     private static bool IsPrimaryAbandoned(Job job, StepInput input, Assignment primary) =>
         job.Get(AcceptLoss) && !input.IsResponsive(primary.Node);
 

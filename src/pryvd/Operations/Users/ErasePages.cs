@@ -10,13 +10,16 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class ErasePages
 {
-    /// <summary>The job's value with the last line that it has received. The next page starts after that line.</summary>
+    /// <summary>Key of the job value that stores the last line received. The next page starts after that line.</summary>
     public static readonly JobField<string> Cursor = JobField.Text("after");
 
-    /// <summary>Starts the last line of a page that has a successor. A leader before 0.5 reads it as "no known time".</summary>
+    /// <summary>
+    /// Prefix of the final line of a page when more pages follow. A leader before 0.5 interprets the prefix as an unknown expiry
+    /// time.
+    /// </summary>
     private const string MoreMark = "00 ";
 
-    /// <summary>Leaves room for the first and the last line of a page.</summary>
+    /// <summary>Maximum length of a page's entries, leaving room for a header line and a continuation line.</summary>
     private const int MaxPageLength = Job.MaxMessage - 60;
 
     /// <param name="lines">The whole answer.</param>
@@ -38,8 +41,9 @@ public static class ErasePages
         return string.Join('\n', page);
     }
 
-    /// <param name="answer">What a node has answered.</param>
-    /// <param name="node">The name of that node.</param>
+    /// <summary>Parses one page of a node's response.</summary>
+    /// <param name="answer">The node's response.</param>
+    /// <param name="node">The name of the responding node.</param>
     /// <returns>The lines, and the cursor for the next page, which is empty after the last page.</returns>
     public static (IReadOnlyList<string> Lines, string Cursor) Read(string answer, string node)
     {
@@ -49,7 +53,8 @@ public static class ErasePages
             return (lines[..^1], last);
         }
 
-        // Only a node before 0.5 fills an answer, and its last line is cut.
+        // A response of maximum length comes from a node before 0.5 and was truncated, so replace its incomplete last line with a
+        // notice.
         return answer.Length < Job.MaxMessage - 1
             ? (lines, "")
             : ([.. lines[..^1], $"0 further copies, which the old version of pryvd on {node} cannot report"], "");

@@ -5,12 +5,13 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations;
 
-/// <summary>Decides which copies on a node still have the data of an erased user, and until when.</summary>
+/// <summary>Determines which data folders on a node still contain an erased user's data, and when those folders expire.</summary>
 public static class RemainingCopies
 {
-    /// <param name="copies">The node's catalogue.</param>
-    /// <param name="instances">The instances that have or had the user.</param>
-    /// <param name="renewed">The instances whose standby on this node was copied again after the deletion.</param>
+    /// <summary>Returns the data folders that may still contain the erased user's data.</summary>
+    /// <param name="copies">All data folders on the node.</param>
+    /// <param name="instances">The instances that store or previously stored the user's data.</param>
+    /// <param name="renewed">The instances whose standby on this node was refreshed after the deletion.</param>
     public static IEnumerable<DataCopy> Find(
         IEnumerable<DataCopy> copies,
         IReadOnlyCollection<InstanceId> instances,
@@ -35,8 +36,8 @@ public static class RemainingCopies
         }
     }
 
-    /// <summary>A line for <see cref="UserEraseJob.Remains"/>.</summary>
-    /// <param name="homes">The absolute path of the node's homes.</param>
+    /// <summary>Formats a data folder as an entry for the <see cref="UserEraseJob.Remains"/> list.</summary>
+    /// <param name="homes">The absolute path of the node's homes folder.</param>
     public static string Line(DataCopy copy, string homes, string node, long nowMs)
     {
         var (what, hasEnd) = copy switch
@@ -51,11 +52,11 @@ public static class RemainingCopies
                 true
             ),
             { Role: CopyRole.Home, Reason: CopyReason.None } => (
-                $"the data of {copy.Instance}, until that copy runs again,",
+                $"the data of {copy.Instance}, until that replica runs again,",
                 false
             ),
             { Role: CopyRole.Standby, Reason: CopyReason.None } => (
-                $"the standby of {copy.Instance}, until two rounds have copied the instance without the user,",
+                $"the standby of {copy.Instance}, until it has been refreshed twice after the deletion,",
                 false
             ),
             { Role: CopyRole.Standby } => ($"the former standby of {copy.Instance}", true),
@@ -70,11 +71,17 @@ public static class RemainingCopies
         return string.Create(CultureInfo.InvariantCulture, $"{untilMs} {what} in {homes}/{folder} on {node}");
     }
 
-    /// <summary>A folder whose name says nothing may be a copy of any instance of its component.</summary>
+    /// <summary>
+    /// Whether the data folder belongs to one of the instances. A folder with an unknown instance matches every instance of its
+    /// component.
+    /// </summary>
     private static bool MayHaveUser(DataCopy copy, IEnumerable<InstanceId> instances) =>
         instances.Any(instance => copy.Instance is { } own ? own.First == instance.First : copy.Component == instance.Component);
 
-    /// <summary>The job itself reports the copy that takes writes. A follower gets the deletion only while both run.</summary>
+    /// <summary>
+    /// Whether the 'delete' hook covers this replica. The job handles the primary directly; a follower receives the deletion only
+    /// while both replicas are serving.
+    /// </summary>
     private static bool IsHandledByHook(ClusterState state, InstanceId instance) =>
         state.Running.Assignments.ServingOf(instance.First) is { } primary
         && (

@@ -9,9 +9,9 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Deletes all data of a user (S9): in every instance that has or had it, using the component's hook, and in the user's backups.
-/// A single user cannot be removed from a full copy of an instance, so such copies are listed with their expiry time. Each step,
-/// and the job as a whole, can be repeated.
+/// Deletes all data of a user (S9). The job runs the 'delete' hook in every instance that has stored the user's data, and deletes
+/// the user's backups. A single user cannot be removed from a whole-instance backup or snapshot, so these are only reported with
+/// their expiry times. Each step, and the whole job, can be repeated.
 /// </summary>
 public static class UserEraseJob
 {
@@ -21,7 +21,7 @@ public static class UserEraseJob
     /// <summary>The remaining items in the same format, with their expiry time, or 0 if it is unknown.</summary>
     public static readonly JobField<string> Remains = JobField.Text("remains");
 
-    /// <summary>In a node's result, marks the lines for deleted items, as opposed to remaining ones.</summary>
+    /// <summary>Prefix that marks a line in a node's result as a deleted item. Other lines describe remaining items.</summary>
     public const char DeletedPrefix = '+';
 
     private const string Name = "user-erase";
@@ -31,7 +31,10 @@ public static class UserEraseJob
     private static readonly JobField<IReadOnlyList<string>> CleanedNodes = JobField.List("asked");
     private static readonly JobField<string> Error = JobField.Text("problem");
 
-    /// <summary>Both lists together must stay below <see cref="Limits.JobCharacters"/>.</summary>
+    /// <summary>
+    /// Maximum length of the deleted list and of the remaining list. Together they must stay below
+    /// <see cref="Limits.JobCharacters"/>.
+    /// </summary>
     private const int MaxListLength = 48 << 10;
 
     private const string Overflow = "0 further entries that do not fit into this report; 'pryvd data list' shows all copies";
@@ -39,7 +42,7 @@ public static class UserEraseJob
     /// <summary>A node that is unresponsive for longer than this is skipped.</summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>How long to wait for a node that has already been given work to come back.</summary>
+    /// <summary>How long to wait for an unresponsive node that has already been assigned work.</summary>
     private static readonly TimeSpan WorkNodeTimeout = TimeSpan.FromMinutes(2);
 
     public static readonly JobKind Kind = new(
@@ -57,7 +60,8 @@ public static class UserEraseJob
         {
             Kind = Name,
 
-            // Copies that another job has claimed are left out. That job deletes them as soon as the user is removed.
+            // Do not lock old user data that another job has already locked. That job deletes the data as soon as the user is
+            // removed.
             Subjects =
             [
                 UserEvent.SubjectOf(component, user.Key),
@@ -75,7 +79,7 @@ public static class UserEraseJob
     public static UserMove? Read(Job job) =>
         job.Kind == Name ? new UserMove(job.Get(UserText), default, default, "", IsFinalPass: false) : null;
 
-    /// <summary>Returns the subject under which the user's backups are stored.</summary>
+    /// <summary>Returns the user's lock name, which is also the name under which the user's backups are stored.</summary>
     public static string SubjectOf(Job job) => job.Subjects[0];
 
     private static StepResult Delete(Job job, StepInput input)
@@ -95,8 +99,8 @@ public static class UserEraseJob
             return StepResult.Wait(job.Message) with { Job = job with { Work = null } };
         }
 
-        // The removal is recorded for each instance, so that a stopped one deletes the data at its next start. The home comes
-        // last, because that removes the user and the read replicas.
+        // Record the removal for each instance, so that a stopped instance deletes the data at its next start. The user's current
+        // instance comes last, because that step also removes the user record and the read replicas.
         UserHomeChange[] removal =
         [
             new UserHomeChange(KeyOf(job), instances[index], 0, instances[index], 0)
@@ -145,7 +149,9 @@ public static class UserEraseJob
         };
     }
 
-    /// <summary>Runs on the leader's node. If that node is lost, the next leader starts again.</summary>
+    /// <summary>
+    /// Deletes the user's backups. The work runs on the leader's node and is restarted by the next leader if that node is lost.
+    /// </summary>
     private static StepResult DeleteBackups(Job job, StepInput input)
     {
         if (BackupSettings.From(input.State.Vars).To.Length == 0)
@@ -191,7 +197,9 @@ public static class UserEraseJob
         };
     }
 
-    /// <summary>Each node cleans its other copies, such as standbys and retired homes, and reports what remains.</summary>
+    /// <summary>
+    /// Asks each worker node to delete the user's data from standbys and retired data folders, and to report what remains.
+    /// </summary>
     private static StepResult CleanNodes(Job job, StepInput input)
     {
         var cleanedNodes = job.Get(CleanedNodes);
@@ -205,7 +213,8 @@ public static class UserEraseJob
 
         if (job.Work is { } work && work.Node != node.Id)
         {
-            // That node was removed meanwhile, or another one has joined.
+            // The pending work belongs to a different node, because a node has joined or been removed. Discard the work and start
+            // again.
             return StepResult.Wait(job.Message) with { Job = (job with { Work = null }).With(ErasePages.Cursor, "") };
         }
 
@@ -258,7 +267,7 @@ public static class UserEraseJob
 
             if (input.Waited < WorkNodeTimeout)
             {
-                return StepResult.Wait($"waiting until job {other.Id} has deleted the copy that a move left behind");
+                return StepResult.Wait($"waiting until job {other.Id} has deleted the user's old data from an earlier move");
             }
 
             job = AddRemaining(job, 0, $"the data in {instance}, until job {other.Id} has deleted it");
@@ -286,7 +295,7 @@ public static class UserEraseJob
             : new StepResult(StepOutcome.End, $"the data of {job.Get(UserText)} is deleted; {remainingText}") { Job = ended };
     }
 
-    /// <summary>Lists where the cluster itself keeps the name of the user.</summary>
+    /// <summary>Adds to the report the places where the cluster still stores the user's name.</summary>
     private static Job WithName(Job job, StepInput input)
     {
         var backups = BackupSettings.From(input.State.Vars);
@@ -309,7 +318,8 @@ public static class UserEraseJob
             );
     }
 
-    /// <param name="answer">How many backups were deleted, and then a page of those that remain.</param>
+    /// <summary>Records the result of deleting the user's backups.</summary>
+    /// <param name="answer">The number of deleted backups, followed by one page of the remaining backups.</param>
     private static StepResult TakeBackups(Job job, string answer, string node, long nowMs)
     {
         var (lines, cursor) = ErasePages.Read(answer, node);
@@ -350,7 +360,10 @@ public static class UserEraseJob
     private static Job? OtherJobOn(ClusterState state, string subject, long except) =>
         state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != except && job.Subjects.Contains(subject));
 
-    /// <summary>Also checks the node, because the recorded status of an instance on an unresponsive node is outdated.</summary>
+    /// <summary>
+    /// Whether the instance is serving. The node's state is checked too, because the status of an instance on an unresponsive
+    /// node is outdated.
+    /// </summary>
     private static bool IsServing(StepInput input, Assignment assignment) =>
         input.State.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(input.State, assignment, node);
 

@@ -2,9 +2,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Operations;
 
-/// <summary>A transfer of a user's data from one instance to another, as both nodes need to know it.</summary>
+/// <summary>The parameters for transferring a user's data from one instance to another.</summary>
 /// <param name="User">The user's name.</param>
-/// <param name="Cursor">The position up to which the target has the data, or empty if it has none.</param>
+/// <param name="Cursor">The position up to which the target has received the data, or empty at the start.</param>
 /// <param name="IsFinalPass">Whether the user's writes are frozen at the source.</param>
 public sealed record UserMove(string User, InstanceId From, InstanceId To, string Cursor, bool IsFinalPass)
 {
@@ -19,9 +19,12 @@ public sealed record UserMove(string User, InstanceId From, InstanceId To, strin
 
     public const int MaxCursorLength = 200;
 
-    /// <summary>The part of the data to transfer, as the component names it, or empty for all of it.</summary>
+    /// <summary>The component-defined name of the data subset to transfer, or empty for all data.</summary>
     public string Part { get; init; } = "";
 
-    /// <summary>A cursor is passed from a hook on one side to a hook on the other in an environment variable.</summary>
+    /// <summary>
+    /// Whether a cursor is short enough and free of control characters, so that it can be passed to a hook in an environment
+    /// variable.
+    /// </summary>
     public static bool IsValidCursor(string text) => text.Length <= MaxCursorLength && !text.Any(char.IsControl);
 }

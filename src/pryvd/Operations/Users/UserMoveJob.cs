@@ -13,7 +13,7 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class UserMoveJob
 {
-    /// <summary>Command of the work that makes the final copy while the user is frozen.</summary>
+    /// <summary>The work command that requests the final copy pass, which runs while the user's writes are frozen.</summary>
     public const string FinalPass = "last";
 
     /// <summary>
@@ -21,7 +21,10 @@ public static class UserMoveJob
     /// </summary>
     public static readonly JobField<string> Cursor = JobField.Text("mark");
 
-    /// <summary>The step from which on only the old copy remains to be dealt with.</summary>
+    /// <summary>
+    /// Name of the step that retains the user's old data in the source instance. The move itself is complete when this step
+    /// starts.
+    /// </summary>
     public const string RetentionStep = "keep";
 
     private const string Name = "user-move";
@@ -41,14 +44,16 @@ public static class UserMoveJob
     /// <summary>The cluster time at which the old copy may be deleted.</summary>
     private static readonly JobField<long> Due = JobField.Integer("due_ms");
 
-    /// <summary>Maximum number of passes while the user is active. They leave little for the final pass.</summary>
+    /// <summary>
+    /// Maximum number of copy passes before the user's writes are frozen. Repeated passes shorten the final pass.
+    /// </summary>
     private const int MaxLivePasses = 5;
 
     private const string RaiseLimitHint = "'pryvd user move --max-frozen' raises the limit";
 
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
 
-    /// <summary>An unresponsive node may just be restarting.</summary>
+    /// <summary>How long to wait for an unresponsive node, which may be restarting, before the move is rolled back.</summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The hooks that are required to move a user. The verify hook is optional.</summary>
@@ -101,7 +106,7 @@ public static class UserMoveJob
             )
             : null;
 
-    /// <summary>Repeats passes until the target has nearly all the data.</summary>
+    /// <summary>Repeats copy passes until nearly all data has reached the target instance.</summary>
     private static StepResult Copy(Job job, StepInput input) =>
         UserSteps.WaitForOldCopyDeletion(job, input, Instance(job, To), KeyOf(job))
         ?? WithBothInstances(job, input, (source, target) =>
@@ -127,7 +132,8 @@ public static class UserMoveJob
 
     private static StepResult Switch(Job job, StepInput input) => WithBothInstances(job, input, (source, target) =>
         {
-            // If either instance has moved to another node since, its data is from an unknown point in time.
+            // Roll back if either instance has moved to another node during this step, because the state of its data is then
+            // unknown.
             var generations = $"{source.Generation} {target.Generation}";
             if (job.Work is not null && job.Get(Generations) != generations)
             {
@@ -168,8 +174,8 @@ public static class UserMoveJob
         });
 
     /// <summary>
-    /// An instance that was stopped since the last pass started may now have different data, for example from a backup.
-    /// Everything is then copied again.
+    /// Resets the cursor if either instance's assignment changed since the last pass, so that all data is copied again. A stopped
+    /// instance may have been given different data, for example from a backup.
     /// </summary>
     private static Job ResetCursorIfChanged(Job job, Assignment source, Assignment target)
     {
@@ -209,7 +215,8 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// After this step the job reserves only the old copy, so the user can be backed up, removed and moved again.
+    /// Runs the 'thaw' hook on the target. The job then locks only the old data in the source, so the user can be backed up,
+    /// removed or moved again.
     /// </summary>
     private static StepResult ThawTarget(Job job, StepInput input)
     {
@@ -225,8 +232,11 @@ public static class UserMoveJob
             : result;
     }
 
-    /// <summary>A standby of the target from before the move has nothing of the user, so the source keeps its copy.</summary>
-    /// <returns>Null if no such standby matters.</returns>
+    /// <summary>
+    /// Delays deleting the user's old data until the target's standby contains the moved data. Fails the job if the target failed
+    /// over to an older standby.
+    /// </summary>
+    /// <returns>Null if the job can continue.</returns>
     private static StepResult? AwaitStandby(Job job, StepInput input)
     {
         if (input.State.Running.Assignments.ServingOf(Instance(job, To)) is not { } target || IsCopyObsolete(job, input))
@@ -255,7 +265,9 @@ public static class UserMoveJob
             : null;
     }
 
-    /// <summary>Retains the old copy. While the new home is unhealthy, it may be the only one.</summary>
+    /// <summary>
+    /// Retains the user's old data in the source instance until the retention time has passed and the target instance is healthy.
+    /// </summary>
     private static StepResult RetainOldCopy(Job job, StepInput input)
     {
         if (input.State.Running.Assignments.ServingOf(Instance(job, To)) is { } assignment && input.IsRemoved(assignment.Node))
@@ -274,14 +286,15 @@ public static class UserMoveJob
     }
 
     /// <summary>
-    /// The due time survives a change of leader. The waited time is checked too, so that setting the clock back does not extend
-    /// the wait.
+    /// Whether the retention time has passed. Both the stored deadline and the elapsed wait are checked, so that neither a leader
+    /// change nor a clock set back extends the wait.
     /// </summary>
     private static bool IsDue(Job job, StepInput input) =>
         (job.Get(Due) is > 0 and var due && input.NowMs >= due) || input.Waited >= job.Get(Keep);
 
     /// <summary>
-    /// The old copy is obsolete if the user was removed or has moved on. If the user is moving back, the copy is in the way.
+    /// Whether the user's old data can be deleted early: the user was removed, has moved again, or is moving back to the source
+    /// instance.
     /// </summary>
     private static bool IsCopyObsolete(Job job, StepInput input) =>
         input.HomeOf(Instance(job, From).Component, KeyOf(job)) != Instance(job, To)
@@ -300,7 +313,7 @@ public static class UserMoveJob
             : result;
     }
 
-    /// <summary>Thaws the user as soon as the copy has stopped, even if the freeze failed.</summary>
+    /// <summary>Stops the data transfer, then runs the 'thaw' hook on the source, even if the 'freeze' hook failed.</summary>
     private static StepResult ThawSource(Job job, StepInput input) =>
         StopCopy(job, input) ?? RunRequiredHook(job, input, HookNames.Thaw, From);
 

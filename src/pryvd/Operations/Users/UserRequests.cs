@@ -13,7 +13,7 @@ internal static class UserRequests
 {
     public static UserName Name(string text) => UserName.Parse(text, out var error) ?? throw Errors.Invalid($"{error}.");
 
-    /// <summary>Returns the named component or, if none is named, the only candidate.</summary>
+    /// <summary>Returns the requested component name or, if the name is empty, the only component that can store users.</summary>
     public static string Component(ClusterState state, string name)
     {
         if (name.Length > 0)
@@ -42,7 +42,10 @@ internal static class UserRequests
         };
     }
 
-    /// <summary>Runs on the leader, which has the most current view of the instances that accept new users.</summary>
+    /// <summary>
+    /// Builds the command that adds users. This runs on the leader, which has the most current view of the instances that accept
+    /// new users.
+    /// </summary>
     public static AddUsers Add(ClusterState state, AddUsersRequest request)
     {
         var homes = request
@@ -96,8 +99,8 @@ internal static class UserRequests
     }
 
     /// <summary>
-    /// An instance that was not running when a user was removed deletes that user's data at its next start. It would also delete
-    /// the data of a new user with the same name.
+    /// Rejects a new user if a stopped instance still has to delete a removed user with the same name. That deletion would also
+    /// remove the new user's data.
     /// </summary>
     public static void RequireNoPendingDeletion(ClusterState state, StoredUsers users, AddUsers command)
     {

@@ -57,7 +57,7 @@ public static class UserRestoreJob
     /// <summary>Id of the backup.</summary>
     public static string CopyOf(Job job) => job.Get(Copy);
 
-    /// <summary>Whether the component may have no data of the user.</summary>
+    /// <summary>Whether the user is unknown to the cluster, so that the component may store no data for the user.</summary>
     public static bool MayHaveNoData(Job job) => job.Get(IsNew);
 
     private static StepResult Fetch(Job job, StepInput input)

@@ -15,17 +15,17 @@ internal static class UserSteps
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Waits while another job has yet to delete the user's old copy in an instance, because newly copied data would be deleted
-    /// with it.
+    /// Waits until another job has deleted the user's old data in an instance. Otherwise that deletion would also remove newly
+    /// copied data.
     /// </summary>
-    /// <returns>Null if there is nothing to wait for.</returns>
+    /// <returns>Null if no deletion is pending.</returns>
     public static StepResult? WaitForOldCopyDeletion(Job job, StepInput input, InstanceId instance, string key)
     {
         var copy = UserEvent.CopyOf(instance, key);
         return
             job.Work is null
             && input.State.Jobs.Values.FirstOrDefault(other => other.IsOpen && other.Subjects.Contains(copy)) is { } first
-            ? StepResult.Wait($"waiting until job {first.Id} has deleted the old copy in {instance}")
+            ? StepResult.Wait($"waiting until job {first.Id} has deleted the user's old data in {instance}")
             : null;
     }
 
@@ -53,7 +53,7 @@ internal static class UserSteps
             };
     }
 
-    /// <summary>Runs a hook that must succeed, if the component has it.</summary>
+    /// <summary>Runs a hook with retries until it succeeds. Does nothing if the component does not define the hook.</summary>
     public static StepResult RunRequired(Job job, StepInput input, string hook, InstanceId instance) =>
         input.State.Running.Assignments.ServingOf(instance) is { } assignment && assignment.Spec.Hooks.ContainsKey(hook)
             ? RunRequired(
@@ -73,8 +73,8 @@ internal static class UserSteps
             };
 
     /// <summary>
-    /// Runs work that must succeed. It is retried, and finally the job halts for an operator. Work on a removed node counts as
-    /// done.
+    /// Runs work that must succeed. Failed work is retried; after the last retry the job halts and waits for an operator. Work on
+    /// a removed node counts as done.
     /// </summary>
     public static StepResult RunRequired(Job job, StepInput input, JobWork task, string description)
     {

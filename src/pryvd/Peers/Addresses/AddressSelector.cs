@@ -31,7 +31,9 @@ internal static class AddressSelector
         return sources.Contains(null) && last is not null ? last : BestLocalAddress(last, own());
     }
 
-    /// <summary>Returns loopback only if the machine has no other address.</summary>
+    /// <summary>
+    /// Chooses the best local address. The loopback address is returned only if the machine has no other address.
+    /// </summary>
     private static IPAddress BestLocalAddress(IPAddress? last, IEnumerable<MachineAddress> own)
     {
         var best = own.Where(item => MayReachOthers(item.Address))
@@ -45,8 +47,8 @@ internal static class AddressSelector
     private const int HighPenalty = 4;
 
     /// <summary>
-    /// An interface that is down may come up shortly. A container bridge address or a link-local address (assigned because DHCP
-    /// failed) will not improve, so its penalty is higher.
+    /// Scores an address; lower is better. A container bridge or link-local address scores worse than an interface that is down,
+    /// because that interface may come up shortly.
     /// </summary>
     private static int Penalty(MachineAddress item) =>
         (IsIPv4LinkLocal(item.Address) ? 2 * HighPenalty : 0)

@@ -5,18 +5,17 @@ using Pryvd.Hosting;
 namespace Pryvd.Peers.Addresses;
 
 /// <summary>
-/// The address at which this node is reachable. It is the configured address, or else the address that the peer port is bound to.
-/// If the port is bound to all interfaces, it is the source address for reaching the peers, which may change while the daemon
-/// runs.
+/// Determines the address at which peers reach this node. The order of preference is the configured address, the peer port's bind
+/// address, and the source address of the routes to the peers. The source address may change while the daemon runs.
 /// </summary>
 public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
 {
-    /// <summary>Checking the routes to this many peers is sufficient.</summary>
+    /// <summary>Maximum number of peers whose routes are checked to determine this node's address.</summary>
     private const int MaxPeersChecked = 8;
 
     /// <summary>
-    /// Listing all addresses takes milliseconds. A node without peers repeats it at this interval, or when it has lost its
-    /// address.
+    /// How often a node without peers lists its local addresses, which takes milliseconds. The addresses are also listed when the
+    /// current address disappears.
     /// </summary>
     private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(10);
 
@@ -29,22 +28,22 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
     public string Current => AdvertisedFor(Local);
 
     /// <summary>
-    /// The local IP address at which peers reach services on this machine. The configured address is used only if it belongs to
-    /// this machine, since it may be a name that resolves to loopback here or an address behind NAT.
+    /// The local IP address at which peers reach services on this machine. The configured address is used only if it is assigned
+    /// to this machine, and not if it resolves to loopback or is behind NAT.
     /// </summary>
     public IPAddress Local => IsBound ? options.Listen.Address : _found ??= AddressSelector.Select(null, [], ListAddresses);
 
     private bool IsBound => !options.Listen.Address.Equals(IPAddress.Any) && !options.Listen.Address.Equals(IPAddress.IPv6Any);
 
     /// <summary>
-    /// Returns the host:port to advertise on a connection from <paramref name="source"/>. A machine in two networks has one for
-    /// each.
+    /// Returns the host:port to advertise on a connection from <paramref name="source"/>. A machine in two networks advertises a
+    /// different address in each network.
     /// </summary>
     public string AdvertisedFor(IPAddress source) =>
         options.Advertise?.ToString()
         ?? new IPEndPoint(IsBound || !IsServed(source) ? Local : source, options.Listen.Port).ToString();
 
-    /// <summary>Starts from the address that the cluster recorded for this node before the daemon started.</summary>
+    /// <summary>Initializes the local address from the address last recorded in the cluster state.</summary>
     public void Restore(string address)
     {
         if (!IsBound && IPEndPoint.TryParse(address, out var last))

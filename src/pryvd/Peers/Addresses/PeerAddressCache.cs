@@ -5,9 +5,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Peers.Addresses;
 
 /// <summary>
-/// The addresses at which nodes were actually reached. They may differ from the cluster's record, which is outdated until a
-/// leader updates it and holds only one address for a machine in two networks. A node reports its address when it connects, and
-/// members pass it on. The source need not be verified, because every connection checks the node's certificate.
+/// Caches the addresses at which nodes were actually reached. These may differ from the cluster state, which can be outdated and
+/// stores only one address per node. Nodes report their address when they connect, and members forward these reports. Reports are
+/// not verified, because every connection checks the node's certificate.
 /// </summary>
 public sealed class PeerAddressCache
 {
@@ -16,7 +16,8 @@ public sealed class PeerAddressCache
     private readonly ConcurrentDictionary<string, Observation> _observations = new();
 
     /// <summary>
-    /// Returns the addresses to try, the most likely first. A changed record takes precedence over earlier observations.
+    /// Returns the addresses to try for a node, most likely first. If the address in the cluster state has changed, that address
+    /// is tried before the cached addresses.
     /// </summary>
     public IReadOnlyList<string> CandidatesFor(string node, string recorded)
     {
@@ -59,8 +60,8 @@ public sealed class PeerAddressCache
         }
     }
 
-    /// <summary>Tries a node's addresses in turn and remembers the one that answered.</summary>
-    /// <exception cref="RpcException">No address answered. This is the error of the most likely one.</exception>
+    /// <summary>Tries a node's addresses in turn and caches the address that answered.</summary>
+    /// <exception cref="RpcException">No address answered. The exception is the error from the first address.</exception>
     public async Task<T> DialAsync<T>(string node, string recorded, Func<string, Task<T>> dial)
     {
         RpcException? first = null;
@@ -81,7 +82,10 @@ public sealed class PeerAddressCache
         throw first!;
     }
 
-    /// <summary>Dialing a malformed address would throw exceptions that callers do not expect.</summary>
+    /// <summary>
+    /// Whether the text is a valid host:port. Connecting to a malformed address would throw exceptions that callers do not
+    /// expect.
+    /// </summary>
     private static bool IsAddress(string text) => HostAndPort.Parse(text, DaemonOptions.DefaultPeerPort) is not null;
 
     private void Put(string node, string recorded, IEnumerable<string> addresses) =>

@@ -3,8 +3,7 @@ using System.Buffers;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// A buffer that is reused for successive batches. Memory from a busy period is released during a quiet one, not between a large
-/// batch and a small one.
+/// A buffer that is reused for successive batches. The buffer shrinks only after many consecutive small batches.
 /// </summary>
 internal sealed class BatchBuffer
 {

@@ -13,8 +13,8 @@ internal static class DeadPeerDetection
     private const int Probes = 3;
 
     /// <summary>
-    /// Settings for the sending side. After a network outage, TCP retransmits late, by up to the length of the outage. A new
-    /// connection works at once, so a connection is closed if nothing is acknowledged for 3 s.
+    /// Configures a sending socket to close if nothing is acknowledged for 3 s. After a network outage, reconnecting is faster
+    /// than waiting for TCP to retransmit.
     /// </summary>
     public static void EnableForSender(Socket socket)
     {
@@ -22,7 +22,7 @@ internal static class DeadPeerDetection
         socket.SetRawSocketOption(Tcp, TcpUserTimeout, BitConverter.GetBytes(3_000));
     }
 
-    /// <summary>Settings for the receiving side. Nothing waits on it, but a dead connection must be closed eventually.</summary>
+    /// <summary>Configures a receiving socket with slow keep-alives, so that a dead connection is eventually closed.</summary>
     public static void EnableForReceiver(Socket socket) => EnableKeepAlive(socket, afterSeconds: 10, everySeconds: 5);
 
     private static void EnableKeepAlive(Socket socket, int afterSeconds, int everySeconds)

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Makes the socket event thread read a consensus link directly. By default each read is a thread pool item, which wakes one or
-/// two threads per message. Handling a message must be fast, because that thread serves all sockets of the process.
+/// Runs the reads of a consensus connection directly on the socket event thread, which avoids waking thread pool threads for each
+/// message. Message handlers must be fast, because the event thread serves all sockets of the process.
 /// </summary>
 internal static class InlineCompletions
 {
@@ -19,7 +19,10 @@ internal static class InlineCompletions
         }
     }
 
-    /// <summary>.NET has this setting per socket, but only the process-wide switch is public.</summary>
+    /// <summary>
+    /// Calls an internal .NET setter that enables inline completions for one socket. The public API offers only a process-wide
+    /// switch.
+    /// </summary>
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_PreferInlineCompletions")]
     private static extern void PreferInline(Socket socket, bool value);
 }

@@ -7,7 +7,7 @@ using Pryvd.Peers.Addresses;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>Opens connections for links.</summary>
+/// <summary>Opens TLS connections to peers.</summary>
 internal static class LinkDialer
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);

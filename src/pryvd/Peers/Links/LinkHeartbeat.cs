@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Detects whether the process at the other end still reads what is sent. The kernel acknowledges data for a frozen process until
-/// its buffers are full, and after thawing, the process would treat minutes of old messages as current. The receiver therefore
-/// acknowledges the first message that arrives a second or more after its last acknowledgement.
+/// Detects a frozen peer process through application-level acknowledgements, which the receiver sends at most once per second.
+/// TCP acknowledgements are not enough: the kernel keeps buffering data for a frozen process, which would later treat old
+/// messages as current.
 /// </summary>
 internal sealed class LinkHeartbeat(long openedAt)
 {

@@ -2,7 +2,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>Uses a link for a single query.</summary>
+/// <summary>Sends a single query over a peer connection and reads the reply.</summary>
 internal static class LinkQuery
 {
     /// <param name="stream">A new connection, which is left open.</param>

@@ -6,7 +6,9 @@ using Pryv.Consensus.Wire;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>The framing of a link in both directions: a four-byte little-endian length, followed by that many bytes.</summary>
+/// <summary>
+/// Reads and writes records on a peer connection. Each record is a four-byte little-endian length followed by that many bytes.
+/// </summary>
 internal static class LinkRecords
 {
     /// <summary>The largest <see cref="Pryv.Internal.V1.LinkAnswer"/>.</summary>
@@ -110,7 +112,7 @@ internal static class LinkRecords
         if (length < 0 || length > maxBytes)
         {
             throw new WireFormatException(
-                $"a record of {(uint)length} bytes was announced on a link, but the limit is {maxBytes}"
+                $"the peer announced a record of {(uint)length} bytes, but the limit is {maxBytes}"
             );
         }
 

@@ -4,9 +4,8 @@ using System.Threading.Channels;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Writes queued items to one connection. It writes on the caller's thread as long as writes complete synchronously, because
-/// switching threads costs more than the write. If the connection is full, writing continues in the background and no caller
-/// waits.
+/// Writes queued items to one connection. Writes run on the caller's thread while they complete synchronously, which avoids a
+/// thread switch. If the send buffer is full, writing continues in the background and callers are not blocked.
 /// </summary>
 /// <param name="queue">The items to write, in order.</param>
 /// <param name="write">Writes one item as a record.</param>
@@ -21,7 +20,10 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> queue, Actio
     /// <summary>A task that fails when the connection fails.</summary>
     public Task Broken => _broken.Task;
 
-    /// <summary>Thread-safe. One thread writes, and checks the queue again before it returns.</summary>
+    /// <summary>
+    /// Writes all queued items. This method is thread-safe: only one thread writes at a time, and that thread rechecks the queue
+    /// before returning.
+    /// </summary>
     public void Pump()
     {
         while (queue.Count > 0 && Interlocked.Exchange(ref _isWriting, 1) == 0)
@@ -69,7 +71,9 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> queue, Actio
         return !batch.IsEmpty;
     }
 
-    /// <summary>An exception from the connection ends only that connection.</summary>
+    /// <summary>
+    /// Waits for a pending write, then continues with the queue. A failed write marks the connection as broken.
+    /// </summary>
     private async Task ContinueAfterAsync(Task<bool> writing)
     {
         try

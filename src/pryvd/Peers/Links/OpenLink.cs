@@ -5,7 +5,7 @@ using Pryv.Consensus.Runner;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>An open connection for a link.</summary>
+/// <summary>An open connection to a peer.</summary>
 /// <param name="Stream">Disposing the stream closes the connection.</param>
 /// <param name="Superseded">Cancelled when the connection must be closed because the certificate has changed.</param>
 /// <param name="Source">The local source address, or null if it is unknown.</param>
@@ -34,7 +34,7 @@ public sealed record OpenLink(Stream Stream, CancellationToken Superseded, IPAdd
 
         ValueTask<ReadOnlySequence<byte>> HandleRecords(ReadOnlySequence<byte> received)
         {
-            // The waiting callers continue inline, one after another. Otherwise each would wake a thread.
+            // Run the continuations of waiting callers inline, to avoid waking a thread for each reply.
             using var batch = Batch.Begin();
             while (LinkRecords.TryRead(ref received, maxReplyBytes, out var record))
             {

@@ -18,7 +18,8 @@ internal sealed class PeerLink : IAsyncDisposable
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(20);
 
     /// <summary>
-    /// Short, because a returning member cannot give current answers until the leader's messages have reached it.
+    /// Maximum delay between reconnection attempts. The delay is short because a restarted member cannot serve current data until
+    /// it hears from the leader.
     /// </summary>
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(200);
 
@@ -65,7 +66,9 @@ internal sealed class PeerLink : IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
-    /// <summary>Never blocks. If the connection is writable, the message has been written when this method returns.</summary>
+    /// <summary>
+    /// Queues a message without blocking. If the connection is writable, the message is written before this method returns.
+    /// </summary>
     public void Send(Message message)
     {
         _queue.Writer.TryWrite(message);
@@ -89,7 +92,9 @@ internal sealed class PeerLink : IAsyncDisposable
 
     public bool IsOpen => _connection is not null;
 
-    /// <summary>Ends the current backoff, because the peer has connected to this node and so is back.</summary>
+    /// <summary>
+    /// Ends the current reconnection delay, because an incoming connection shows that the peer is reachable again.
+    /// </summary>
     public void OnPeerConnected() => _peerConnected.TrySetResult();
 
     public async ValueTask DisposeAsync()
@@ -111,7 +116,7 @@ internal sealed class PeerLink : IAsyncDisposable
             }
             catch (Exception failure)
             {
-                // Any failure affects only this connection, and the next one may succeed.
+                // Report the failure and reconnect.
                 Report(failure);
             }
 
@@ -162,7 +167,9 @@ internal sealed class PeerLink : IAsyncDisposable
         }
     }
 
-    /// <summary>A rejection comes immediately, so a connection that is still open after a second was accepted.</summary>
+    /// <summary>
+    /// Marks the connection as stable once it has stayed open for a second. A peer that rejects a connection does so immediately.
+    /// </summary>
     private async Task MarkStableAsync(CancellationToken ended)
     {
         await Task.WhenAny(Task.Delay(StableAfter, _clock, ended));
@@ -201,8 +208,8 @@ internal sealed class PeerLink : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for the backoff and returns whether the peer's connection cut it short. The minimum is always waited, so that two
-    /// nodes that reject each other do not reconnect in a tight loop.
+    /// Waits before reconnecting, and returns whether an incoming connection from the peer ended the wait early. A minimum delay
+    /// always applies, so that two nodes that reject each other do not reconnect in a tight loop.
     /// </summary>
     private async Task<bool> BackOffAsync(TimeSpan backoff)
     {

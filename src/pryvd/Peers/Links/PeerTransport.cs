@@ -12,7 +12,7 @@ using Member = Pryv.Consensus.Membership.Member;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// The replica's transport to the other members. Each member has two links, so that snapshot chunks never delay heartbeats.
+/// Sends Raft messages to the other members. Each member gets two connections, so that snapshot chunks never delay heartbeats.
 /// </summary>
 public sealed class PeerTransport : ITransport, IAsyncDisposable
 {
@@ -29,8 +29,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     private readonly Lock _gate = new();
 
     /// <summary>
-    /// Members that the local configuration does not contain yet, by node id. The configuration may be older than the leader's,
-    /// and the leader needs replies to update it.
+    /// Members that are not yet in the local Raft configuration, by node id. This node must be able to reply to a leader that its
+    /// outdated configuration does not contain.
     /// </summary>
     private readonly Dictionary<string, Member> _introduced = [];
     private ImmutableArray<Member> _configured = [];
@@ -111,9 +111,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds members that must get replies although the local configuration, which is empty or outdated, does not contain them.
-    /// Their addresses come with the join and with each link that they open. Only the latest member of each node is kept, and the
-    /// total is limited to the size of a configuration.
+    /// Registers members that this node must reply to although they are missing from the local Raft configuration. Only the
+    /// latest member of each node is stored, up to the maximum size of a configuration.
     /// </summary>
     public void Introduce(IEnumerable<Member> members)
     {
@@ -140,7 +139,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Keeps links to exactly the configured and introduced members. If both give an address, the configuration wins.
+    /// Opens and closes connections to match the configured and introduced members. An address in the configuration takes
+    /// precedence.
     /// </summary>
     private void ReconcileLinks()
     {

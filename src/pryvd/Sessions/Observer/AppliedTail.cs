@@ -2,13 +2,10 @@ using Pryv.Consensus;
 
 namespace Pryvd.Sessions.Observer;
 
-/// <summary>
-/// In-memory ring buffer of the most recently applied entries. Observers that keep up are served from it without disk reads.
-/// </summary>
+/// <summary>In-memory ring buffer of the most recently applied log entries, used to serve observers without disk reads.</summary>
 /// <param name="applied">The applied index at creation.</param>
-/// <param name="onlyWhileRead">True if there is also a log that can serve new readers. Entries are then kept only while there are
-/// readers: holding unread entries for a second or two, copied by every garbage collection, cost a loaded cluster 6 % of its
-/// write throughput.</param>
+/// <param name="onlyWhileRead">True to buffer entries only while there are readers; new readers are then served from the log.
+/// Buffering unread entries cost a loaded cluster 6 % of its write throughput through garbage collection.</param>
 /// <param name="maxEntries">Maximum number of entries.</param>
 /// <param name="maxBytes">Maximum total size of the entries.</param>
 internal sealed class AppliedTail(
@@ -71,8 +68,8 @@ internal sealed class AppliedTail(
     }
 
     /// <summary>
-    /// Returns the entries after an index, at least one if there are any, or null if the next entry is no longer buffered. An
-    /// entry appears here shortly after it becomes visible in the state.
+    /// Returns the buffered entries after the given index, or null if the next entry is no longer buffered. At least one entry is
+    /// returned if any exist. The buffer lags slightly behind the state.
     /// </summary>
     public IReadOnlyList<Entry>? TryRead(LogIndex after, int remainingBytes)
     {

@@ -6,7 +6,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// The file that marks the state in a data directory as an observer's, and records its epoch. Members have a log instead.
+/// Reads and writes the marker file in an observer's data directory. The file records the epoch, which Raft members store in
+/// their log.
 /// </summary>
 internal static class ObserverMarker
 {

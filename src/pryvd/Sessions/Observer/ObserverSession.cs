@@ -12,8 +12,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// This node as an observer. It has the state but no log, is not in the Raft configuration, and pulls committed entries from
-/// another node.
+/// The session of an observer node. An observer stores the cluster state but no log, is not a Raft member, and pulls committed
+/// entries from another node.
 /// </summary>
 public sealed class ObserverSession : ClusterSession
 {
@@ -73,8 +73,8 @@ public sealed class ObserverSession : ClusterSession
         IsAttached && _upstream is { Reported.Depth: >= 0 } upstream ? upstream.Reported.Depth + 1 : null;
 
     /// <summary>
-    /// A node in the Raft configuration is treated as a root of the pull tree, so an observer that is about to become a member
-    /// must not serve.
+    /// Whether other observers may pull from this node. False for an observer that is about to become a member, because members
+    /// are treated as roots of the replication tree.
     /// </summary>
     public override bool MayServe =>
         Store.Applied > LogIndex.Zero
@@ -92,8 +92,9 @@ public sealed class ObserverSession : ClusterSession
     /// <summary>Raised when an upstream is in a newer epoch than this node, so the state must be fetched again.</summary>
     public event Action<Epoch>? Outdated;
 
-    /// <summary>Opens the state, runs the start checks and starts pulling.</summary>
-    /// <exception cref="SessionException">This machine is a clone of the node, or its disk is an older copy.</exception>
+    /// <summary>Opens the state, runs the startup checks and starts pulling entries.</summary>
+    /// <exception cref="SessionException">This machine is a clone of the node, or its disk was restored from an older
+    /// image.</exception>
     public static async Task<ObserverSession> StartAsync(SessionContext context, Epoch epoch, CancellationToken stop)
     {
         var store = await context.OpenStateAsync();

@@ -50,8 +50,8 @@ internal sealed class PullFeed(
     }
 
     /// <summary>
-    /// Returns the next entries, or null if a snapshot is needed. An observer without state always gets a snapshot, because it
-    /// contains the data that precedes the log.
+    /// Returns the next entries, or null if a snapshot is needed. An observer without state always needs a snapshot, because the
+    /// log does not contain the initial data.
     /// </summary>
     private IReadOnlyList<Entry>? Next()
     {

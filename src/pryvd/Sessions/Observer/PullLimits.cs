@@ -17,12 +17,13 @@ internal static class PullLimits
     /// <summary>An upstream that sends nothing for this long is considered dead.</summary>
     public static readonly TimeSpan UpstreamTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>
-    /// An upstream that has not heard from a leader for this long is partitioned or slow, so another one is tried.
-    /// </summary>
+    /// <summary>If an upstream has had no leader contact for this long, the observer tries another upstream.</summary>
     public static readonly TimeSpan MaxLeaderContactAge = TimeSpan.FromSeconds(5);
 
-    /// <summary>Exceeds the depth of any planned tree. An observer at this depth waits for a better upstream.</summary>
+    /// <summary>
+    /// Maximum depth of the replication tree; no planned tree is this deep. An observer at this depth waits for a better
+    /// upstream.
+    /// </summary>
     public const int MaxDepth = 12;
 
     /// <summary>Maximum number of alternative upstreams listed in a rejection.</summary>

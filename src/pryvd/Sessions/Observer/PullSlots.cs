@@ -1,8 +1,8 @@
 namespace Pryvd.Sessions.Observer;
 
 /// <summary>
-/// Tracks the observers that are pulling from this node. An observer that reconnects replaces its previous stream, which may be
-/// broken without having noticed.
+/// Tracks the observers that are pulling from this node. When an observer reconnects, its previous stream is closed, because a
+/// broken connection may not have been detected yet.
 /// </summary>
 internal sealed class PullSlots
 {

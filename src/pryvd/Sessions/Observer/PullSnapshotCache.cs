@@ -62,7 +62,7 @@ internal sealed class PullSnapshotCache(StateStore store, string folder) : IDisp
     }
 }
 
-/// <summary>A state snapshot in a file, for observers that need one.</summary>
+/// <summary>A snapshot file of the cluster state, to be sent to observers.</summary>
 internal sealed record PullSnapshot(long Id, string Path, LogPosition Position, ReadOnlyMemory<byte> Configuration, long Size)
 {
     /// <summary>Opens the file. The stream stays readable if the file is deleted later.</summary>

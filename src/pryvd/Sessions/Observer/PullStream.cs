@@ -154,8 +154,9 @@ internal sealed class PullStream(
 }
 
 /// <summary>The current upstream and its last reported status.</summary>
-/// <param name="IsPlanned">Whether the upstream comes from the planned tree. If not, no node may pull from this one.</param>
-/// <param name="ReceivedAt">When the status was received, by the monotonic clock.</param>
+/// <param name="IsPlanned">Whether the upstream was chosen from the planned replication tree. If false, other nodes must not pull
+/// from this node.</param>
+/// <param name="ReceivedAt">Monotonic timestamp at which the status was received.</param>
 public sealed record UpstreamStatus(TreeNode Node, bool IsPlanned, Standing Reported, long ReceivedAt);
 
 /// <summary>

@@ -3,7 +3,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Sessions.Observer;
 
-/// <summary>Lists the nodes of the pull tree, based on the local state.</summary>
+/// <summary>Lists the nodes in the observers' replication tree, based on the local state.</summary>
 internal static class Upstreams
 {
     /// <summary>Returns the members in the Raft configuration and the observers that are in service.</summary>
@@ -24,7 +24,10 @@ internal static class Upstreams
         return [.. members, .. observers];
     }
 
-    /// <summary>Returns this node's upstream candidates, or the nodes that it joined through if it knows no others yet.</summary>
+    /// <summary>
+    /// Returns this node's upstream candidates. Falls back to the peers recorded at join time if the state lists no candidates
+    /// yet.
+    /// </summary>
     public static IReadOnlyList<TreeNode> Candidates(ClusterSession session)
     {
         var candidates = UpstreamPlan.Candidates(session.NodeId, DatacenterOf(session), Known(session), session.Leader?.Node);

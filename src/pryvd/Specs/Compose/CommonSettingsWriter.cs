@@ -3,11 +3,11 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Writes the settings of a service that are the same for components and parts.</summary>
+/// <summary>Writes the settings of a compose service that have the same form in a component and in a part.</summary>
 internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter component, ComposeEnvironment environment)
 {
-    /// <summary>Writes the image.</summary>
-    /// <param name="defaultName">The name to use if compose builds the image and the file does not name it.</param>
+    /// <summary>Writes the 'image' key.</summary>
+    /// <param name="defaultName">The image name to use if the compose file builds an image without naming it.</param>
     /// <param name="noteBuild">Adds a note on how to build the image.</param>
     public void Image(string defaultName, Action noteBuild)
     {
@@ -39,7 +39,7 @@ internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter 
             service.Keys.AddNote(
                 service.Key.At,
                 service.Name,
-                $"the service has no image; name one, or put one next to the component file as {service.Name}.tar"
+                $"the service has no image; set 'image', or put an image file next to the component file as {service.Name}.tar"
             );
         }
         else if (image is null)
@@ -49,8 +49,8 @@ internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter 
     }
 
     /// <summary>
-    /// Writes the restart policy. Unhealthy containers are not restarted, because compose only reports them, and a database that
-    /// is stopped while it creates its files would lose them.
+    /// Writes the restart policy. As in compose, unhealthy containers are not restarted. A restart could otherwise destroy the
+    /// files of a database that is still initializing.
     /// </summary>
     public void Restart(ServiceRestart restart, ComposeSection deploy, bool hasCheck, string comment = "")
     {

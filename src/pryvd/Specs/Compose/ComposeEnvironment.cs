@@ -14,7 +14,7 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public string Folder { get; init; } = "";
 
     /// <summary>
-    /// Lists the files below a folder in sorted order, up to one more than a part can have. Empty if there are none.
+    /// Lists the files below a folder in sorted order. The list is cut off at the file limit of a part plus one.
     /// </summary>
     public Func<string, IReadOnlyList<string>> FilesIn { get; init; } = _ => [];
 
@@ -45,19 +45,19 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public bool IsTakenOver { get; init; }
 
     /// <summary>
-    /// Whether the caller applies the component right away and stores its secrets in the cluster. Unset variables are then empty,
-    /// as in compose.
+    /// Whether the caller applies the component immediately and stores its secrets in the cluster. If true, unset variables
+    /// become empty, as in compose.
     /// </summary>
     public bool IsApplied { get; init; }
 
     /// <summary>
-    /// The variables that the cluster stores for this component only, with their values. A secret that is among them keeps its
-    /// variable, and a variable is never reused for another value, because earlier versions of the component reference it.
+    /// The existing cluster variables that are scoped to this component, with their values. A secret that is already stored
+    /// reuses its variable. A variable is never overwritten with another value, because earlier component versions reference it.
     /// </summary>
     public IReadOnlyDictionary<string, string> StoredVariables { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// The versions of the component that the cluster has, current version first. Their folders keep their names.
+    /// The component versions stored in the cluster, current version first. The import reuses their folder names.
     /// </summary>
     public IReadOnlyList<ComponentSpec> Versions { get; init; } = [];
 

@@ -40,8 +40,8 @@ public static class ComposeFile
     }
 
     /// <summary>
-    /// Loads the project and checks that each service has a valid name and settings. Returns the document and all text read for
-    /// it, or a null document and the error.
+    /// Loads the compose project and validates the name and settings of each service. Returns the document and its source text,
+    /// or a null document and the error.
     /// </summary>
     internal static (YamlMap? Document, string Text, SpecFault? Fault) Open(
         string file,
@@ -91,7 +91,7 @@ public static class ComposeFile
             return $"'{Model.Clip.To(service.Key.Value, 64)}' is not a valid component name; use letters, digits and ._-, a letter or digit first, at most {SpecLimits.NameCharacters}";
         }
 
-        return service.Value is not YamlMap ? $"service '{service.Key.Value}' has no settings; give it at least an image" : null;
+        return service.Value is not YamlMap ? $"service '{service.Key.Value}' has no settings; specify at least an image" : null;
     }
 
     private static IReadOnlyList<ImportedComponent> Components(

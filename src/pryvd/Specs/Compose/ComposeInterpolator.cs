@@ -15,7 +15,8 @@ internal sealed partial class ComposeInterpolator
 
     private const string ProjectVariable = "COMPOSE_PROJECT_NAME";
 
-    // Private-use characters that do not occur in normal text. They enclose the name of a variable that the cluster substitutes.
+    // Delimiters around the name of a cluster variable placeholder. They are Unicode private-use characters, which do not occur
+    // in normal text.
     private const char Open = '\ue000';
     private const char Close = '\ue001';
 
@@ -64,7 +65,7 @@ internal sealed partial class ComposeInterpolator
     public string Project { get; set; } = "";
 
     /// <summary>
-    /// The command-line option that scopes a variable to this component, which is where the cluster looks first.
+    /// The --scope option that limits a cluster variable to this component. Component scope has the highest precedence.
     /// </summary>
     public string Scope => Project.Length > 0 ? $"--scope component/{Project} " : "";
 
@@ -74,15 +75,18 @@ internal sealed partial class ComposeInterpolator
     /// <summary>Returns null if the variable is not set.</summary>
     public string? ValueOf(string name) => Main.ValueOf(name);
 
-    /// <summary>Returns the value that an instance gets for a variable, or null if it is not set.</summary>
+    /// <summary>
+    /// Returns the value of a variable with secrets replaced by placeholders, or null if the variable is not set.
+    /// </summary>
     /// <param name="at">Where the variable is referenced.</param>
     public string? PublicValueOf(string name, SourcePosition at) => SourceAt(at).PublicValueOf(name);
 
-    /// <summary>Registers the context of a file.</summary>
+    /// <summary>Registers the variables and the base folder that apply to a compose file.</summary>
     public void Add(string file, FileContext source) => _sources[file] = source;
 
     /// <summary>
-    /// Derives a context with another base folder, and with env files that supply the variables that the outer context lacks.
+    /// Creates a nested context with its own base folder. The env files supply the variables that the outer context does not
+    /// define.
     /// </summary>
     public FileContext CreateContext(FileContext outer, string folder, IReadOnlyList<string> files)
     {
@@ -123,11 +127,11 @@ internal sealed partial class ComposeInterpolator
 
     private string? ProjectNameVariable(string name) => name == ProjectVariable && Project.Length > 0 ? Project : null;
 
-    /// <summary>Returns the value that an instance gets for a variable from an env file, with secrets replaced.</summary>
+    /// <summary>Returns the value of a variable from an env file, with secrets replaced by placeholders.</summary>
     public string Seal(EnvFile.Variable variable, string file) =>
         _secrets.Seal(variable.Name, variable.Value!, variable.IsVerbatim ? $"sed -n s/^{variable.Name}=//p {file}" : null);
 
-    /// <summary>Returns the value that an instance gets for a variable set in the compose file, with secrets replaced.</summary>
+    /// <summary>Returns the value of a variable from the compose file, with secrets replaced by placeholders.</summary>
     public string Seal(string name, string value) => _secrets.Seal(name, value, null);
 
     /// <inheritdoc cref="SecretExtractor.KeyOf"/>
@@ -141,8 +145,8 @@ internal sealed partial class ComposeInterpolator
     }
 
     /// <summary>
-    /// Collects the secrets of all services in advance, because they may also appear in other values. Variables named like
-    /// secrets come first, so that their names are used everywhere.
+    /// Collects the secrets of all services in advance, because a secret may also appear inside other values. Variables with
+    /// secret-like names are processed first, so that the secrets are stored under those names.
     /// </summary>
     public void CollectSecrets(IEnumerable<(string Name, ComposeSection Settings)> services)
     {
@@ -206,8 +210,8 @@ internal sealed partial class ComposeInterpolator
     public string Unfilled(YamlNode? node) => Fill(node, Variable, (_, name) => Variable(name));
 
     /// <summary>
-    /// Interpolates a value for an instance. Unset required variables become cluster variables. When a component file is written
-    /// instead of applied, all unset variables do.
+    /// Interpolates a value that is passed to an instance. An unset required variable becomes a cluster variable. If the
+    /// component is only written to a file, every unset variable becomes a cluster variable.
     /// </summary>
     public string ForInstance(YamlNode? node)
     {
@@ -283,8 +287,7 @@ internal sealed partial class ComposeInterpolator
     /// <summary>Converts a text to component file syntax, where <c>${NAME}</c> is a variable.</summary>
     public static string ForComponent(string text)
     {
-        // An unclosed brace is harmless after the last variable. Before it, the variable's own brace would close it, so it must
-        // be escaped.
+        // Escape an unclosed brace only if a variable follows, because the variable's closing brace would match it.
         var end = text.LastIndexOf(Close) + 1;
         return (Placeholders.Escape(text[..end] + "}")[..^1] + Placeholders.Escape(text[end..]))
             .Replace($"{Open}", "${", StringComparison.Ordinal)
@@ -314,7 +317,7 @@ internal sealed partial class ComposeInterpolator
         _notes.Add(
             text.At,
             name,
-            "has no value and is left empty, as in compose; if it needs one, set it in the file .env next to the compose file, and run this command again"
+            "has no value and is left empty, as in compose; if a value is needed, set it in the file .env next to the compose file, and run this command again"
         );
         return "";
     }

@@ -2,8 +2,8 @@ using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>A map in a compose file. It tracks which keys the import uses, so that the unused ones can get a note.</summary>
-/// <param name="map">Null if the section does not exist.</param>
+/// <summary>A map in a compose file. Tracks which keys the import reads, so that unused keys can be reported.</summary>
+/// <param name="map">The YAML map, or null if the section does not exist.</param>
 internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpolator, ImportNotes notes)
 {
     private readonly HashSet<string> _taken = new(StringComparer.Ordinal);
@@ -48,7 +48,9 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     /// <summary>Returns a variable from the environment or the <c>.env</c> file, or null if it is not set.</summary>
     public string? Variable(string name) => interpolator.ValueOf(name);
 
-    /// <summary>Returns the value that an instance gets for a variable, with secrets replaced; null if it is not set.</summary>
+    /// <summary>
+    /// Returns the value of a variable with secrets replaced by placeholders, or null if the variable is not set.
+    /// </summary>
     public string? PublicValueOf(string name) => interpolator.Main.PublicValueOf(name);
 
     /// <summary>
@@ -81,7 +83,7 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     public static YamlNode Scalar(YamlNode value) =>
         value is YamlText { IsPlain: true } plain ? plain with { Value = PlainScalar.Normalize(plain.Value) } : value;
 
-    /// <summary>The items of a list; a value that is no list counts as one item.</summary>
+    /// <summary>Returns the items of a list. A single value is treated as a list with one item.</summary>
     public IReadOnlyList<YamlNode> Items(string key) =>
         Take(key) switch
         {
@@ -106,8 +108,8 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public ComposeSection Wrap(YamlMap item) => new(item, interpolator, notes);
 
-    /// <summary>Reads a quantity. An invalid one is skipped with a note.</summary>
-    /// <param name="read">Converts the text; returns null if it is invalid.</param>
+    /// <summary>Reads a quantity. An invalid value is skipped and reported in a note.</summary>
+    /// <param name="read">Converts the text; returns null if the text is invalid.</param>
     /// <param name="expected">Describes the expected value, for the note.</param>
     public string? Amount(string key, Func<string, string?> read, string expected)
     {

@@ -112,7 +112,9 @@ internal static partial class ComposeUnits
         return (long)Math.Min(Math.Ceiling(Number(match.Groups[1].Value) * (1L << (10 * power))), long.MaxValue >> 1);
     }
 
-    /// <summary>Returns file permissions in octal. As in compose, an unquoted value is a number, so 440 means 0670.</summary>
+    /// <summary>
+    /// Returns file permissions in octal. As in compose, an unquoted 440 is read as a decimal number and becomes 0670.
+    /// </summary>
     /// <param name="written">The value as written in the file.</param>
     /// <param name="text">The value after variable interpolation.</param>
     public static string Mode(YamlText written, string text) =>

@@ -4,15 +4,15 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// The names that a project's folders already have in the cluster. The data is stored under these names, even if the compose file
-/// would now yield different ones.
+/// Looks up the existing names of a project's data folders in the cluster. A new import must reuse these names, because the data
+/// is stored under them.
 /// </summary>
 /// <param name="versions">See <see cref="ComposeEnvironment.Versions"/>.</param>
 internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versions)
 {
     /// <summary>
-    /// Returns the existing name of the folder that a service mounts at the volume's target. Returns null for a new volume, even
-    /// if a different volume used to have that target.
+    /// Returns the name of the existing data folder for a volume. Returns null for a new volume, even if another volume was
+    /// previously mounted at the same path.
     /// </summary>
     /// <param name="path">The path from which a new name would be derived.</param>
     public string? NameOf(Service service, ServiceVolume volume, string path)
@@ -34,7 +34,8 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
     }
 
     /// <summary>
-    /// Returns the folders whose container paths the service no longer mounts. They may have moved to other paths.
+    /// Returns the existing folders whose mount path is no longer used by the service. These folders may now be mounted at
+    /// another path.
     /// </summary>
     private IEnumerable<string> UnmountedFolders(Service service) =>
         versions
@@ -50,8 +51,8 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
         && (name == ProjectFolders.NameOf(path) || name == path[(path.LastIndexOf('/') + 1)..]);
 
     /// <summary>
-    /// Whether the current version has this folder without files from the compose project. The program then owns the files and
-    /// may have changed them.
+    /// Whether the data folder already exists in the current version and is not filled from the compose project. In that case the
+    /// program owns the files and may have changed them.
     /// </summary>
     /// <param name="name">The folder name.</param>
     public bool IsPopulated(Service service, ServiceVolume volume, string name) =>
@@ -62,7 +63,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
             file.IsWritten ? file.Path == name && file.Template.Length > 0 : ProjectPath.IsBelow(file.Mount, volume.Target)
         );
 
-    /// <summary>Whether the folder's name is just a subpath of another folder mounted in the container.</summary>
+    /// <summary>Whether the folder is a subfolder of another folder that is mounted in the same container.</summary>
     private static bool IsWithin(ComponentSpec part, string target) =>
         ProjectPath
             .Ancestors(target)

@@ -4,8 +4,8 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Handles the <c>x-pryvd</c> extension, which compose ignores. It holds component file keys that have no compose equivalent: at
-/// the top level for the component, and in a service for its part. This keeps the compose file the single source of truth.
+/// Handles the <c>x-pryvd</c> extension, which lets a compose file contain pryvd settings that have no compose equivalent.
+/// Top-level settings apply to the component. Settings in a service apply to that service's part.
 /// </summary>
 internal static class ExtensionKeys
 {
@@ -48,8 +48,8 @@ internal static class ExtensionKeys
     }
 
     /// <summary>
-    /// Returns the position of a key that sets the component name, or null. The name must be the project's, because that
-    /// identifies its containers.
+    /// Returns the position of an x-pryvd key that renames the component, or null. Renaming is not allowed, because the project
+    /// name identifies the project's containers.
     /// </summary>
     public static SourcePosition? FindRename(YamlMap project) =>
         (project.Find(ExtensionKey) as YamlMap)

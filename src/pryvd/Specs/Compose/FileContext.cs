@@ -1,9 +1,10 @@
 namespace Pryvd.Specs.Compose;
 
-/// <summary>The variables and the base folder that apply to the values of one compose file.</summary>
-/// <param name="Folder">The base of relative paths, itself relative to the project folder; empty for the project folder.</param>
+/// <summary>The variables and the base folder used to evaluate one compose file.</summary>
+/// <param name="Folder">The base folder for relative paths, relative to the project folder; empty for the project folder
+/// itself.</param>
 /// <param name="ValueOf">Returns a variable's value, or null if it is not set.</param>
-/// <param name="PublicValueOf">Returns the value that an instance gets for a variable, with secrets replaced.</param>
+/// <param name="PublicValueOf">Returns a variable's value with secrets replaced by placeholders.</param>
 internal sealed record FileContext(string Folder, Func<string, string?> ValueOf, Func<string, string?> PublicValueOf)
 {
     /// <summary>Converts a path to be relative to the project folder.</summary>

@@ -59,8 +59,8 @@ internal static partial class HostReferences
             ? port
             : null;
 
-    // In a URL, a user and password may precede the host. In other text, only NAME:PORT and embedded settings such as host=NAME
-    // or "rpc.address: NAME" are reliable.
+    // Matches host names in URLs, where credentials may precede the host. Outside URLs, matches only NAME:PORT and settings such
+    // as host=NAME or "rpc.address: NAME".
     [GeneratedRegex(
         @"(?<=://(?:[^/\s]*@)?(?:[^/?#\s""'@,]+,)*)(?![^/\s]*@)(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?|(?<=(?:host|server|address|endpoint)[""']?[ \t]*[:=][ \t]*[""']?)(?<host>(?>[A-Za-z][\w.-]*))(?!://)(?::(?<port>\d{1,5}))?|(?<![\w./:-])(?<host>[A-Za-z][\w.-]*):(?<port>\d{2,5})(?![\w:.@])",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase

@@ -12,7 +12,7 @@ public sealed record ImportedComponents(
 {
     private const int MaxComponents = 1_000;
 
-    /// <summary>Returns an error if a file has more components than a cluster can have, otherwise null.</summary>
+    /// <summary>Returns an error if the number of components exceeds the cluster limit, otherwise null.</summary>
     internal static SpecFault? ValidateCount(string file, int components) =>
         components <= MaxComponents
             ? null

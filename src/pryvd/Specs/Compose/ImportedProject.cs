@@ -23,10 +23,10 @@ public sealed record ImportedProject(
 /// <summary>A data folder of a part. Parts that share a folder have the same <paramref name="Home"/>.</summary>
 /// <param name="Part">Name of the part, which equals the service name.</param>
 /// <param name="Target">The path in the container.</param>
-/// <param name="Source">The engine's name of the volume, or a host path as written in the compose file; empty for an anonymous
-/// volume.</param>
+/// <param name="Source">The volume name in the container engine, or a host path as written in the compose file; empty for an
+/// anonymous volume.</param>
 /// <param name="IsPath">Whether the source is a host path.</param>
-/// <param name="Home">The path within the instance's home.</param>
+/// <param name="Home">The path within the instance's data folder.</param>
 public sealed record ImportedFolder(string Part, string Target, string Source, bool IsPath, string Home)
 {
     /// <summary>Whether the source is a single file.</summary>

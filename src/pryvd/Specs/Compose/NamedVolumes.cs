@@ -3,7 +3,7 @@ using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>The named volumes of a compose file. An engine may back them with a host folder or a file server.</summary>
+/// <summary>The named volumes of a compose file. A named volume may be backed by a host folder or a file server.</summary>
 /// <param name="volumes">The file's top-level 'volumes' section.</param>
 internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator interpolator)
 {
@@ -58,7 +58,7 @@ internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator i
             volumes.AddNote(
                 volumes.PositionOf(volume.Source),
                 volume.Source,
-                $"in compose the driver {Model.Clip.To(driver, 64)} provides this volume; in pryvd it is a folder of the home, which starts without the volume's data"
+                $"in compose the driver {Model.Clip.To(driver, 64)} provides this volume; in pryvd it is a folder in the instance's home, and the volume's data is not copied"
             );
         }
 

@@ -8,12 +8,13 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Writes the non-default engine settings of a service's container. Compose files and component files use the same names for
-/// them.
+/// Writes the container engine settings of a service that differ from the defaults. The setting names are the same in compose
+/// files and component files.
 /// </summary>
 /// <param name="volumeSettings">The settings derived from the service's volumes, by name.</param>
-/// <param name="isLabelled">Whether a service reads container labels from the engine.</param>
-/// <param name="usesHostNetwork">Whether the container uses the node's network, whose settings the engine cannot change.</param>
+/// <param name="isLabelled">Whether any service reads container labels from the engine.</param>
+/// <param name="usesHostNetwork">Whether the container uses the node's network. The engine cannot change network settings in that
+/// case.</param>
 /// <param name="environment">Provides the files that settings reference.</param>
 internal sealed class PartSettings(
     Service service,
@@ -153,7 +154,10 @@ internal sealed class PartSettings(
             _ => service.Keys.Strings(name),
         };
 
-    /// <summary>Inlines a seccomp profile: it is a file next to the compose file, but engines expect its content.</summary>
+    /// <summary>
+    /// Converts a security option. A seccomp profile path is replaced with the file's content, because container engines expect
+    /// the content.
+    /// </summary>
     private string? SecurityOption(string option)
     {
         var fields = option.Split(['=', ':'], 2);

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Converts the volumes of a service to folders of the home, embedded files, host mounts or network shares.</summary>
+/// <summary>Converts the volumes of a service to data folders, embedded files, host mounts or network shares.</summary>
 internal sealed class PartVolumes
 {
     private readonly Service _service;
@@ -14,7 +14,7 @@ internal sealed class PartVolumes
     private readonly int _namedFileCount;
 
     /// <summary>Classifies the volumes of a service.</summary>
-    /// <param name="folders">Assigns the names of the folders in the home.</param>
+    /// <param name="folders">Assigns names to the data folders.</param>
     /// <param name="files">Provides the files that are embedded in the component.</param>
     public PartVolumes(Service service, ProjectFolders folders, ProjectFiles files, ComposeEnvironment environment)
     {
@@ -89,7 +89,9 @@ internal sealed class PartVolumes
         }
     }
 
-    /// <summary>Embeds read-only content as files. A folder that is too large for that becomes a data folder.</summary>
+    /// <summary>
+    /// Embeds a read-only volume in the component as files. A folder that is too large to embed becomes a data folder.
+    /// </summary>
     private void AddConfiguration(ServiceVolume volume, ProjectFolders folders, ProjectFiles files)
     {
         var known = files.ReadVolume(volume, RemainingFileCount);
@@ -102,7 +104,7 @@ internal sealed class PartVolumes
             _service.Keys.AddNote(
                 volume.At,
                 "volumes",
-                $"{volume.Source} was not imported because it is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)"
+                $"{volume.Source} was not imported because it is missing, not text, or too large; build an image that contains the file (FROM the image, COPY the file)"
             );
         }
         else if (TryMount(folders.Add(_service, volume), volume) && known is null)
@@ -125,7 +127,7 @@ internal sealed class PartVolumes
             _files.Add(files.CreateSeedFile(volume, name, isPopulated));
         }
 
-        // If another service writes the folder, that service gets the note.
+        // A read-only mount needs no note about uncopied data. The note is added for the service that writes to the folder.
         var needsNoNote = isPopulated || (!volume.IsExternal && (!volume.IsPath || volume.IsReadOnly || files.IsEmpty(volume)));
         var known =
             needsNoNote || volume.IsFile || !ProjectFolders.IsConfigLocation(volume)

@@ -4,8 +4,8 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Loads a compose project as one document: the main file, its overrides, their includes, and the services that they extend. Each
-/// value remembers its source file, which determines the variables it can use and the base of its relative paths.
+/// Loads a compose project as one document, resolving override files, 'include' and 'extends'. Each value records its source
+/// file. The source file determines the available variables and the base folder for relative paths.
 /// </summary>
 internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeEnvironment environment)
 {
@@ -55,7 +55,9 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
         return _fault is null ? ((YamlMap)ComposeMerger.RemoveMergeTags(all), null) : (null, _fault);
     }
 
-    /// <summary>Returns the override files: those that the user specified, or else those that compose uses by default.</summary>
+    /// <summary>
+    /// Returns the override files that the user specified, or compose's default override files if none were specified.
+    /// </summary>
     private IEnumerable<string> OverrideFilesOf(string file)
     {
         var name = file[(file.LastIndexOfAny(['/', '\\']) + 1)..];
@@ -81,8 +83,8 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
             : DefaultOverrideNames.Where(other => environment.IsFile(other) == true).Take(1);
     }
 
-    /// <summary>Merges a set of files, after resolving the includes and extends of each.</summary>
-    /// <param name="chain">The chain of files that include them, to detect cycles.</param>
+    /// <summary>Resolves 'include' and 'extends' in each file, and merges the files.</summary>
+    /// <param name="chain">The including files, used to detect cycles.</param>
     private YamlMap Combine(IEnumerable<IReadOnlyList<YamlMap>> files, FileContext source, IReadOnlyList<string> chain)
     {
         var all = new YamlMap(new SourcePosition(1, 1), []);
@@ -188,12 +190,10 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
                 ],
             };
 
-    /// <summary>
-    /// Resolves a service's 'extends'. An 'extends' that cannot be resolved stays in the map and gets a note later.
-    /// </summary>
+    /// <summary>Resolves a service's 'extends' key. An unresolvable key is left in place and reported later.</summary>
     /// <param name="service">One of the services in <paramref name="beside"/>.</param>
-    /// <param name="source">The base for the relative paths of that file.</param>
-    /// <param name="chain">The chain of services resolved so far, to detect cycles.</param>
+    /// <param name="source">The variables and base folder of the file that defines the service.</param>
+    /// <param name="chain">The services resolved so far, used to detect cycles.</param>
     private YamlMap Extended(YamlMap service, YamlMap beside, FileContext source, IReadOnlyList<YamlMap> chain)
     {
         var extendsNode = service.Find(Extends);

@@ -6,8 +6,8 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Imports the configuration that a compose project mounts into containers, whether inline or from files next to the compose
-/// file. It becomes files of the parts.
+/// Imports the configuration files that a compose project mounts into containers, and embeds them in the parts. The content may
+/// be inline or in files next to the compose file.
 /// </summary>
 /// <param name="document">The compose file, with its 'configs' and 'secrets'.</param>
 /// <param name="environment">Provides the files.</param>
@@ -29,7 +29,10 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     /// <summary>The text of the external files, by the path under which the component references them.</summary>
     public IReadOnlyDictionary<string, string> ExternalFiles => _externalFiles;
 
-    /// <summary>Whether a volume has no data that the import would miss. A single file is imported if it is text.</summary>
+    /// <summary>
+    /// Whether the import leaves none of the volume's data behind. True for an empty or missing source, and for a single text
+    /// file that is imported.
+    /// </summary>
     public bool IsEmpty(ServiceVolume volume) =>
         volume.IsFile
             ? environment.IsFile(volume.Source) != true
@@ -74,9 +77,9 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     }
 
     /// <summary>
-    /// Creates the entry for a file that the program writes. The imported content is only the file's initial value.
+    /// Creates the entry for a file that the program modifies. The imported content is only the initial content.
     /// </summary>
-    /// <param name="isPopulated">Whether the data already exists or will be copied, so that no content is needed.</param>
+    /// <param name="isPopulated">Whether the data already exists or will be copied, so that no initial content is needed.</param>
     public File CreateSeedFile(ServiceVolume volume, string name, bool isPopulated)
     {
         var file = new File(name, "text", "", IsPath: false, "", environment.ModeOf(volume.Source)) { IsWritten = true };
@@ -152,8 +155,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     }
 
     /// <summary>
-    /// Returns the configs and secrets that a service uses. Several compose files may list them; for the same mount path, the
-    /// last one wins.
+    /// Returns the configs and secrets that a service uses. If several entries have the same mount path, the last entry is used.
     /// </summary>
     public IEnumerable<File> ConfigsAndSecretsOf(Service service) =>
         service
@@ -200,7 +202,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
             service.Keys.AddNote(
                 item.At,
                 name,
-                "was not imported because its file is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)"
+                "was not imported because its file is missing, not text, or too large; build an image that contains the file (FROM the image, COPY the file)"
             );
             return null;
         }

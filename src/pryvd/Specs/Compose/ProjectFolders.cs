@@ -5,10 +5,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Decides which volumes of a project are stored in the home, and names their folders. Services that mount the same folder share
-/// it, and nested folders stay nested, so each service finds what the others write at the expected path.
+/// Decides which volumes are stored in the instance's data folder, and names their subfolders. Shared volumes stay shared and
+/// nested volumes stay nested, so that services can still exchange files.
 /// </summary>
-/// <param name="project">The project name, which engines use as the prefix of volume names.</param>
+/// <param name="project">The project name, which container engines use as the prefix of volume names.</param>
 /// <param name="volumes">The compose file's top-level 'volumes' section.</param>
 internal sealed partial class ProjectFolders(
     string project,
@@ -30,7 +30,7 @@ internal sealed partial class ProjectFolders(
         ".dat",
     ];
 
-    /// <summary>Leaves space for a numeric suffix.</summary>
+    /// <summary>Maximum length of a folder name, leaving room for a numeric suffix.</summary>
     private const int MaxNameLength = Model.Names.MaxName - 4;
 
     private readonly ExistingFolders _existing = new(environment.Versions);
@@ -53,7 +53,8 @@ internal sealed partial class ProjectFolders(
         );
 
     /// <summary>
-    /// Host paths with mount propagation. Later mounts on the host are visible only through the host's own folder.
+    /// Host paths that use mount propagation. They must remain host mounts, because a container would otherwise not see file
+    /// systems mounted later on the host.
     /// </summary>
     private PathSet Propagated =>
         field ??= new PathSet(
@@ -76,7 +77,8 @@ internal sealed partial class ProjectFolders(
             .ToDictionary(dataMount => (dataMount.Service, dataMount.Volume.Target));
 
     /// <summary>
-    /// Folder names by volume id. Names that already exist in the cluster are added first, so that no other volume gets them.
+    /// Folder names by volume id. Names that already exist in the cluster are reserved first, so that they are not assigned to
+    /// other volumes.
     /// </summary>
     private Dictionary<string, string> NamesById =>
         field ??= _mounts
@@ -112,8 +114,8 @@ internal sealed partial class ProjectFolders(
     }
 
     /// <summary>
-    /// Whether the volume is configuration shipped with the compose file, rather than data that another service writes. A
-    /// writable mount of the project folder itself is ignored, because it contains everything next to the compose file.
+    /// Whether the volume contains static configuration that no service writes to. A writable mount of the whole project folder
+    /// does not count as writing, because it would cover every file in the project.
     /// </summary>
     public bool IsConfiguration(ServiceVolume volume) =>
         volume.IsConfiguration
@@ -133,7 +135,9 @@ internal sealed partial class ProjectFolders(
     /// <summary>Whether the caller copies the project's data.</summary>
     public bool IsTakenOver => environment.IsTakenOver;
 
-    /// <summary>Whether the folder already has its data or the caller copies it, so that no files need to be imported.</summary>
+    /// <summary>
+    /// Whether the folder already contains its data, or the caller copies the data. If so, no files need to be imported.
+    /// </summary>
     /// <param name="name">The folder name.</param>
     public bool IsPopulated(Service service, ServiceVolume volume, string name) =>
         environment.IsTakenOver || _existing.IsPopulated(service, volume, name);
@@ -161,8 +165,8 @@ internal sealed partial class ProjectFolders(
     }
 
     /// <summary>
-    /// Guesses from its type, permissions and location whether a file is written. Most single files that are mounted writable are
-    /// only read.
+    /// Guesses whether the program writes to a mounted file, based on the file's extension, permissions and location. A writable
+    /// mount alone is not evidence, because most such files are only read.
     /// </summary>
     private bool IsWrittenFile(ServiceVolume volume) =>
         volume is { IsFile: true, IsReadOnly: false }
@@ -246,8 +250,8 @@ internal sealed partial class ProjectFolders(
     }
 
     /// <summary>
-    /// Returns the path from which a folder name is derived. The full path is used so that the name depends on nothing else in
-    /// the project, and one service's leftover data is never mistaken for another's.
+    /// Returns the path from which a folder name is derived. Using the full path keeps the name stable when the project changes,
+    /// and prevents a service from inheriting another service's old data.
     /// </summary>
     private static string PathOf(Service service, ServiceVolume volume) =>
         Sanitize(

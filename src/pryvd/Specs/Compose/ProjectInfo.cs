@@ -16,8 +16,7 @@ internal sealed partial record ProjectInfo(
     private const string DefaultNetwork = "default";
 
     /// <summary>
-    /// Whether the project has its own proxy, which discovers services through their labels and variables in the container
-    /// engine.
+    /// Whether the project includes a reverse proxy that discovers services by reading container labels and variables.
     /// </summary>
     public bool HasOwnProxy { get; init; }
 
@@ -69,7 +68,10 @@ internal sealed partial record ProjectInfo(
             Services = services,
         };
 
-    /// <summary>Describes for the user how a service was isolated from the network; empty if it was not.</summary>
+    /// <summary>
+    /// Returns a description of the service's network isolation in compose, for use in a note. Empty if the service was not
+    /// isolated.
+    /// </summary>
     public string IsolationOf(ComposeSection service)
     {
         if (

@@ -4,8 +4,8 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Converts the networks of a project. In pryvd all parts share one network, which keeps the fixed addresses of one compose
-/// network.
+/// Converts the networks of a compose project. In pryvd all parts share one network, so the fixed addresses of only one compose
+/// network are preserved.
 /// </summary>
 /// <param name="networks">The compose file's top-level 'networks' section.</param>
 /// <param name="members">The services that have no special network mode.</param>
@@ -61,7 +61,7 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
                 .ForEach(key =>
                     service.Keys.AddNote(
                         "networks",
-                        $"{key} of '{service.Name}' in '{network}' is left out; the engine assigns one"
+                        $"{key} of '{service.Name}' in '{network}' is left out; the engine assigns the address"
                     )
                 );
         }
@@ -133,7 +133,9 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
         }
     }
 
-    /// <summary>Returns the network's subnet that contains an address, or null if the file does not give one.</summary>
+    /// <summary>
+    /// Returns the subnet of a network that contains the address, or null if the compose file defines no such subnet.
+    /// </summary>
     private string? RangeOf(string network, string address) =>
         networks
             .Child(network)

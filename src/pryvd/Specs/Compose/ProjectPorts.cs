@@ -45,8 +45,8 @@ internal sealed class ProjectPorts
     }
 
     /// <summary>
-    /// Keeps the mappings of one port that have the same bind addresses. All protocols of a port share one set of addresses in
-    /// pryvd, so keeping the others would expose them more widely.
+    /// Drops a port's mappings whose bind addresses differ from those of the first protocol. In pryvd all protocols of a port
+    /// share the same addresses, so these mappings could be exposed more widely than intended.
     /// </summary>
     private static IReadOnlyList<ServicePort> Narrow(Service service, IReadOnlyList<ServicePort> same)
     {

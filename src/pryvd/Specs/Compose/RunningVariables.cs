@@ -3,11 +3,10 @@ using Pryvd.Model.Schema;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Recovers the variables that a running project was started with, where they are now unset or different: sudo drops exported
-/// variables and changes HOME, and compose does not remember <c>--env-file</c>. The values are inferred from the settings of the
-/// running containers.
+/// Infers the variables that a running compose project was started with, from the settings of its containers. The current
+/// environment may differ: sudo drops exported variables and changes HOME, and compose does not remember <c>--env-file</c>.
 /// </summary>
-/// <param name="Values">The inferred values of the variables that differ from the current environment.</param>
+/// <param name="Values">The inferred values that differ from the current environment.</param>
 /// <param name="Unset">The variables that were also unset when the project was started.</param>
 public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values, IReadOnlySet<string> Unset)
 {
@@ -73,7 +72,7 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         open = [.. open.Where(item => !item.IsSame)];
         Solve();
 
-        // Assume the current value for variables that no setting determines by itself, and solve again.
+        // For variables that could not be inferred, assume the current value and solve again.
         known = CurrentValues(open.SelectMany(item => ComposeInterpolator.NamesIn(item.Open)).Concat(same));
         Solve();
         return new RunningVariables(
@@ -120,7 +119,9 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
     private static bool IsVolume(string has, string text, ComposeEnvironment environment) =>
         text is ['.', ..] ? has == environment.Absolute(text) : has.EndsWith($"_{text}", StringComparison.Ordinal);
 
-    /// <summary>Returns the variable value that turns the text into the actual string, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the variable value for which the text expands to the actual string, or null if no such value exists.
+    /// </summary>
     private static string? SolveVariable(string text, string variable, string actual)
     {
         var times = text.Split(variable).Length - 1;
@@ -138,8 +139,8 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
     }
 
     /// <summary>
-    /// Returns the settings of a service that are visible in its containers, each with variables unexpanded and with their
-    /// current values.
+    /// Returns the service settings that can be read from its running containers. Each setting is returned twice: unexpanded, and
+    /// expanded with the current variables.
     /// </summary>
     private static IEnumerable<(string Key, string Open, string Filled)> ObservableValues(
         ComposeSection service,
@@ -180,7 +181,8 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
             yield return (key, interpolator.Unfilled(service.Peek(key)), interpolator.Interpolate(service.Peek(key)));
         }
 
-        // Skip a port that is only a variable: the engine reports it together with the host port that it chose.
+        // Skip a port that consists of a single variable. The value cannot be inferred, because the engine adds its chosen host
+        // port to the reported text.
         foreach (
             var port in ((service.Peek("ports") as YamlList)?.Items.OfType<YamlText>() ?? []).Where(port =>
                 !ComposeInterpolator.IsVariable(interpolator.Unfilled(port))
@@ -217,7 +219,7 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         );
 
     /// <summary>
-    /// Returns the name and value of each setting. A setting without a value takes the variable of the same name.
+    /// Returns the name and value of each setting. A setting without a value refers to the variable of the same name.
     /// </summary>
     private static IEnumerable<(string Name, YamlNode Value)> Pairs(YamlNode? settings) =>
         settings switch

@@ -15,7 +15,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     private const int MinSearchLength = 6;
 
     /// <summary>
-    /// A secret of at least this length that mixes letters and other characters is assumed not to be part of another word.
+    /// Minimum length from which a secret that mixes letters and other characters is matched anywhere in a text, even inside a
+    /// word.
     /// </summary>
     private const int MinUnambiguousLength = 8;
 
@@ -69,8 +70,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
         SecretScanner.IsSecretArgument(option, word) ? Reference(option.TrimStart('-'), word) : word;
 
     /// <summary>
-    /// Records a value that is not secret, such as a user name. Example passwords often equal such a value, so finding it in a
-    /// text does not indicate a secret.
+    /// Records a value that is not secret, such as a user name. If a password equals this value, other occurrences of the value
+    /// are not treated as secrets.
     /// </summary>
     public void AddPublicValue(string word) => _publicValues.Add(word);
 
@@ -112,8 +113,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     }
 
     /// <summary>
-    /// Returns the variable that the user must set in the cluster, because the import does not have its value. Reuses the current
-    /// version's variable if there is one. No other value is assigned to that variable.
+    /// Returns the name of a cluster variable for a value that the import cannot read and that the user must set. Reuses the
+    /// variable of the current component version, if any. The name is reserved for this value.
     /// </summary>
     public string KeyForMissingValue(string name)
     {
@@ -136,10 +137,10 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     private static string Sanitize(string name) => InvalidCharacters().Replace(Model.Clip.To(name, MaxNameLength), "_");
 
     /// <summary>
-    /// Returns an unused key, adding a numeric suffix if needed. Different files, or different versions of a file, may give one
-    /// name different values.
+    /// Returns an unused variable name, adding a numeric suffix if needed. The suffix is needed when different files or versions
+    /// assign different values to the same name.
     /// </summary>
-    /// <param name="isNew">Whether the key is being assigned a value now.</param>
+    /// <param name="isNew">Whether a value is being assigned to the variable now.</param>
     private string AllocateKey(string name, bool isNew)
     {
         var key = name;
@@ -176,8 +177,8 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     }
 
     /// <summary>
-    /// Returns the pattern that finds a secret in text. A plain word matches only in value position: alone, in quotes, or after a
-    /// separator or an option. A short value, or one that is also public, matches only as in -pWORD.
+    /// Returns the regular expression that finds a secret in text. A plain word matches only where a value is expected: alone, in
+    /// quotes, or after a separator or an option. A short or publicly used value matches only in the form -pWORD.
     /// </summary>
     private string PatternFor(string value)
     {

@@ -49,7 +49,8 @@ internal static partial class SecretScanner
         argument.Length > 0 && option.StartsWith('-') && IsSecret(option.TrimStart('-'), argument);
 
     /// <summary>
-    /// Within a text, the name must also end like a secret: <c>password_encryption</c> and <c>partition-key</c> are not secrets.
+    /// Whether a setting found in text is a secret. The name must end in a word such as PASSWORD or TOKEN, which excludes
+    /// <c>password_encryption</c> and <c>partition-key</c>.
     /// </summary>
     private static bool IsSecret(string name, string value) =>
         SecretNames.LooksSecret(name)
@@ -84,7 +85,7 @@ internal static partial class SecretScanner
     )]
     private static partial Regex SecretNameSuffix();
 
-    // A reference to a shell or template variable, or to something else in the text.
+    // Matches a value that starts like a shell variable, a template variable or another placeholder.
     [GeneratedRegex("^[$%{<]", RegexOptions.CultureInvariant)]
     private static partial Regex Reference();
 

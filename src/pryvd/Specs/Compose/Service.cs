@@ -14,7 +14,9 @@ internal sealed class Service(YamlText key, ComposeSection section)
     /// <summary>The variables as the container sees them, not in component file syntax.</summary>
     public required IReadOnlyList<ServiceVariable> Environment { get; init; }
 
-    /// <summary>Replaces the image's entry point. Null keeps the image's; empty means none.</summary>
+    /// <summary>
+    /// The command that replaces the image's entry point. Null uses the image's entry point; an empty list removes it.
+    /// </summary>
     public required IReadOnlyList<string>? Entrypoint { get; init; }
 
     /// <summary>Empty to use the image's command.</summary>

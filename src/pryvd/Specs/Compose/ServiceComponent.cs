@@ -22,7 +22,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         {
             service.Keys.AddNote(
                 "depends_on",
-                "components start at the same time, and one that fails without its dependency is restarted; to start them in order, apply the files one at a time"
+                "components start at the same time, and a component that fails without its dependency is restarted; to start them in order, apply the files one at a time"
             );
         }
 
@@ -128,7 +128,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         if (unnamed.Count > 0)
         {
             var names = string.Join(", ", unnamed);
-            _component.Comment($"needs the address of {names}, and no setting here gives it");
+            _component.Comment($"needs the address of {names}, but no setting here specifies it");
             service.Keys.AddNote(
                 service.DependsOn.Count > 0 ? "depends_on" : "command",
                 $"no setting gives the address of {names}, and service names do not resolve in pryvd; set the addresses in the program's own configuration, or add the names to /etc/hosts on the nodes"
@@ -214,7 +214,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
                 "ports",
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node without an entry, so keep other users of that port off the node"
+                    $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node without an entry, so make sure that no other program on the node uses that port"
                 )
             );
         }
@@ -238,7 +238,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             service.Keys.AddNote(
                 port.At,
                 "ports",
-                $"most nodes use port {SshPort} for their SSH server, so the program cannot listen on it; give it another port in its settings"
+                $"most nodes use port {SshPort} for their SSH server, so the program cannot listen on it; configure another port in the program's settings"
             );
         }
 
@@ -268,7 +268,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             service.Keys.AddNote(
                 port.At,
                 "ports",
-                $"'{other}' listens on {port.Number} too, so the two never run on the same node; give one another port in its settings"
+                $"'{other}' listens on {port.Number} too, so the two services never run on the same node; configure another port for one of them"
             );
         }
     }

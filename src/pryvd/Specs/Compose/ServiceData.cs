@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Turns the volumes of a service into folders of the instance's home.</summary>
+/// <summary>Converts the volumes of a service to subfolders of the instance's data folder.</summary>
 internal static class ServiceData
 {
     private static readonly string[] TimeZoneFiles = ["/etc/localtime", "/etc/timezone"];
@@ -26,7 +26,7 @@ internal static class ServiceData
                 AddNote(
                     service,
                     volume,
-                    $"{volume.Target} is not mounted; write it under 'files' with 'mount: {volume.Target}', or build an image that has it"
+                    $"{volume.Target} is not mounted; write it under 'files' with 'mount: {volume.Target}', or build an image that contains it"
                 );
                 continue;
             }
@@ -36,7 +36,7 @@ internal static class ServiceData
                 service,
                 volume,
                 others.OtherServiceWithVolume(volume, service) is { } other
-                    ? $"'{other}' shares this folder in compose; in pryvd each has its own. Let them exchange files over the network, or keep these services in compose"
+                    ? $"'{other}' shares this folder in compose; in pryvd each service has its own folder. Let them exchange files over the network, or keep these services in compose"
                     : "the data is not copied automatically; docs/import.md explains how to copy the files of a volume"
             );
         }

@@ -146,8 +146,8 @@ internal sealed class ServiceGraph
     }
 
     /// <summary>
-    /// Returns the services that a service uses without naming them in a setting, because its program has the name built in or
-    /// generates it. One-off tasks are excluded.
+    /// Returns the services that this service uses although no setting contains their host names. The program may hard-code or
+    /// generate the names. One-off tasks are excluded.
     /// </summary>
     public IReadOnlyList<string> ImplicitlyUsedBy(Service service) =>
         [

@@ -17,7 +17,7 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
 
     public bool IsTcp => Protocol == Tcp;
 
-    /// <summary>Whether the compose file gives its name.</summary>
+    /// <summary>Whether the compose file specifies a name for the port.</summary>
     public bool IsNamed { get; private init; }
 
     /// <summary>Whether compose publishes the port on any free host port.</summary>
@@ -109,7 +109,7 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
             return [];
         }
 
-        // If one port has a range of host ports, engines use the first free one.
+        // If a container port maps to a range of host ports, container engines use the first free host port.
         return Enumerable
             .Range(numbers.First, numbers.Count)
             .Select(

@@ -11,8 +11,8 @@ internal sealed record ServiceRestart(bool IsOnce, int? Retries, bool IsExplicit
     private const int MaxRetries = 1_000;
 
     /// <summary>
-    /// Reads the policy. Without one, compose never restarts a service. That is treated as an oversight for servers, and as
-    /// intended for other services.
+    /// Reads the restart policy. If none is set, compose never restarts the service. The import keeps that behaviour for one-off
+    /// tasks, but restarts services that look like servers.
     /// </summary>
     public static ServiceRestart Create(Service service, ServiceGraph others)
     {

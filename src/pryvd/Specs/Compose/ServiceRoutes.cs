@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// The reverse proxy settings of a service, from Traefik labels or nginx-proxy variables. In pryvd a proxy finds instances
-/// through routes, which are open to all clients, so a service with restricted access gets no route.
+/// The reverse proxy settings of a service, read from Traefik labels or nginx-proxy variables. No route is created for a service
+/// with restricted access, because pryvd routes are open to all clients.
 /// </summary>
 /// <param name="Hosts">The host names routed to the service, optionally with a path, as in <c>example.com/api</c>.</param>
 /// <param name="Port">The port that receives the requests; null if not specified.</param>
@@ -86,7 +86,7 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
     /// <summary>Returns the note for a service that gets no route.</summary>
     /// <param name="reason">The traffic that the service received in compose.</param>
     public static string NoRouteAdvice(string reason) =>
-        $"it received {reason} in compose, but a route would let all clients in, so none was created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
+        $"the service received {reason} in compose, but a route would admit all clients, so no route was created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Host();

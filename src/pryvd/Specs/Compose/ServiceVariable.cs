@@ -9,8 +9,8 @@ namespace Pryvd.Specs.Compose;
 internal sealed record ServiceVariable(string Name, string Value, string? File, int Line)
 {
     /// <summary>
-    /// Returns all variables of a service: those from its env files, overridden by its own. A variable without a value takes the
-    /// caller's value, and is omitted if there is none.
+    /// Returns all variables of a service. The 'environment' key overrides the env files. A variable without a value is read from
+    /// the caller's environment, and is omitted if it is not set there.
     /// </summary>
     public static IReadOnlyList<ServiceVariable> ReadAll(
         ComposeSection service,
@@ -70,7 +70,7 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             _ => [],
         };
 
-        // A later compose file can remove a value: DEBUG after DEBUG=1.
+        // The last definition wins. For example, a bare DEBUG in a later compose file removes an earlier DEBUG=1.
         return pairs
             .GroupBy(pair => pair.Name, StringComparer.Ordinal)
             .Select(same => same.Last())
@@ -115,8 +115,8 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             : (pair, null, at);
 
     /// <summary>
-    /// Reads the env files. They may reference, in order of precedence, the caller's variables, the service's own, and those of
-    /// earlier files.
+    /// Reads the service's env files. Variable references are resolved from the caller's environment first, then from the
+    /// service's 'environment' key, then from earlier env files.
     /// </summary>
     private static IEnumerable<ServiceVariable> FromEnvFiles(
         ComposeSection service,

@@ -2,10 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Finds the host names and paths under which Traefik labels expose a service to all clients.</summary>
+/// <summary>Finds the publicly accessible host names and paths in a service's Traefik labels.</summary>
 internal static partial class TraefikRoutes
 {
-    // These middlewares only modify or count requests. Any other may restrict access.
+    // Traefik middlewares that only modify or count requests. Any other middleware may restrict access.
     private static readonly string[] NonRestrictingMiddlewares =
     [
         "buffering",
@@ -84,7 +84,7 @@ internal static partial class TraefikRoutes
         return routes;
     }
 
-    /// <summary>Describes how a router restricts the requests for its host names; empty if it passes all of them.</summary>
+    /// <summary>Describes how a Traefik router restricts access to its host names; empty if access is unrestricted.</summary>
     private static string RestrictionOf(Dictionary<string, string> router, ProjectInfo project)
     {
         var rule = router.GetValueOrDefault("rule", "");

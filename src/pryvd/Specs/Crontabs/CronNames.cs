@@ -5,8 +5,8 @@ using Pryvd.Specs.Units;
 namespace Pryvd.Specs.Crontabs;
 
 /// <summary>
-/// Generates unique names for the components of a crontab. Names from a package's crontab start with its file name, because two
-/// crontabs may run the same program, and they differ from the name of the package's service.
+/// Generates unique component names for crontab entries. For a package's crontab, the names start with the file name, because two
+/// crontabs may run the same program. A suffix avoids a collision with the package's service.
 /// </summary>
 /// <param name="file">The crontab's file name; empty for a user crontab and for /etc/crontab.</param>
 /// <param name="fallback">The name for a line in which no program is recognized.</param>

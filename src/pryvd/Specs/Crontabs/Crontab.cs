@@ -109,7 +109,9 @@ public static partial class Crontab
     private static bool HasUsers(string path) =>
         path.EndsWith("/etc/crontab", StringComparison.Ordinal) || path.Contains(PackageFolder, StringComparison.Ordinal);
 
-    /// <summary>A user crontab is named after its owner, or else comes from the current user's <c>crontab -l</c>.</summary>
+    /// <summary>
+    /// Returns the owner of a user crontab: the file name if the file is in cron's folder, otherwise the current user.
+    /// </summary>
     private static string OwnerOf(string path, ComposeEnvironment environment) =>
         path.Contains("/cron/", StringComparison.Ordinal)
             ? Paths.FileName(path)
@@ -175,7 +177,7 @@ public static partial class Crontab
     }
 
     /// <summary>
-    /// Wraps a command to behave as under cron: it starts in the user's home directory, and the script waits for background
+    /// Wraps a command in a script that mimics cron. The script starts in the user's home directory. It also waits for background
     /// processes, which pryvd would otherwise stop when the command exits.
     /// </summary>
     private static string Script(string command)

@@ -49,7 +49,9 @@ internal static partial class CalendarTime
             : null;
     }
 
-    /// <summary>Converts an interval to a cron schedule. Returns null unless the runs fall on the same times every day.</summary>
+    /// <summary>
+    /// Converts an interval to a cron schedule. Returns null if the interval cannot be expressed as fixed times of day.
+    /// </summary>
     public static string? Every(string interval) =>
         UnitQuantities.Time(interval) switch
         {

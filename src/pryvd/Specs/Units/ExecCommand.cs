@@ -49,7 +49,7 @@ internal sealed partial record ExecCommand(IReadOnlyList<string> Arguments, bool
     }
 
     /// <summary>
-    /// Returns the arguments for a component. A variable within an argument stays a variable, which the cluster substitutes.
+    /// Returns the arguments for a component's command. Variables embedded in an argument are left for the cluster to substitute.
     /// </summary>
     public IReadOnlyList<string> ToArguments(UnitVariables variables) =>
         HasVariables ? [Arguments[0], .. Arguments.Skip(1).SelectMany(argument => Expand(argument, variables))] : Arguments;

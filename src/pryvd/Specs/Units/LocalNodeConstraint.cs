@@ -5,8 +5,8 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Specs.Units;
 
 /// <summary>
-/// Pins an imported component to the machine that it comes from. Its programs and files are on that machine and unknown to the
-/// cluster, so it stays there until the user removes the constraint.
+/// Pins an imported component to the machine where the import ran, because its programs and files may exist only on that machine.
+/// The user can remove the constraint later.
 /// </summary>
 internal static class LocalNodeConstraint
 {
@@ -26,7 +26,7 @@ internal static class LocalNodeConstraint
         else
         {
             addNote(
-                "can be placed on any node, but its programs and files may exist only on this machine; 'constraints: [{ tag: node, is: NAME }]' keeps it here"
+                "can be placed on any node, but its programs and files may exist only on this machine; use 'constraints: [{ tag: node, is: NAME }]' to pin it to this machine"
             );
         }
     }

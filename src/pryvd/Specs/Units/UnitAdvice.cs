@@ -24,11 +24,11 @@ internal static class UnitAdvice
         ),
         (
             "ExecReload",
-            "pryvd does not reload instances; use 'systemctl reload' with the instance's unit name, or 'on_change' on a file under 'files' to notify it of changes"
+            "pryvd does not reload instances; use 'systemctl reload' with the instance's unit name, or set 'on_change' on a file under 'files' to notify the program of changes"
         ),
         (
             "ExecStop*",
-            "is not run when the program exits on its own; a running program gets the signal of 'stop', and is killed after its 'grace'"
+            "is not run when the program exits on its own; a running program receives the signal set under 'stop', and is killed after the 'grace' period"
         ),
         (
             "ExecCondition Condition* Assert* JoinsNamespaceOf",
@@ -36,7 +36,7 @@ internal static class UnitAdvice
         ),
         (
             "StateDirectory*",
-            "stays on the machine; it does not move with the instance and is not backed up. To get both, let the program keep its data in PRYVD_DATA; see docs/import.md"
+            "stays on the machine; it does not move with the instance and is not backed up. To have the data moved and backed up, let the program store it in PRYVD_DATA; see docs/import.md"
         ),
         ("RuntimeDirectory* CacheDirectory* LogsDirectory* ConfigurationDirectory*", null),
         ("OnFailure* OnSuccess* FailureAction SuccessAction RebootArgument", "is not triggered; 'pryvd status' lists failures"),

@@ -33,7 +33,7 @@ internal sealed partial class UnitComponent(
         var isScheduled = timer?.Write(_component) ?? false;
         if (user.NeedsInstance && (timer is null || isScheduled))
         {
-            _component.Add("count", 0, "the user to run it as is not known yet");
+            _component.Add("count", 0, "the user account to run as is not known yet");
         }
 
         _component.Add("driver", "systemd");
@@ -141,7 +141,9 @@ internal sealed partial class UnitComponent(
         }
     }
 
-    /// <summary>Capabilities are not written for root, which has all of them.</summary>
+    /// <summary>
+    /// Writes the unit's ambient capabilities. Nothing is written for root, which already has all capabilities.
+    /// </summary>
     private void WriteCapabilities(string? user)
     {
         var names = unit.Take("AmbientCapabilities").SelectMany(unit.Tokens).Select(Capabilities.Normalize).ToList();
@@ -155,7 +157,9 @@ internal sealed partial class UnitComponent(
         }
     }
 
-    /// <summary>The grace period is always written, because systemd's default is longer than pryvd's.</summary>
+    /// <summary>
+    /// Writes the stop settings. The grace period is always included, because systemd's default is longer than pryvd's.
+    /// </summary>
     private void Stop()
     {
         var signal = unit.Text("KillSignal") is { } configured ? UnitSignals.Name(configured) : null;
@@ -175,7 +179,7 @@ internal sealed partial class UnitComponent(
         });
     }
 
-    /// <summary>In systemd, 0 means no limit.</summary>
+    /// <summary>Converts the unit's stop timeout to a grace period. In systemd, 0 means no limit.</summary>
     private string Grace()
     {
         var configured = unit.Take("TimeoutStopSec", "TimeoutSec");
@@ -194,7 +198,7 @@ internal sealed partial class UnitComponent(
 
         unit.AddNote(
             configured[^1],
-            $"systemd gives it {(time == "0s" ? "unlimited time" : time)} to stop; pryvd kills it after {MaxGrace}"
+            $"systemd allows the program {(time == "0s" ? "unlimited time" : time)} to stop; pryvd kills it after {MaxGrace}"
         );
         return MaxGrace;
     }

@@ -4,8 +4,8 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Specs.Units;
 
 /// <summary>
-/// Reads the environment of a unit: its own variables, overridden by those from its environment files. Secrets in those files are
-/// kept out of the component.
+/// Reads the environment variables of a systemd unit. Environment files override the variables set in the unit. Secrets from
+/// those files are not written to the component file.
 /// </summary>
 /// <param name="file">The imported file, used in notes.</param>
 /// <param name="secrets">Collects the secrets that are found.</param>
@@ -114,7 +114,7 @@ internal sealed class UnitEnvironment(string file, SecretExtractor secrets, Comp
         {
             unit.AddNote(
                 setting,
-                $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; run the import on the machine that has it"
+                $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; run the import on the machine where the file exists"
             );
         }
 

@@ -79,7 +79,7 @@ public static class UnitFiles
                 )
             );
 
-        // If several services were given, each refers to its own file.
+        // Returns the file to name in a unit's notes. If the input contains several services, this is the service's own file.
         string FileOf(string unit) =>
             units.Keys.Count(other => other.EndsWith(Service, Ordinal)) > 1 ? Paths.Sibling(units[unit][0].File, unit) : file;
     }

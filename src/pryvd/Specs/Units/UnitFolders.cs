@@ -20,7 +20,7 @@ internal static class UnitFolders
     ];
 
     /// <summary>
-    /// Returns the file of an installed unit, or of its template if it has none. Returns null if neither exists.
+    /// Returns the path of an installed unit file, falling back to the unit's template. Returns null if neither exists.
     /// </summary>
     /// <param name="unit">For example <c>app@blue.service</c>.</param>
     /// <param name="isFile">Tests whether a file exists.</param>
@@ -34,17 +34,17 @@ internal static class UnitFolders
             ).FirstOrDefault(isFile);
 
     /// <summary>
-    /// Returns the path of a unit that belongs to another unit: in systemd's search path if the other is installed there, or else
-    /// next to it.
+    /// Returns the path of a companion unit, such as a service's timer. If the given file is installed, systemd's search path is
+    /// used; otherwise the file's own folder.
     /// </summary>
-    /// <param name="unit">Name of the unit to find.</param>
-    /// <param name="file">Path of the other unit.</param>
+    /// <param name="unit">Name of the companion unit.</param>
+    /// <param name="file">Path of the unit being imported.</param>
     public static string FindCompanion(string unit, string file, ComposeEnvironment environment) =>
         (IsInSearchPath(file) ? Find(unit, path => environment.IsFile(path) == true) : null) ?? Paths.Sibling(file, unit);
 
     /// <summary>
-    /// Returns a unit's drop-in files in the order in which they apply: from next to the unit, or from the whole search path for
-    /// an installed unit. For duplicate names, the first folder wins.
+    /// Returns a unit's drop-in files in the order in which they apply. For an installed unit, the whole search path is scanned;
+    /// otherwise only the unit's folder. For duplicate names, the first folder wins.
     /// </summary>
     /// <param name="unit">The unit name.</param>
     /// <param name="file">The unit's path.</param>

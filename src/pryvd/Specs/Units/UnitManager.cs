@@ -11,10 +11,9 @@ internal sealed class UnitManager(Account? owner, Accounts accounts)
 {
     private static readonly Account RootUser = new(Accounts.Root, "0", "0", "/root", "/bin/sh");
 
-    /// <summary>Determines the manager from the location of the unit file.</summary>
+    /// <summary>Determines the systemd manager from the location of the unit file.</summary>
     /// <param name="path">Absolute path of the unit file, as far as it is known.</param>
-    /// <param name="environment">Identifies the importing user, who is taken as the owner of user units installed for all
-    /// users.</param>
+    /// <param name="environment">Identifies the importing user, who is assumed to own system-wide user units.</param>
     public static UnitManager ForPath(string path, Accounts accounts, ComposeEnvironment environment) =>
         new(
             path.Contains("/systemd/user/", StringComparison.Ordinal)

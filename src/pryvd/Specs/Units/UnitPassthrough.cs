@@ -5,11 +5,9 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>
-/// Writes the settings that a component keeps under their systemd names, because component files have no equivalent for them.
-/// </summary>
+/// <summary>Copies the systemd settings that have no pryvd equivalent to the component's 'unit' section.</summary>
 /// <param name="isJob">Whether the unit runs to completion.</param>
-/// <param name="group">The user's primary group, which does not need to be written.</param>
+/// <param name="group">The user's primary group, which is the default and is omitted.</param>
 internal sealed partial class UnitPassthrough(
     UnitSettings unit,
     UnitManager manager,
@@ -21,7 +19,10 @@ internal sealed partial class UnitPassthrough(
     private const string WorkingDirectory = "WorkingDirectory";
     private const string ExecStartPre = "ExecStartPre";
 
-    /// <summary>Settings that are omitted for a job, because its script covers them or they have no effect on it.</summary>
+    /// <summary>
+    /// Settings that are omitted for a unit that runs to completion. They are either handled by the generated script or have no
+    /// effect.
+    /// </summary>
     private static readonly HashSet<string> ServiceOnlySettings =
     [
         "Type",
@@ -122,8 +123,8 @@ internal sealed partial class UnitPassthrough(
 
         if (unit.Text(WorkingDirectory) is null)
         {
-            // By default an instance starts in its own folder, where the program would not find the files that it wrote under
-            // systemd.
+            // Set the working directory that systemd used. Otherwise the instance would start in its data folder and miss its
+            // existing files.
             yield return (WorkingDirectory, [manager.Owner?.Home ?? "/"]);
         }
 
@@ -150,7 +151,7 @@ internal sealed partial class UnitPassthrough(
         }
     }
 
-    /// <summary>Returns false for a value that a component has by default.</summary>
+    /// <summary>Whether a setting must be written. Returns false if the value equals the component default.</summary>
     private bool IsNeeded(string name, string value) =>
         name switch
         {

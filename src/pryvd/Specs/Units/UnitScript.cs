@@ -1,6 +1,9 @@
 namespace Pryvd.Specs.Units;
 
-/// <summary>Builds the command of a unit. A job may have several commands, which run in sequence in a script.</summary>
+/// <summary>
+/// Builds the component command for a systemd unit. If a unit runs to completion and has several commands, they are combined into
+/// a script.
+/// </summary>
 /// <param name="isJob">Whether the unit runs to completion.</param>
 /// <param name="variables">The variables that the commands may reference.</param>
 internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables variables)

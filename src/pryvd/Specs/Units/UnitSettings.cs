@@ -2,9 +2,9 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>The settings of one unit. Tracks which keys the import uses, so that the unused ones can get a note.</summary>
+/// <summary>The settings of one systemd unit. Tracks which keys the import reads, so that unused keys can be reported.</summary>
 /// <param name="all">The settings in file order.</param>
-/// <param name="name">The unit name, which expands the % specifiers.</param>
+/// <param name="name">The unit name, used to expand the % specifiers.</param>
 internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name, ImportNotes notes)
 {
     private readonly HashSet<string> _taken = new(StringComparer.Ordinal);
@@ -32,7 +32,9 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
 
     public string Expand(UnitSetting setting, string text) => name.Fill(text, setting.File, advice => AddNote(setting, advice));
 
-    /// <summary>Expands a setting so that systemd can parse it again in a unit with another name.</summary>
+    /// <summary>
+    /// Expands the % specifiers of a setting that will be copied to another systemd unit. Literal percent signs stay escaped.
+    /// </summary>
     public string ExpandForUnit(UnitSetting setting) =>
         name.FillForUnit(setting.Value, setting.File, advice => AddNote(setting, advice));
 
@@ -85,7 +87,7 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
     public void AddNote(UnitSetting at, string advice) => notes.Add(new ImportNote(at.File, at.Line, at.Key, advice));
 
     /// <summary>
-    /// Marks imported keys as unused again, so that they get the standard advice on how their behaviour differs.
+    /// Marks keys as unused although they were imported, so that the user still sees the note on how pryvd's behaviour differs.
     /// </summary>
     public void MarkForAdvice(params string[] keys) => _taken.ExceptWith(keys);
 

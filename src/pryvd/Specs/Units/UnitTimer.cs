@@ -2,9 +2,9 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>Converts a systemd timer to a schedule.</summary>
+/// <summary>Converts a systemd timer to a component schedule.</summary>
 /// <param name="timer">The timer's settings.</param>
-/// <param name="zone">The machine's time zone, which applies to timers that do not name one.</param>
+/// <param name="zone">The machine's time zone, used if the timer specifies no zone.</param>
 internal sealed class UnitTimer(UnitSettings timer, string zone)
 {
     private const string Calendar = "OnCalendar";

@@ -179,7 +179,7 @@ internal sealed class UnitTokenizer
         return null;
     }
 
-    /// <summary>Decodes an escape sequence. An unknown one is kept, including its backslash.</summary>
+    /// <summary>Decodes an escape sequence. An unknown sequence is returned unchanged, including its backslash.</summary>
     private static (int Length, string Text) Unescape(ReadOnlySpan<char> text)
     {
         var digits = text[0] switch

@@ -10,7 +10,10 @@ namespace Pryvd.Specs.Yaml;
 /// </summary>
 internal sealed class YamlParser(string text) : IParser
 {
-    /// <summary>Deeper than any supported file. The library's parse time is quadratic in the depth.</summary>
+    /// <summary>
+    /// Maximum nesting depth, which no valid file reaches. The limit exists because the library's parse time is quadratic in the
+    /// depth.
+    /// </summary>
     private const int MaxDepth = 64;
 
     private readonly Parser _parser = new(new StringReader(text));
@@ -36,7 +39,8 @@ internal sealed class YamlParser(string text) : IParser
             return true;
         }
 
-        // The end is reported only once. A caller that reads past it expected more content.
+        // Return false only once at the end of the input. Reading again means that the caller expected more content, which is an
+        // error.
         _isAtEnd = _isAtEnd ? throw new YamlException(at, at, "the text ends too early") : true;
         return false;
     }
@@ -78,7 +82,8 @@ internal sealed class YamlParser(string text) : IParser
                 or EndOfStreamException;
 
     /// <summary>
-    /// YAML treats a no-break space as an ordinary character, so it would silently become part of the adjacent key or value.
+    /// Rejects a misplaced no-break space. YAML treats it as an ordinary character, so it would silently become part of a key or
+    /// value.
     /// </summary>
     private static void RejectSpecialSpaces(Scalar? scalar)
     {
@@ -95,16 +100,18 @@ internal sealed class YamlParser(string text) : IParser
     }
 
     /// <summary>
-    /// Whether there is a special space at either end of the value, or where a normal space would end a key or start a list item.
+    /// Whether the character is a Unicode space that looks like YAML syntax: at either end of the value, after a colon, or after
+    /// a leading dash.
     /// </summary>
     private static bool IsMisplaced(string value, int at) =>
         IsLookalike(value[at]) && (at == 0 || at == value.Length - 1 || value[at - 1] == ':' || (at == 1 && value[0] == '-'));
 
     /// <summary>
-    /// Finds the whitespace character that most likely caused an error: on the same, next or previous line, where YAML expects
-    /// spaces.
+    /// Looks for a tab or special space that probably caused a syntax error. Searches the error's line and the two adjacent
+    /// lines.
     /// </summary>
-    /// <param name="isTab">Whether the cause is known to be a tab. The error position is then that of the enclosing map.</param>
+    /// <param name="isTab">Whether the cause is known to be a tab. In that case the error points at the enclosing map, so all
+    /// later lines are searched too.</param>
     private YamlException? FindWhitespaceError(Mark fault, bool isTab)
     {
         var lines = Lines().Select((line, at) => (Text: line, Number: at + 1L)).SkipWhile(line => line.Number < fault.Line - 1);

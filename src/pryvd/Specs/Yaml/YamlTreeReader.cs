@@ -10,7 +10,7 @@ namespace Pryvd.Specs.Yaml;
 /// </summary>
 internal sealed class YamlTreeReader
 {
-    /// <summary>Also bounds the parser's time, which is quadratic in the nesting depth.</summary>
+    /// <summary>Maximum file length. The limit also bounds the parse time, which is quadratic in the nesting depth.</summary>
     public const int MaxCharacters = 128 * 1024;
 
     public const int MaxDocuments = 64;
@@ -142,7 +142,10 @@ internal sealed class YamlTreeReader
         }
     }
 
-    /// <summary>An alias counts as all the nodes that it expands to, because a few aliases can expand to gigabytes.</summary>
+    /// <summary>
+    /// Reads an alias and counts all nodes that it expands to against the node limit, because a few aliases can expand to
+    /// gigabytes.
+    /// </summary>
     private YamlNode ReadAlias(AnchorAlias alias, SourcePosition at)
     {
         _parser.MoveNext();

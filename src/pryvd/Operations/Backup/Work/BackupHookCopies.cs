@@ -9,8 +9,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Copies of their data that components write for a backup (hook <c>backup</c>), because the files of a running database cannot
-/// simply be copied. A copy is written next to the home, and a restore turns it into the home.
+/// Manages the data dumps that components write with their <c>backup</c> hook, because the files of a running database cannot be
+/// copied safely. A dump is written next to the instance's data folder, and becomes the data folder when it is restored.
 /// </summary>
 internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriver driver)
 {
@@ -19,10 +19,11 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
 
     private static readonly TimeSpan DeleteTimeout = TimeSpan.FromHours(1);
 
+    /// <summary>Prepares the folder and the 'backup' hook for dumping an instance's data.</summary>
     /// <param name="job">The backup job. Its leftover files are deleted when it finishes.</param>
     /// <param name="assignment">An instance that has data on this node.</param>
-    /// <returns>The folder and the hook that fills it, or null if the home itself can be backed up.</returns>
-    /// <exception cref="WorkException">The component cannot write a copy now.</exception>
+    /// <returns>The dump folder and the hook that fills it, or null if the data folder can be backed up directly.</returns>
+    /// <exception cref="WorkException">The component cannot write a dump now.</exception>
     public async Task<(string Folder, SaveHooks? Hooks)?> PrepareAsync(long job, Assignment assignment, CancellationToken cancel)
     {
         if (!assignment.Spec.Hooks.ContainsKey(HookNames.Backup))
@@ -39,7 +40,7 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
             return !assignment.Wanted
                 ? null
                 : throw new WorkException(
-                    $"{assignment.Instance} is not running, so its hook {HookNames.Backup} cannot copy the data; to back up the files as they are, stop it first with 'pryvd component stop {assignment.Instance.Component}'"
+                    $"{assignment.Instance} is not running, so its '{HookNames.Backup}' hook cannot copy the data; to back up the files directly, first stop the component with 'pryvd component stop {assignment.Instance.Component}'"
                 );
         }
 
@@ -52,7 +53,7 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
                 await hooks.PrepareAsync(assignment, HookNames.Backup, environment, cancel)
             );
 
-            // The backup process deletes the copy, so that a large deletion does not block other work here.
+            // The backup process deletes the dump folder, so that a large deletion does not block other work in the daemon.
             var deletion = new ReadyHook(
                 HookNames.Backup,
                 ["/bin/rm", "-rf", "--one-file-system", "--", folder],

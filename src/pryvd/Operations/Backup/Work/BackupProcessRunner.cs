@@ -15,8 +15,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
     private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>
-    /// Returns the assignment from which an instance is backed up or to which it is restored, or null if that is not on this
-    /// node.
+    /// Returns the assignment to use for backing up or restoring an instance, or null if the assignment is not on this node.
     /// </summary>
     public Assignment? FindLocalAssignment(string name) =>
         InstanceId.TryParse(name, out var instance)
@@ -31,7 +30,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
         FindLocalAssignment(name) ?? throw new WorkException($"{name} is no longer on {context.Self.Name}");
 
     /// <summary>Creates a request to back up paths.</summary>
-    /// <param name="subject">The subject, as shown by <c>backup list</c>.</param>
+    /// <param name="subject">The name of the backed-up item, as shown by <c>backup list</c>.</param>
     /// <param name="generation">The instance's generation.</param>
     /// <param name="paths">Paths relative to the working directory of the process.</param>
     public BackupTaskSpec CreateSaveRequest(string subject, long generation, params string[] paths) =>

@@ -9,8 +9,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// This node's tasks for backups (S5). Restic runs in a child process of the guard, so a backup continues when the daemon
-/// restarts. That process also freezes the component's writes during the backup. If it is killed, this class thaws them.
+/// Runs this node's backup tasks (S5). Restic runs in a child process of the guard, so a backup continues when the daemon
+/// restarts. The child process also freezes the component's writes during the backup. If the child process is killed, this class
+/// resumes the writes.
 /// </summary>
 /// <param name="context">The context of the node's agent.</param>
 /// <param name="runner">Runs the processes that access the repository.</param>
@@ -24,7 +25,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
 
     public IEnumerable<WorkKind> Kinds => [runner.KindOf(JobWork.Save, SaveAsync), runner.KindOf(JobWork.Prune, PruneAsync)];
 
-    /// <summary>Deletes what this node remembers of the last backups of instances that it no longer has.</summary>
+    /// <summary>Periodically deletes the last-backup info files of instances that are no longer assigned to this node.</summary>
     public PeriodicTask Cleanup => new("the cleanup after backups", TimeSpan.FromHours(1), () =>
         {
             var paths = context.Self.Paths;

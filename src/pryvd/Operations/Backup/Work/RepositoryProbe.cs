@@ -9,7 +9,8 @@ internal static class RepositoryProbe
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(20);
 
-    /// <param name="context">The agent's context, or null between two sessions.</param>
+    /// <summary>Tries to open the backup repository.</summary>
+    /// <param name="context">The agent's context, or null while the node's membership is changing.</param>
     /// <returns>The error, or an empty string on success.</returns>
     public static async Task<string> RunAsync(AgentContext? context, CancellationToken cancel)
     {
@@ -20,7 +21,7 @@ internal static class RepositoryProbe
 
         try
         {
-            // Catch up first, because the settings may have just been changed.
+            // Wait for the latest replicated state first, because the backup settings may have just changed.
             _ = await context.Session.ReadIndexAsync().WaitAsync(cancel);
             var repository = await new BackupProcessRunner(
                 context,

@@ -10,11 +10,11 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Hooks that the backup process runs before and after it saves an instance. They freeze the instance's writes, or write the copy
-/// to back up. The process runs them without the daemon, so writes resume even if the daemon is down. The record is passed in the
+/// The hooks that the backup process runs before and after backing up an instance, to freeze writes or to dump the data. The
+/// backup process runs the hooks without the daemon, so writes resume even if the daemon is down. The record is passed in the
 /// environment because hooks may contain secrets.
 /// </summary>
-/// <param name="Data">The daemon's data folder. It identifies the guard that runs the hooks.</param>
+/// <param name="Data">The daemon's data folder, which identifies the guard that runs the hooks.</param>
 /// <param name="Before">The hook that must succeed before anything is saved, or null.</param>
 internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook? Before)
 {
@@ -27,8 +27,8 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     public ReadyHook? After { get; init; }
 
     /// <summary>
-    /// Path of the marker file that records that writes are frozen, or null if they are not. If thawing fails, the file remains
-    /// and the daemon retries.
+    /// Path of the marker file that records frozen writes, or null if writes are not frozen. If resuming the writes fails, the
+    /// file remains and the daemon retries.
     /// </summary>
     public string? Note { get; init; }
 
@@ -38,6 +38,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     /// <summary>Writes resume after this time, even if the backup repository hangs. Null if writes are not frozen.</summary>
     public TimeSpan? Longest { get; init; }
 
+    /// <summary>Serializes the hooks as an environment variable.</summary>
     /// <exception cref="WorkException">The value is too long for an environment variable.</exception>
     public KeyValuePair<string, string> ToVariable()
     {
@@ -86,11 +87,11 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     }
 
     /// <summary>
-    /// Briefly pauses writes to the files, using the freeze hook if the component has one, and otherwise by pausing all its
-    /// processes. Writes resume even after cancellation.
+    /// Briefly pauses the instance's writes with the 'freeze' hook or, without that hook, by pausing all of its processes. Writes
+    /// resume even after cancellation.
     /// </summary>
-    /// <param name="work">Finishes the copy, and is cancelled at the pause limit.</param>
-    /// <returns>A message that says why the copy is not a consistent snapshot, or null if it is one.</returns>
+    /// <param name="work">Finishes copying the files, and is cancelled at the pause limit.</param>
+    /// <returns>Why the copied files are not a consistent snapshot, or null if they are consistent.</returns>
     public async Task<string?> HoldAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         try
@@ -189,7 +190,8 @@ internal sealed class SaveHooksRunner(SaveHooks hooks, IDriver driver) : IBackup
 }
 
 /// <summary>A prepared hook in serializable form.</summary>
-/// <param name="Run">Run number of the container in which the hook runs, or null if it runs on the host.</param>
+/// <param name="Run">The number that identifies the container start in which the hook runs, or null if the hook runs on the
+/// host.</param>
 internal sealed record ReadyHook(
     string Name,
     IReadOnlyList<string> Words,

@@ -6,8 +6,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Serves the folder that holds the cluster's backups to all other nodes. The sftp server sees only that folder and, read-only,
-/// the machine's executables. The folder's content is encrypted, and all nodes have the key.
+/// Serves the cluster's backup folder to all other nodes over SFTP. The SFTP server can access only the backup folder and,
+/// read-only, the machine's executables. The backups are encrypted with a key that all nodes share.
 /// </summary>
 internal static class StoreStream
 {

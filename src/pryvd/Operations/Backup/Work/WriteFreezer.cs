@@ -19,7 +19,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxFreezeTime = TimeSpan.FromHours(1);
 
-    /// <summary>Delay before the thaw hook is retried after it has failed several times in a row.</summary>
+    /// <summary>Delay before the 'thaw' hook is retried after several consecutive failures.</summary>
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromMinutes(1);
 
     private readonly PendingThaws _pendingThaws = new(paths);
@@ -66,8 +66,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     }
 
     /// <summary>
-    /// Thaws an instance after a restore, or if the process that froze it did not. A stopped instance is thawed once it runs
-    /// again.
+    /// Resumes an instance's writes after a restore, or when the backup process that froze the writes did not resume them. A
+    /// stopped instance is handled once it runs again.
     /// </summary>
     /// <returns>A warning for the operator, or null.</returns>
     public async Task<string?> ThawIfFrozenAsync(Assignment assignment, CancellationToken cancel)
@@ -107,7 +107,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         {
             if (state.Running.Assignments.Find(instance) is not { } assignment || assignment.Node != self)
             {
-                // A removed instance may come back to its home, which is then still frozen.
+                // Retain the pending thaw while the data folder exists, because a removed instance may be recreated with its data
+                // still frozen.
                 if (!Directory.Exists(paths.Home(instance)))
                 {
                     _pendingThaws.Delete(instance);
@@ -139,8 +140,8 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     }
 
     /// <summary>
-    /// Whether a move or a failover is waiting for the instance to become healthy here. Frozen data may fail the checks, so
-    /// the thaw cannot wait for the end of that job.
+    /// Returns true if a move or failover is waiting for the instance to become healthy on this node. Frozen data may fail the
+    /// health checks, so the 'thaw' hook must run before that job ends.
     /// </summary>
     private static bool HasArrived(ClusterState state, InstanceId instance) =>
         state.Running.Assignments.Find(instance) is { } assignment
@@ -150,7 +151,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
     private bool IsDue(InstanceId instance) =>
         !_failedAt.TryGetValue(instance, out var failed) || Stopwatch.GetElapsedTime(failed) > FailureBackoff;
 
-    /// <summary>Whether the instance has the hook and the process that the hook belongs to is running.</summary>
+    /// <summary>Returns true if the instance defines the hook and the hook's part or process is running.</summary>
     private async Task<bool> CanRunHookAsync(Assignment assignment, string hook, CancellationToken cancel) =>
         assignment.Spec.Hooks.ContainsKey(hook)
         && (await driver.ListAsync(cancel)).Any(run =>

@@ -35,7 +35,7 @@ internal static class ExecChunks
 
     public static ProgramOutput OutputOf(StreamPiece chunk) => chunk.Output ?? new ProgramOutput { Data = chunk.Data };
 
-    /// <summary>Represents the caller on the node where the process runs.</summary>
+    /// <summary>Adapts the chunks from a remote caller to the input of an exec session on this node.</summary>
     public sealed class Input(IAsyncStreamReader<StreamPiece> from) : IAsyncStreamReader<ProgramInput>
     {
         public ProgramInput Current => from.Current.Input ?? new ProgramInput { Data = from.Current.Data };
@@ -43,7 +43,7 @@ internal static class ExecChunks
         public Task<bool> MoveNext(CancellationToken cancellationToken) => from.MoveNext(cancellationToken);
     }
 
-    /// <inheritdoc cref="Input"/>
+    /// <summary>Adapts the output of an exec session on this node to chunks for the remote caller.</summary>
     public sealed class Output(IServerStreamWriter<StreamPiece> to) : IServerStreamWriter<ProgramOutput>
     {
         public WriteOptions? WriteOptions { get; set; }

@@ -17,7 +17,7 @@ internal sealed class InstanceHook(AgentContext context)
             ?? throw new WorkException($"{instance} is no longer on this node");
         if (request.Work.Command == HookNames.Freeze)
         {
-            // The job may be ended while this node is down. The node then thaws the instance by itself.
+            // Record the freeze on disk, so that this node can thaw the instance even if the job ends while the node is down.
             new PendingThaws(context.Self.Paths).Write(assignment.Instance);
         }
 

@@ -10,7 +10,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Runs processes for jobs. The driver runs them, so they outlive the daemon that started them, which an upgrade may replace.
+/// Runs processes for jobs. The processes are started through the driver, so they keep running when the daemon is restarted or
+/// upgraded.
 /// </summary>
 /// <param name="node">The name of this node.</param>
 internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths paths, string node)
@@ -79,7 +80,7 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
         }
     }
 
-    /// <summary>Removes exited processes whose result has been recorded from the driver.</summary>
+    /// <summary>Tells the driver to discard its records of exited processes whose results are already stored.</summary>
     public async Task ForgetAsync(CancellationToken cancel) => await ForgetAsync(await driver.ListAsync(cancel), cancel);
 
     /// <summary>Describes the exit of a successful process.</summary>

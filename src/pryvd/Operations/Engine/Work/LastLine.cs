@@ -5,7 +5,9 @@ namespace Pryvd.Operations.Work;
 /// <summary>Reads the last output line of a job's process, which holds its result.</summary>
 internal static class LastLine
 {
-    /// <summary>Several lines are read because the guard may append its own.</summary>
+    /// <summary>
+    /// Number of log lines to read. More than one is needed because the guard may append lines after the process's output.
+    /// </summary>
     private const int TailLines = 5;
 
     /// <param name="folder">The process's log folder.</param>

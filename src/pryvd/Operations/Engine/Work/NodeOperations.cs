@@ -32,7 +32,7 @@ internal static class NodeOperations
         var work = new WorkLoop(context, kinds, backups);
         var standbys = new StandbyScheduler(context);
 
-        // No failure here may stop the daemon, which has instances to supervise.
+        // Failures of these tasks are logged and retried, because the daemon must keep supervising its instances.
         var (faults, ended) = (context.Session.Faults, context.Session.Ended);
         return Task.WhenAll(
             faults.RunWithRestartAsync(

@@ -20,7 +20,10 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
 {
     private const int MaxStderrTailLength = 300;
 
-    /// <summary>Large enough to recognize the whole value of a variable, so that redaction leaves no part of it.</summary>
+    /// <summary>
+    /// Maximum length of buffered standard error. The buffer must hold the whole value of a variable, so that the value is
+    /// redacted completely.
+    /// </summary>
     private const int MaxBufferedLength = 8_192;
 
     private string _stderrTail = "";
@@ -79,8 +82,8 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
                     await command.RunAsChildAsync(ClientEnd(input), ClientEnd(output), ClientEnd(errors), lifetime.Token)
                 );
 
-            // The process has closed its handles by exiting. Closing our copies of them lets the readers reach the end of the
-            // output.
+            // The process has exited. Close this daemon's copies of the process's pipe handles, so that the readers see end of
+            // file.
             Release(input, output, errors);
             await reading;
             return new PipedProcessExit(end.ExitCode, _stderrTail);

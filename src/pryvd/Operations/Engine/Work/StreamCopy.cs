@@ -9,8 +9,8 @@ internal static class StreamCopy
 {
     private const int ChunkBytes = 256 << 10;
 
-    /// <summary>Sends a stream to its end.</summary>
-    /// <param name="to">Must finish with each chunk before the next one is read.</param>
+    /// <summary>Reads a stream to the end and sends the data in chunks.</summary>
+    /// <param name="to">Sends one chunk. The chunk's buffer is reused after the call completes.</param>
     public static async Task SendAsync(Stream from, Func<StreamPiece, Task> to, CancellationToken cancel)
     {
         var buffer = new byte[ChunkBytes];

@@ -5,7 +5,10 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>A kind of stream that another node may open. This node builds the command behind the stream itself.</summary>
+/// <summary>
+/// A kind of stream that another node may open on this node. This node, not the caller, builds the command that serves the
+/// stream.
+/// </summary>
 /// <param name="Name">The name by which callers request the stream.</param>
 /// <param name="BuildCommand">Builds the command for a caller and job, or rejects the request with an
 /// <see cref="Grpc.Core.RpcException"/>.</param>
@@ -33,8 +36,8 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
     ];
 }
 
-/// <summary>Another node's request for a stream, resolved against this node's own copy of the state.</summary>
-/// <param name="Job">An open job, or an empty placeholder for a kind that needs no job.</param>
+/// <summary>A stream request from another node, with the matching job from this node's cluster state.</summary>
+/// <param name="Job">An open job, or an empty placeholder if the stream kind needs no job.</param>
 /// <param name="Caller">The calling node, identified by its certificate.</param>
 /// <param name="Context">The context of this node's agent.</param>
 /// <param name="Opening">The caller's opening message.</param>

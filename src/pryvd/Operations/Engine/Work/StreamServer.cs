@@ -11,7 +11,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Connects other nodes to processes on this node, if an open job in this node's own copy of the state allows it.
+/// Serves streams that connect other nodes to processes on this node. Requests are authorized against the open jobs in the local
+/// cluster state.
 /// </summary>
 /// <param name="buildCommand">Returns the command and driver for a node's request, or rejects the request with an
 /// <see cref="RpcException"/>.</param>

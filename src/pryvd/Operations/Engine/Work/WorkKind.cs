@@ -15,8 +15,8 @@ internal sealed record WorkKind(string Action, Func<WorkRequest, CancellationTok
 }
 
 /// <summary>Work that a job has assigned to this node.</summary>
-/// <param name="Job">The job according to this node's copy of the state.</param>
-/// <param name="IsResumed">Whether an earlier run of the daemon started the work.</param>
+/// <param name="Job">The job as stored in this node's cluster state.</param>
+/// <param name="IsResumed">Whether the work was started before the daemon last restarted.</param>
 /// <param name="IsAfterBoot">Whether the machine has rebooted since the work was started.</param>
 /// <param name="Shutdown">Cancelled when the daemon stops. Work that must finish even for a cancelled job uses only this
 /// token.</param>

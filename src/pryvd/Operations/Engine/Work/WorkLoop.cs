@@ -12,7 +12,7 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Reads the work that jobs assign to this node (R9) from the local copy of the state and dispatches it until it is done.
+/// Polls the local cluster state for work that jobs assign to this node (R9), and runs each work item to completion.
 /// </summary>
 internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kinds, BackupWork backups)
 {
@@ -41,8 +41,8 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>
-    /// Runs until cancelled. Work that has started continues. The loop awaits nothing slow, because an instance may be paused
-    /// until the next work starts.
+    /// Runs the loop until cancelled; work that has already started continues. The loop must not await slow operations, because
+    /// an instance may be paused while it waits for the next work item.
     /// </summary>
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -81,7 +81,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         }
     }
 
-    /// <summary>Waits for the poll interval. While jobs are running, a change to them ends the wait at once.</summary>
+    /// <summary>Waits for one poll interval, or returns early if a job changes while any job is open.</summary>
     private async Task WaitForChangeAsync(ImmutableSortedDictionary<long, Job> known, CancellationToken cancel)
     {
         var isBusy = known.Values.Any(job => job.IsOpen);
@@ -96,7 +96,8 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
     }
 
     /// <summary>
-    /// A node that is catching up sees outdated work, so nothing starts before the leader has confirmed the read index (O4).
+    /// Returns the job if it still requests the work. New work first waits for the leader to confirm the read index, because a
+    /// lagging node may see outdated work (O4).
     /// </summary>
     private async Task<Job?> FindAsync(long job, JobWork work) =>
         (context.Work.Find(work.Id) is not null || await context.Session.ReadIndexAsync() is not null)
@@ -134,14 +135,14 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
 
         _cleanedAt = now;
 
-        // A node that has not heard from a leader since it started has only its own clock, not the cluster time.
+        // Record the last-used timestamp only after a leader has been heard from. Before that, the cluster time is unknown.
         if (context.Session.LeaderSilence is not null && Directory.Exists(context.Self.Paths.Homes))
         {
             context.Session.Context.RecordHomesInUse(now.ToUnixTimeMilliseconds(), LastUsedIntervalMs);
         }
 
-        // A machine that was switched off may hold the last copy of data that was lost in the meantime. Only the current state
-        // shows that, so catch up before deleting.
+        // Catch up with the cluster state before deleting any data. While this machine was switched off, its data may have become
+        // the last remaining copy.
         var copies = _catalog.Scan();
         var decisions = _retention.Plan(copies, State, now);
         if (decisions.Any(decision => decision.Action == RetentionAction.Delete))

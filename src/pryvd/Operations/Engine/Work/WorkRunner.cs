@@ -10,12 +10,12 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Runs the work that jobs assign to this node. Items run concurrently, and each runs once however often it is requested.
+/// Runs the work that jobs assign to this node. Work items run concurrently, and repeated requests do not start an item twice.
 /// Failures are reported to the job.
 /// </summary>
 /// <param name="memory">Records started work and its results.</param>
 /// <param name="bootId">An id that changes with every boot of the machine.</param>
-/// <param name="find">Returns the job from an up-to-date state, or null if the job no longer wants the work.</param>
+/// <param name="find">Returns the job from an up-to-date state, or null if the job no longer requests the work.</param>
 internal sealed class WorkRunner(
     IReadOnlyList<WorkKind> kinds,
     WorkJournal memory,
@@ -50,7 +50,7 @@ internal sealed class WorkRunner(
             }
             else if (memory.Find(work.Id) is null or { State: WorkState.Running })
             {
-                // The order of the checks matters: work that has just left the running set is already recorded as finished.
+                // Check the running set before the journal: a work item is recorded as finished before it leaves the running set.
                 var lifetime = _running[work.Id] = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
                 _ = Task.Run(() => RunAsync(job, work, lifetime, shutdown), CancellationToken.None);
             }
@@ -128,8 +128,8 @@ internal sealed class WorkRunner(
     private WorkKind? KindOf(JobWork work) => kinds.FirstOrDefault(kind => kind.Action == work.Action);
 
     /// <summary>
-    /// Records the state of the work on disk, keeping the boot id from its first start. Retries until the write succeeds, because
-    /// a full disk is freed eventually.
+    /// Records the state of the work on disk, with the boot id from when the work first started. A failed write is retried until
+    /// it succeeds, for example after disk space is freed.
     /// </summary>
     private async Task PersistAsync(JobWork work, WorkState state, string detail, CancellationToken shutdown)
     {

@@ -6,18 +6,18 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Tracks which files have changed at the source since they were copied. Rsync skips a file with the same size and time, which a
-/// replaced file can have ('tar x', 'cp -p'). It also writes through all hard links of a file, although they may be separate
-/// files by now. So the source lists its files before each pass, and files that differ from the previous list are marked here so
-/// that rsync reads them again.
+/// Detects files that changed on the source node after they were copied, and marks them so that rsync reads them again. Changes
+/// are found by comparing the source's file lists before each pass. Rsync alone is not enough: it skips a replaced file with the
+/// same size and time ('tar x', 'cp -p'), and it writes through hard links that may now be separate files at the source.
 /// </summary>
-/// <param name="folder">The destination of the copy.</param>
-/// <param name="lists">Folder for the file lists. They survive a daemon restart but not a reboot, because a power failure can
-/// lose copied data.</param>
+/// <param name="folder">The destination folder.</param>
+/// <param name="lists">Folder for the file lists. The lists survive a daemon restart but not a reboot, because a power failure
+/// can lose copied data.</param>
 internal sealed class ChangedFileTracker(IDriver? driver, string folder, string lists, SourceReader source)
 {
-    // Only paths that 'find' reaches in the folder are touched, so no symlink can lead outside it. The last hard link of a file
-    // is kept to avoid sending the file again, and rsync recreates the others. The marker time is one that no source file has.
+    // Marks changed files with a modification time that no source file has. Extra hard links are deleted for rsync to recreate;
+    // the last link is retained so that the file is not sent again. Only paths returned by 'find' are touched, so symlinks cannot
+    // lead outside the folder.
     private const string Script = """
         cd "$1"
         lists=$2
@@ -51,10 +51,8 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
 
     private ContentCheck Check => new(driver, folder, Checked, source) { Without = Without };
 
-    /// <summary>
-    /// Seeds the copy from this node's standby, if there is one, since that is a slightly older copy of the same home.
-    /// </summary>
-    /// <param name="requireFreeSpace">Called before the copy uses any disk space.</param>
+    /// <summary>Fills the destination folder from this node's standby of the same instance, if a standby exists.</summary>
+    /// <param name="requireFreeSpace">Called before any disk space is used.</param>
     /// <exception cref="WorkException">There is not enough free space, or the standby cannot be copied.</exception>
     public async Task SeedAsync(StandbyFolder standby, Func<Task> requireFreeSpace, CancellationToken cancel)
     {
@@ -73,7 +71,8 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         await requireFreeSpace();
         if (standby.Complete is { } complete)
         {
-            // Nothing has changed since the first round, so the standby has only this tree and must keep it.
+            // The standby has only one directory tree, because no data changed after its first refresh. Copy the tree instead of
+            // moving it.
             await LocalCopy.CopyAsync(driver, standby.TreeOf(complete.Tree), folder, cancel);
             File.Copy(
                 File.Exists(standby.FilesOf(complete.Tree)) ? standby.FilesOf(complete.Tree) : NullDevice.Path,
@@ -121,8 +120,8 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     }
 
     /// <summary>
-    /// Makes the current list the baseline after a complete pass. Files that the list missed because they were being moved are
-    /// checked again.
+    /// Stores the current file list as the baseline after a complete pass. Files that were being moved during the listing are
+    /// checked again later.
     /// </summary>
     public void CommitList() => File.Move(CurrentList, PreviousList, overwrite: true);
 
@@ -133,15 +132,17 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         File.Delete(Checked);
     }
 
-    /// <summary>Verifies the files of the last list that have not changed at the source since then.</summary>
+    /// <summary>Verifies the copied files that are unchanged on the source node since the last listing.</summary>
     /// <returns>Null if the source's version of pryvd cannot compute digests.</returns>
     public async Task<CheckResult?> CheckLiveAsync(CancellationToken cancel) =>
         await Check.FetchAsync(CurrentList, isLive: true, Timeout.InfiniteTimeSpan, cancel)
             ? await Check.CompareAsync(cancel)
             : null;
 
-    /// <summary>Runs the last copy and verifies it. The stopped source computes its digests meanwhile, which saves downtime.</summary>
-    /// <exception cref="WorkException">The copy failed or differs.</exception>
+    /// <summary>
+    /// Runs and verifies the final copy pass. To reduce downtime, the source node computes its digests during the pass.
+    /// </summary>
+    /// <exception cref="WorkException">Copying failed, or the copied files differ from the originals.</exception>
     public async Task CopyAndCheckAsync(Func<CancellationToken, Task> copy, TimeSpan retryTimeout, CancellationToken cancel)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -163,8 +164,11 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         }
     }
 
-    /// <summary>Runs and verifies a single copy of files that nothing writes to. A source before 0.5 cannot list them for that.</summary>
-    /// <exception cref="WorkException">The copy failed or differs.</exception>
+    /// <summary>
+    /// Copies and verifies files that are not being written to, in a single pass. Verification is skipped if the source node runs
+    /// a version before 0.5.
+    /// </summary>
+    /// <exception cref="WorkException">Copying failed, or the copied files differ from the originals.</exception>
     public async Task CopyOnceAsync(Func<CancellationToken, Task> copy, TimeSpan retryTimeout, CancellationToken cancel)
     {
         ForgetChecks();
@@ -183,6 +187,7 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
         await (listed is null ? copy(cancel) : CopyAndCheckAsync(copy, retryTimeout, cancel));
     }
 
-    /// <exception cref="WorkException">The copy differs.</exception>
+    /// <summary>Throws if the check found missing or different files.</summary>
+    /// <exception cref="WorkException">The copied files differ from the originals.</exception>
     public void Require(CheckResult result) => result.RequireEqual(source.Name);
 }

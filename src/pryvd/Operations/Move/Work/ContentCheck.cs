@@ -19,7 +19,8 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     /// <summary>The name of the stream that serves <see cref="FileDigests"/>.</summary>
     public const string Stream = "home-digests";
 
-    // $1 is the list of the source, $2 the checked list, $3 the first record of the request.
+    // Selects the files that are not verified yet. $1 is the source's file list, $2 the list of verified files, and $3 the first
+    // record of the request.
     private const string SelectUnchecked = """
         touch "$2"
         sort -z -C "$1" || sort -z -o "$1" "$1"
@@ -30,7 +31,9 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
         rm "$2.sorted"
         """;
 
-    /// <summary>A modification time that no original has, so rsync reads the file again.</summary>
+    /// <summary>
+    /// A modification time that no source file has. Setting this time on a copied file makes rsync read the file again.
+    /// </summary>
     private static readonly long[] StaleTimes = [987_654, 321_000_000, 987_654, 321_000_000];
 
     private static readonly TimeSpan SelectTimeout = TimeSpan.FromHours(12);
@@ -107,7 +110,10 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
         return result;
     }
 
-    /// <summary>The daemon of the source may rewrite the marker at any time.</summary>
+    /// <summary>
+    /// Whether the path is skipped during verification. The home marker file is always skipped, because the source daemon may
+    /// rewrite it at any time.
+    /// </summary>
     private bool IsExcluded(string path)
     {
         var name = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(path)) + "/";
@@ -115,7 +121,10 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
             || Without.Any(other => name.StartsWith($".{other}/", StringComparison.Ordinal));
     }
 
-    /// <summary>A hard link is removed instead of marked: rsync would write through it into the file's other names.</summary>
+    /// <summary>
+    /// Marks a file so that rsync copies it again. A hard-linked file is deleted instead, because rsync would also overwrite the
+    /// other links.
+    /// </summary>
     private static void Invalidate(DiskFolder folder, ReadOnlySpan<string> names)
     {
         if (names.Length > 1)
@@ -168,7 +177,7 @@ internal sealed record CheckResult(long Different, long Missing)
             // No path is named: paths may contain names of users, and this message is stored on all nodes.
             throw new WorkException(
                 $"the copy differs from the data on {source}, although copying reported success "
-                    + $"(files with other contents: {Different}, missing files: {Missing}). Check the disk and the rsync of this node"
+                    + $"(files with different contents: {Different}, missing files: {Missing}). Check the disk and the rsync installation on this node"
             );
         }
     }

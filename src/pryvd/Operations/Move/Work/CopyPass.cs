@@ -61,15 +61,16 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     }
 
     /// <summary>
-    /// If files change constantly, every pass is disturbed and the next one catches up. The same error every time, however, is a
-    /// real failure.
+    /// Whether repeated failures look like the result of constantly changing files. Varying errors count as transient; the same
+    /// error on every attempt is a real failure.
     /// </summary>
     private static bool AreTransient(List<string> failures) =>
         failures.Count == SourceResult.MaxFailures && failures.Distinct(StringComparer.Ordinal).Count() > 1;
 
     /// <summary>
-    /// An old rsync corrupts files that it updates sparsely (<see cref="Rsync.CanUpdateSparselyAsync"/>), so its last run over
-    /// existing files is never sparse. A sparse run before it creates the holes, if there is time for that.
+    /// Makes one copy attempt. Old rsync versions corrupt existing files in sparse mode
+    /// (<see cref="Rsync.CanUpdateSparselyAsync"/>), so with those versions the attempt ends with a non-sparse pass. While the
+    /// instance is running, a sparse pass first creates the holes.
     /// </summary>
     private async Task<RsyncResult> AttemptAsync(bool isLive, CancellationToken cancel)
     {
@@ -92,7 +93,8 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     }
 
     /// <summary>
-    /// Rsync talks to the source node through two pipes. That node's error describes a lost connection better than rsync's own.
+    /// Runs rsync once, connected to the source node through two pipes. The result includes the source node's error, which
+    /// describes a lost connection better than rsync does.
     /// </summary>
     private async Task<RsyncResult> RunOnceAsync(HomeCopy run, CancellationToken cancel)
     {
@@ -111,7 +113,10 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         return new RsyncResult(end, await remote, source.Name);
     }
 
-    /// <summary>The source always sends something, if only keep-alives. If it sends nothing, its rsync is hung.</summary>
+    /// <summary>
+    /// Forwards data from the source node to the local rsync. The source sends keep-alives, so silence for the idle timeout means
+    /// that the remote rsync is hung.
+    /// </summary>
     private async Task ForwardAsync(Stream received, Stream down, CancellationTokenSource lifetime)
     {
         await using (down)
@@ -125,7 +130,9 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         }
     }
 
-    /// <summary>If the guard exits, rsync dies with it. The next guard can run it again.</summary>
+    /// <summary>
+    /// Runs the rsync process. If the guard exits, rsync is killed too and can be retried after the guard restarts.
+    /// </summary>
     private async Task<PipedProcessExit> RunAsync(BoundedCommand command, CancellationToken lifetime, CancellationToken cancel)
     {
         try

@@ -42,7 +42,7 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
         }
     }
 
-    /// <summary>Also receives each reported line.</summary>
+    /// <summary>Optional callback that is invoked with each progress line.</summary>
     public Action<string>? OnLine { get; init; }
 
     public void Report(string text)

@@ -14,12 +14,14 @@ internal sealed class CopyRounds(CopyPass pass, ChangedFileTracker files)
 
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(3);
 
-    /// <summary>Short, because the instance is down during the final pass.</summary>
+    /// <summary>
+    /// Retry timeout for the final pass. The timeout is short because the instance is stopped during that pass.
+    /// </summary>
     private static readonly TimeSpan FinalRetryTimeout = TimeSpan.FromSeconds(15);
 
-    /// <param name="verify">Also compares the files that standby rounds or an earlier attempt have verified.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <exception cref="WorkException">It cannot be copied.</exception>
+    /// <summary>Copies the data in repeated passes while the instance is running.</summary>
+    /// <param name="verify">Also compares files that a standby refresh or an earlier attempt has already verified.</param>
+    /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task CopyLiveAsync(bool verify, CancellationToken cancel)
     {
         if (verify)
@@ -37,7 +39,7 @@ internal sealed class CopyRounds(CopyPass pass, ChangedFileTracker files)
             var check = await files.CheckLiveAsync(cancel);
             files.CommitList();
 
-            // A source that is too old to compute digests can only be compared by rsync.
+            // If the source node's version cannot compute digests, verify by making rsync read all files again.
             rereadAll = verify && check is null && number == 1;
             var isCorrupt = check is { Different: > 0 };
             if (isCorrupt && ++corruptCopies == MaxLivePasses)

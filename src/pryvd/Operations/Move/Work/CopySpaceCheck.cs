@@ -10,7 +10,7 @@ internal static class CopySpaceCheck
     /// <summary>Disk space reserved for the log and the state of this node.</summary>
     private const long ReservedBytes = 256L << 20;
 
-    /// <summary>Whether the folder's disk has space for one more copy of it.</summary>
+    /// <summary>Whether the disk that contains the folder has enough free space to duplicate the folder.</summary>
     public static bool HasSpaceForCopy(string folder) =>
         DirectoryTree.Size(folder) <= new DriveInfo(folder).AvailableFreeSpace - ReservedBytes;
 

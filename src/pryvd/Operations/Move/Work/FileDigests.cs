@@ -19,10 +19,13 @@ internal static class FileDigests
     /// <summary>The option of <see cref="HotSource.Verb"/> that runs <see cref="Serve"/>.</summary>
     public const string Option = "--digests";
 
-    /// <summary>Files may be changing. Only those that are unchanged since they were listed get an answer.</summary>
+    /// <summary>
+    /// Request mode for files that may be changing. Digests are returned only for files that are unchanged since they were
+    /// listed.
+    /// </summary>
     public const string Live = "live";
 
-    /// <summary>Nothing writes to the files.</summary>
+    /// <summary>Request mode for files that no process is writing to.</summary>
     public const string Stopped = "stopped";
 
     private const int BlockBytes = 64 << 10;
@@ -64,7 +67,8 @@ internal static class FileDigests
                 WriteRecord(writer, $"{digest} {records.Current}");
             }
 
-            // Only the file system of the folder is flushed before a copy, so on others a mapped write may not show in ctime.
+            // In live mode, skip files on other file systems. Only the folder's file system is flushed before copying, so
+            // elsewhere ctime may miss a memory-mapped write.
             bool IsAsListed(SafeFileHandle open)
             {
                 var entry = DiskFolder.StatHandle(open);
@@ -86,9 +90,11 @@ internal static class FileDigests
         }
     }
 
-    /// <summary>Blocks of zeros are left out, so holes need not be read and do not affect the digest.</summary>
+    /// <summary>
+    /// Computes the digest of a file. All-zero blocks are skipped, so holes need not be read and do not affect the digest.
+    /// </summary>
     /// <param name="file">A regular file.</param>
-    /// <param name="beforeBlock">Called before each block is read. It may throw to cancel.</param>
+    /// <param name="beforeBlock">Called before each block is read. The callback may throw to cancel.</param>
     public static string Compute(SafeFileHandle file, Action beforeBlock)
     {
         var entry = DiskFolder.StatHandle(file);
@@ -115,7 +121,9 @@ internal static class FileDigests
         return string.Create(CultureInfo.InvariantCulture, $"{entry.Length}:{hash.GetCurrentHashAsUInt128():x32}");
     }
 
-    /// <summary>File names need not be UTF-8, so each byte becomes one character.</summary>
+    /// <summary>
+    /// Reads zero-terminated records. Each byte is decoded as one character, because file names may not be valid UTF-8.
+    /// </summary>
     public static IEnumerable<string> ReadRecords(Stream input)
     {
         var reader = new BufferedStream(input, BlockBytes);
@@ -140,7 +148,9 @@ internal static class FileDigests
         output.WriteByte(0);
     }
 
-    /// <summary>The time is in the format of find's <c>%C@</c>, which has ten decimals.</summary>
+    /// <summary>
+    /// Whether the file still has the listed inode and ctime. The ctime is in find's <c>%C@</c> format, with ten decimal places.
+    /// </summary>
     private static bool HasStamp(DiskEntry entry, string inode, string changed)
     {
         var (seconds, nanoseconds) = Math.DivRem(entry.Changed, TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick);

@@ -2,9 +2,9 @@ using Pryvd.Agent.Runner;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>One rsync run that synchronizes a folder on this node with the home of an instance on another node.</summary>
+/// <summary>Options for one rsync invocation that copies an instance's data folder from another node to this node.</summary>
 /// <param name="Executable">Path of rsync.</param>
-/// <param name="Folder">The destination, which is not a home yet.</param>
+/// <param name="Folder">The destination folder, which the instance does not use yet.</param>
 internal sealed record HomeCopy(string Executable, string Folder)
 {
     /// <summary>Name of the stream and rsync module that serve the data.</summary>
@@ -22,9 +22,8 @@ internal sealed record HomeCopy(string Executable, string Folder)
     public long Limit { get; init; }
 
     /// <summary>
-    /// How long the source may send nothing. Rsync sends a keep-alive at least every half of this time, even while it scans for
-    /// changes. A silent rsync is hung: for example, it opened a file that has been replaced by a named pipe and waits for a
-    /// writer.
+    /// Idle time after which the source's rsync is considered hung. A working rsync sends keep-alives at half this interval, even
+    /// while scanning. Rsync can hang, for example, when a file is replaced by a named pipe.
     /// </summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
@@ -34,10 +33,10 @@ internal sealed record HomeCopy(string Executable, string Folder)
     /// <summary>A file of null-terminated rsync patterns for the only paths to copy, or null to copy everything.</summary>
     public string? IncludeFile { get; init; }
 
-    /// <summary>Whether runs of zeros become holes.</summary>
+    /// <summary>Whether sequences of zero bytes are written as holes in sparse files.</summary>
     public bool IsSparse { get; init; } = true;
 
-    /// <summary>Whether copied files get the modification times of the source. Without them, the next run reads them again.</summary>
+    /// <summary>Whether modification times are preserved. If false, the next rsync pass reads the files again.</summary>
     public bool SetsTimes { get; init; } = true;
 
     /// <summary>

@@ -21,7 +21,8 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
             var sending = SendAsync(up, call.RequestStream, lifetime.Token);
             var end = await StreamCopy.ReceiveAsync(call.ResponseStream, down, lifetime.Token);
 
-            // Close this first: a local process that waits for more data would keep the other stream open forever.
+            // Close the download stream first. Otherwise the local process would wait for more data and never close the upload
+            // stream.
             await down.DisposeAsync();
             await lifetime.CancelAsync();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -30,8 +30,9 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
 
         """;
 
-    // In-memory file systems do not update the change time for writes through a mapping, so all their files count as changed. The
-    // script exits only after the file system's clock has advanced, so a later change gets a time that is not in the list.
+    // Lists each file's inode, ctime and path. On in-memory file systems all files count as changed, because memory-mapped writes
+    // do not update ctime there. The script then waits for the file system clock to advance, so that later changes get a newer
+    // ctime.
     private const string ListFiles = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
@@ -43,8 +44,8 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
         exit $code
         """;
 
-    // The marker is left out because it serves as the clock and changes on every scan. A pause lasts only as long as the caller
-    // keeps the stream open.
+    // Lists all entries except the home marker file, which every scan touches to read the file system clock. In paused mode the
+    // script runs until the caller closes the stream, which ends the pause.
     private const string ListEntries = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
@@ -66,11 +67,12 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
 
     private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
 
-    /// <summary>Several homes may be copied at the same time, and they share the configuration file.</summary>
+    /// <summary>Protects the rsync configuration file, which concurrent transfers share.</summary>
     private static readonly Lock _configLock = new();
 
     /// <summary>
-    /// A file on the same disk that nothing else changes. Touching it shows the timestamp that changed files currently get.
+    /// The file that is touched to read the file system's current timestamp. The file must be on the same disk as the data and
+    /// must not be modified by other code.
     /// </summary>
     public string ClockFile { get; init; } = $"{Folder}/{HomeMarker.FileName}";
 
@@ -116,7 +118,8 @@ internal sealed record HomeSourceCommands(string Folder, string ConfigPath)
     {
         if (isLive)
         {
-            // Writes to a mapped file update its timestamp only once until the page is flushed.
+            // Flush first: further writes to a memory-mapped page do not update the file's timestamp until the page has been
+            // flushed.
             DurableFile.FlushAll(Folder);
         }
 

@@ -12,7 +12,7 @@ internal static class HomeStream
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(10);
 
-    /// <summary>Streams the data itself.</summary>
+    /// <summary>The stream that transfers the file contents with rsync.</summary>
     public static readonly StreamKind Kind = new(HomeCopy.Module, (request, cancel) =>
         WhenStoppedAsync(
             request,
@@ -26,7 +26,7 @@ internal static class HomeStream
         WhenStoppedAsync(request, home => home.Files(), cancel)
     );
 
-    /// <summary>Digests of file contents, by which the target verifies its copy.</summary>
+    /// <summary>The stream that sends file digests, which the target node uses to verify the copied files.</summary>
     public static readonly StreamKind Digests = new(ContentCheck.Stream, (request, cancel) =>
         WhenStoppedAsync(request, home => home.Digests(GuardLauncher.OwnCommand), cancel)
     );
@@ -38,7 +38,10 @@ internal static class HomeStream
         return Task.Run(() => HomeOf(request).Size(), cancel);
     });
 
-    /// <summary>To save time, the final copy is requested while the instance is still stopping.</summary>
+    /// <summary>
+    /// Builds the stream's command. For the final pass, first waits for the instance to stop, because the target node sends its
+    /// request early to save time.
+    /// </summary>
     private static async Task<BoundedCommand> WhenStoppedAsync(
         StreamRequest request,
         Func<HomeSourceCommands, BoundedCommand> buildCommand,

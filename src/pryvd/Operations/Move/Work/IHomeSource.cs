@@ -18,7 +18,7 @@ internal interface IHomeSource
 
 /// <summary>The result of a process on the source node.</summary>
 /// <param name="Failure">The error that left the result unknown. Null if the process exited or was cancelled.</param>
-/// <param name="Exit">The exit status, or null if the process did not exit by itself.</param>
+/// <param name="Exit">The exit status, or null if the process was cancelled or the connection failed.</param>
 internal sealed record SourceResult(RpcException? Failure, StreamEnd? Exit)
 {
     /// <summary>Number of failed attempts after which the work fails.</summary>

@@ -11,7 +11,10 @@ internal static partial class Rsync
 
     private static readonly Version ClearsTrailingZerosSince = new(3, 3);
 
-    /// <summary>By path and modification time of the program, so an upgrade or downgrade of the package is noticed.</summary>
+    /// <summary>
+    /// Caches the version check for each rsync path. The executable's modification time is stored to detect a package upgrade or
+    /// downgrade.
+    /// </summary>
     private static readonly ConcurrentDictionary<string, (DateTime Modified, bool IsSafe)> _known = new(StringComparer.Ordinal);
 
     /// <exception cref="IOException">Rsync is not installed.</exception>

@@ -16,7 +16,7 @@ internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, 
     /// <summary>A file vanished while it was being read.</summary>
     private const int Vanished = 24;
 
-    /// <summary>One of rsync's own processes died.</summary>
+    /// <summary>Rsync exit code: an rsync subprocess died.</summary>
     private const int Crashed = 15;
 
     /// <inheritdoc cref="Crashed"/>
@@ -44,16 +44,17 @@ internal sealed record RsyncResult(PipedProcessExit Local, SourceResult Remote, 
         }
     }
 
-    /// <param name="isLive">Whether files may change while they are copied. The next pass then copies whatever is
-    /// missing.</param>
+    /// <summary>Whether the rsync pass succeeded.</summary>
+    /// <param name="isLive">Whether files may change during the pass. If true, vanished files are not an error.</param>
     public bool IsComplete(bool isLive) => Local.ExitCode == 0 || (isLive && Local.ExitCode == Vanished);
 
     /// <summary>
-    /// Whether a change at the source may have caused the failure. The next pass then copies whatever is missing.
+    /// Whether files changing on the source node may have caused the failure. In that case the next pass copies the missing
+    /// files.
     /// </summary>
     public bool MayBeConcurrentChange => Local.ExitCode is Partial or ProtocolError;
 
-    /// <summary>Whether another run might succeed.</summary>
+    /// <summary>Whether retrying rsync might succeed.</summary>
     public bool IsRetryable(bool isLive) =>
         !Remote.IsRefused
         && (

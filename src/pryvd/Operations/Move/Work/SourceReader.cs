@@ -12,7 +12,7 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
 
     public string Name => source.Name;
 
-    /// <summary>How long callers without a limit of their own retry a lost connection.</summary>
+    /// <summary>The default retry timeout after a lost connection.</summary>
     public TimeSpan MaxWait { get; init; } = Timeout.InfiniteTimeSpan;
 
     /// <param name="open">Opens the destination of the output. It is called again for each retry.</param>
@@ -29,7 +29,10 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
         await AskAsync(streamName, () => Stream.Null, open, retryTimeout, cancel)
         ?? throw new WorkException($"the version of pryvd on {Name} does not know the stream '{streamName}'");
 
-    /// <summary>Like <see cref="ReadAsync"/>, for a program that reads input. Returns null if the node's version lacks it.</summary>
+    /// <summary>
+    /// Like <see cref="ReadAsync"/>, but also sends input to the remote process. Returns null if the source node's version does
+    /// not support the stream.
+    /// </summary>
     public async Task<StreamEnd?> AskAsync(
         string streamName,
         Func<Stream> input,

@@ -11,14 +11,17 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Brings a copy from the catalogue of any node beside the home of an instance. The copy itself is not changed.</summary>
+/// <summary>
+/// Copies a retained data folder from any node into a staging folder next to the instance's data. The source folder is not
+/// modified.
+/// </summary>
 internal sealed class CopyFetch(AgentContext parts)
 {
     private const string StreamPrefix = "copy-";
 
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>The streams that the node with the copy serves.</summary>
+    /// <summary>The stream kinds through which the source node serves a retained data folder.</summary>
     public static readonly IReadOnlyList<StreamKind> Streams = StreamsOf(StreamPrefix, Offer);
 
     /// <summary>The streams that <see cref="TransferAsync"/> needs on the other node.</summary>
@@ -35,8 +38,9 @@ internal sealed class CopyFetch(AgentContext parts)
             ),
         ];
 
-    /// <returns>Where the data came from, for the message of the job.</returns>
-    /// <exception cref="WorkException">The copy cannot be fetched.</exception>
+    /// <summary>Fetches the retained data folder into the job's staging folder.</summary>
+    /// <returns>Text for the job's message that names the source node.</returns>
+    /// <exception cref="WorkException">The data cannot be fetched.</exception>
     public Task<string> RunAsync(Job job, CopySource source, InstanceId instance, CancellationToken cancel)
     {
         if (source.Node == parts.Self.Node)
@@ -78,7 +82,8 @@ internal sealed class CopyFetch(AgentContext parts)
         var source = new HomeSource(parts.Session, from, what => new StreamOpening { What = prefix + what, Job = job.Id });
         using var progress = new CopyProgress(paths.LogsOf(Model.Jobs.JobWork.RunOf(job.Id)), TimeProvider.System);
 
-        // The instance's user owns each file as soon as it arrives, so the files go to a folder that only root can enter.
+        // Receive the files in a folder that only root can enter, because the instance's Unix user owns each file as soon as it
+        // arrives.
         var closed = CopiedHome.CreateStaging(paths, instance, job.Id);
         if (!Directory.Exists(closed))
         {
@@ -116,7 +121,10 @@ internal sealed class CopyFetch(AgentContext parts)
         return new HomeSourceCommands(folder, $"{self.Paths.Data}/rsync-home.conf");
     }
 
-    /// <summary>The absolute path of the data. Null unless the copy is a good copy of this instance.</summary>
+    /// <summary>
+    /// Returns the absolute path of the retained data folder, or null if the folder is missing, unusable or belongs to another
+    /// instance.
+    /// </summary>
     private static string? Find(AgentContext parts, CopySource source, InstanceId instance)
     {
         var found = CopyCatalog

@@ -7,8 +7,8 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Replaces the home of a stopped instance with restored data that lies next to it, and rolls that back. Both operations can be
-/// repeated after a crash at any point.
+/// Replaces a stopped instance's data folder with restored data from the staging folder, or undoes the replacement. Both
+/// operations can be repeated after a crash at any point.
 /// </summary>
 internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
 {
@@ -22,7 +22,8 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         var (home, restored, previous) = Folders(assignment, job);
         if (!Directory.Exists(restored))
         {
-            // Either this is a repetition, or the node has returned with a disk from before the copy was fetched.
+            // The staging folder is missing. Either the swap has already happened, or the node restarted with an older disk state
+            // that lacks the fetched data.
             var isExchanged =
                 HomeMarker.Read(home) is { } present
                 && present.IsHomeOf(assignment)
@@ -35,10 +36,11 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
             return;
         }
 
-        // The backup was taken while writes were frozen, so it needs a thaw, even if the instance starts much later.
+        // Schedule the 'thaw' hook for the next start of the instance, because the backup was taken while writes were frozen.
         new PendingThaws(paths).Write(assignment.Instance);
 
-        // A new marker makes the copy this instance's current data. An empty home contains no removed users.
+        // Write a new marker file that identifies the folder as the instance's current data. An empty folder needs no cleanup of
+        // removed users.
         (
             isEmpty
                 ? HomeMarker.Create(clusterId, assignment, now)
@@ -47,7 +49,8 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         DurableFile.FlushAll(restored);
         if (Directory.Exists(home))
         {
-            // Only a current home has the data of this moment. Older data is dated by its files.
+            // Use the current time as the data's timestamp only if the folder holds the instance's current data. Otherwise the
+            // timestamp comes from the files.
             var nowMs = now.ToUnixTimeMilliseconds();
             var timeMs = HomeMarker.TryRead(home)?.IsHomeOf(assignment) == true ? nowMs : 0;
             CopyStore.Retire(
@@ -60,7 +63,9 @@ internal sealed class HomeSwapper(AgentPaths paths, string clusterId)
         CopyStore.Rename(restored, home);
     }
 
-    /// <summary>Gives a follower an empty home. Its previous data is retained as after <see cref="Put"/>.</summary>
+    /// <summary>
+    /// Replaces a follower's data folder with an empty folder. The previous data is retained as in <see cref="Put"/>.
+    /// </summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public void Empty(Assignment assignment, long job, DateTimeOffset now)
     {

@@ -7,7 +7,10 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>This node's part of a restore (S5): fetches the backup next to the home and swaps the two.</summary>
+/// <summary>
+/// Performs the node-local steps of a restore (S5): downloads the backup into a staging folder, and swaps that folder with the
+/// instance's data folder.
+/// </summary>
 internal sealed class RestoreWork(AgentContext context, BackupProcessRunner backupRunner)
 {
     private readonly RemovedUserCleaner _removedUsers = RemovedUserCleaner.Create(context);
@@ -47,7 +50,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             ?? (
                 request.Job.Kind != RestoreJob.Verification.Name
                 && _removedUsers.Check(assignment, HomeMarker.Read(folder)).Problem is { Length: > 0 } usersError
-                    ? $"{usersError}. Choose a newer backup, or get its files with --to FOLDER"
+                    ? $"{usersError}. Choose a newer backup, or extract this backup's files with --to FOLDER"
                     : ""
             );
         return error.Length > 0 ? throw new WorkException($"{summary}; {error}") : summary;
@@ -100,13 +103,14 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 {
                     case RestoreJob.Back:
                         return homes.RollBack(assignment, request.Job.Id, context.Session.Time.Now) is { } aside
-                            ? $"The data it had in the meantime is kept for a day in {Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}"
+                            ? $"The data that the instance used after the restore is kept for a day in {Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}"
                             : "";
                     case RestoreJob.Empty:
                         homes.Empty(assignment, request.Job.Id, context.Session.Time.Now);
                         break;
                     default:
-                        // Update the current home first, because a rollback may bring it back.
+                        // Mark the current data as free of removed users before replacing it, because a rollback may restore this
+                        // data.
                         _removedUsers.TryMarkClean(assignment.Instance);
                         homes.Put(assignment, request.Job.Id, context.Session.Time.Now);
                         return

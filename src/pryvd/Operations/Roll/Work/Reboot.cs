@@ -14,7 +14,8 @@ internal sealed class Reboot(IDriver driver, bool isService)
     private static readonly Dictionary<string, string> Variables = new() { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin" };
 
     /// <summary>
-    /// Changes with every boot. This also holds in a container, which shares the kernel's boot id with other containers.
+    /// An id that changes with every boot or container restart. The start time of process 1 is included because containers share
+    /// the kernel's boot id.
     /// </summary>
     public static string BootIdentity { get; } =
         string.Create(CultureInfo.InvariantCulture, $"{ProcessTable.BootId}.{ProcessTable.Find(1)?.StartTicks}");
@@ -22,8 +23,8 @@ internal sealed class Reboot(IDriver driver, bool isService)
     public WorkKind Kind => new(JobWork.Reboot, (request, _) => RunAsync(request));
 
     /// <summary>
-    /// The reboot kills this daemon, and the next one detects that the machine has restarted. A reboot cannot be undone, so
-    /// cancelling the job waits for it.
+    /// Triggers the reboot. The work completes when the restarted daemon detects the new boot. A reboot cannot be undone, so a
+    /// cancelled job still waits for the reboot.
     /// </summary>
     private async Task<string> RunAsync(WorkRequest request)
     {

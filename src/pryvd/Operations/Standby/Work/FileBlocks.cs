@@ -6,8 +6,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Compares large files by the hashes of their blocks. A file is processed on all CPUs, because the instance may be paused in the
-/// meantime.
+/// Compares large files by hashing their blocks. Hashing uses all CPUs, because the instance may be paused until the comparison
+/// finishes.
 /// </summary>
 internal static class FileBlocks
 {

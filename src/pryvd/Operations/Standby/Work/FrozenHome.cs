@@ -4,7 +4,9 @@ using System.Text;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>A home on another node whose processes are paused, together with its file list.</summary>
+/// <summary>
+/// Represents an instance on another node while its processes are paused so that its files can be listed and copied.
+/// </summary>
 internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote)
 {
     private const int BufferBytes = 256 << 10;
@@ -84,8 +86,8 @@ internal sealed class FrozenHome(string node, Pipe up, Task<SourceResult> remote
     }
 
     /// <summary>
-    /// Returns the offset and exit code of the last record, or null if it has not arrived yet. No file name can be mistaken for
-    /// it, because every record ends with a null byte.
+    /// Returns the offset and exit code of the list's trailer record, or null if the trailer has not arrived yet. Records are
+    /// null-terminated, so a file name cannot be mistaken for the trailer.
     /// </summary>
     private static (long At, int Code)? FindTrailer(FileStream list)
     {

@@ -9,10 +9,10 @@ using Pryvd.Backup.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Synchronizes large files that change constantly, such as database files. Rsync reads such a file completely on one node and
-/// then on the other, which takes longer than an instance may be paused. Instead, the copy's block hashes are sent to the source,
-/// which reads each file once and sends the blocks that differ. This runs while the instance is live until little is left, and
-/// again during the pause. Rsync then finds these files unchanged.
+/// Synchronizes large, constantly changing files, such as database files, block by block. Rsync would exceed the pause limit,
+/// because it reads such a file in full on each node in turn. Instead, this node sends its block hashes, and the source node
+/// replies with the blocks that differ. This repeats while the instance runs and once more during the pause, so rsync then finds
+/// the files unchanged.
 /// </summary>
 internal sealed class HotFiles : IAsyncDisposable
 {
@@ -54,16 +54,18 @@ internal sealed class HotFiles : IAsyncDisposable
         _remote = ConnectAsync(source);
     }
 
-    /// <summary>Whether the large changed files of a copy are so big that rsync would take too long.</summary>
+    /// <summary>
+    /// Whether the changed files are large enough in total to need block-level synchronization instead of rsync.
+    /// </summary>
     public static bool IsWorthUsing(string tree, IEnumerable<string> names, long minFileBytes) =>
         Find(tree, names, minFileBytes).Bytes >= MinTotalFactor * minFileBytes;
 
-    /// <summary>Sends the block hashes to the source and catches up.</summary>
-    /// <param name="source">The node that has the home.</param>
-    /// <param name="tree">The local copy of the home.</param>
+    /// <summary>Sends the local block hashes to the source node and fetches the blocks that differ.</summary>
+    /// <param name="source">The node that stores the instance's data.</param>
+    /// <param name="tree">The local directory tree to update.</param>
     /// <param name="names">Recently changed files, encoded with one character per byte.</param>
     /// <param name="minFileBytes">Smaller files are left to rsync.</param>
-    /// <returns>Null if this is not worthwhile or not possible. Rsync then copies everything.</returns>
+    /// <returns>Null if block-level synchronization is not worthwhile or not possible. Rsync then copies everything.</returns>
     public static async Task<HotFiles?> StartAsync(
         IHomeSource source,
         string tree,
@@ -118,7 +120,7 @@ internal sealed class HotFiles : IAsyncDisposable
         }
     }
 
-    /// <summary>Synchronizes the files with the source. Concurrent writes there may be missed.</summary>
+    /// <summary>Fetches the changed blocks from the source node. Concurrent writes on the source node may be missed.</summary>
     /// <param name="changed">The names of all changed files.</param>
     public async Task UpdateAsync(IReadOnlySet<string> changed, CancellationToken cancel)
     {
@@ -154,7 +156,7 @@ internal sealed class HotFiles : IAsyncDisposable
         }
         catch (IOException)
         {
-            // An incomplete file has a different timestamp than its original, so rsync copies it.
+            // Ignore the error. An incomplete file has a different timestamp than the source file, so rsync will copy the file.
         }
         finally
         {
@@ -233,7 +235,8 @@ internal sealed class HotFiles : IAsyncDisposable
             return;
         }
 
-        // Setting the length clears the file's special permissions, and rsync restores them only for files that have changed.
+        // Set the length only if it differs. Setting the length clears special permission bits, and rsync restores those bits
+        // only for changed files.
         if (RandomAccess.GetLength(file) != at)
         {
             RandomAccess.SetLength(file, at);
@@ -242,7 +245,7 @@ internal sealed class HotFiles : IAsyncDisposable
         var (seconds, nanos) = Math.DivRem(BinaryPrimitives.ReadInt64LittleEndian(content), nanosPerSecond);
         if (DiskCalls.SetTimes(file, [seconds, nanos, seconds, nanos]) != 0)
         {
-            throw new IOException("The time of a copied file could not be set.");
+            throw new IOException("The modification time of a copied file could not be set.");
         }
     }
 }

@@ -5,18 +5,21 @@ using Pryvd.Backup.Snapshots;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The counterpart of <see cref="HotFiles"/>, run as a process on the node that has the home. It reads the block hashes of the
-/// copies and then, on each request, sends the blocks that differ.
+/// The source side of <see cref="HotFiles"/>, which runs as a process on the node that stores the data. The process receives the
+/// standby's block hashes and, on each request, sends the blocks that differ.
 /// </summary>
-/// <param name="home">The folder to read. Links that lead outside it are not followed.</param>
-/// <param name="from">Input from the other node.</param>
-/// <param name="to">Output to the other node.</param>
+/// <param name="home">The folder to read. Links that lead outside the folder are not followed.</param>
+/// <param name="from">Input from the standby node.</param>
+/// <param name="to">Output to the standby node.</param>
 internal sealed class HotSource(string home, Stream from, Stream to)
 {
     /// <summary>Name of the hidden command.</summary>
     public const string Verb = "changed-blocks";
 
-    /// <summary>The home is passed in this variable, so that its name cannot be parsed as an option.</summary>
+    /// <summary>
+    /// The environment variable that contains the path of the data folder. A variable is used so that the path cannot be parsed
+    /// as an option.
+    /// </summary>
     public const string Variable = "PRYVD_HOME_TO_READ";
 
     /// <summary>Sent instead of a file number to mark the end.</summary>
@@ -25,7 +28,7 @@ internal sealed class HotSource(string home, Stream from, Stream to)
     private const int BufferBytes = 1 << 20;
     private const int MaxPathBytes = 4_096;
 
-    /// <summary>Enough for a file of 2 TiB.</summary>
+    /// <summary>Maximum number of block hashes per file, enough for a 2 TiB file.</summary>
     private const int MaxHashes = 1 << 28;
 
     private readonly Lock _gate = new();
@@ -85,8 +88,11 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         return hashes;
     }
 
-    /// <summary>Sends nothing if the path is no longer a regular file with a single link. Rsync then copies it.</summary>
-    /// <returns>The hashes that the copy has afterwards.</returns>
+    /// <summary>
+    /// Sends the changed blocks of one file. A path that is no longer a regular file with a single link is skipped and left to
+    /// rsync.
+    /// </summary>
+    /// <returns>The block hashes of the standby's file after the update.</returns>
     private ulong[] Send(
         BinaryWriter writer,
         DiskFolder root,

@@ -6,13 +6,18 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Before a machine shuts down, the standbys of its stopped instances copy their last writes.</summary>
+/// <summary>
+/// Requests a final refresh of the standbys of this node's stopped instances before the machine shuts down, so that the standbys
+/// contain the last writes.
+/// </summary>
 internal static class LastRounds
 {
     private const string StreamName = "standby-last";
     private const int MaxAttempts = 3;
 
-    /// <summary>A node serves 32 streams, and each round uses several.</summary>
+    /// <summary>
+    /// Maximum number of concurrent standby refreshes. A node serves at most 32 streams, and each refresh uses several.
+    /// </summary>
     private const int MaxParallel = 4;
 
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromMinutes(2);
@@ -23,11 +28,15 @@ internal static class LastRounds
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The request, served by the standby node. The stream ends when the round is complete.</summary>
+    /// <summary>
+    /// The stream that asks the standby node for a final refresh. The stream ends when the refresh is complete.
+    /// </summary>
     public static readonly StreamKind Request = new(StreamName, ServeAsync) { IsForJobs = false };
 
-    /// <summary>Runs on the node that shuts down, after its instances have stopped. Failures are logged.</summary>
-    /// <param name="extendTimeout">Tells the service manager how long this may take.</param>
+    /// <summary>
+    /// Requests the final standby refreshes after this node's instances have stopped for a shutdown. Failures are logged.
+    /// </summary>
+    /// <param name="extendTimeout">Asks the service manager to extend the shutdown timeout.</param>
     public static async Task RunAsync(AgentContext parts, Action<TimeSpan> extendTimeout)
     {
         var assignments = parts
@@ -59,7 +68,8 @@ internal static class LastRounds
         );
     }
 
-    /// <returns>The error, or null if the round succeeded.</returns>
+    /// <summary>Requests a final standby refresh for one instance.</summary>
+    /// <returns>The error message, or null on success.</returns>
     private static async Task<string?> RequestAsync(AgentContext parts, Assignment assignment, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
@@ -105,7 +115,7 @@ internal static class LastRounds
             : null;
         if (assignment is null || assignment.Node != ask.Caller || assignment.Standby != self.Node)
         {
-            throw Errors.Conflict($"Node {self.Name} has no standby of that instance of node {ask.Caller}.");
+            throw Errors.Conflict($"Node {self.Name} has no standby for the instance that node {ask.Caller} requested.");
         }
 
         var deadline = Hosting.Deadline.In(StopTimeout);

@@ -13,11 +13,12 @@ internal static class LocalCopy
     private static readonly TimeSpan CopyTimeout = TimeSpan.FromHours(12);
 
     /// <summary>
-    /// Free space may have shrunk since it was checked. A partial copy is deleted, so that the disk does not stay full.
+    /// Copies a directory tree while monitoring free disk space. On failure the partial result is deleted, so that the disk does
+    /// not stay full.
     /// </summary>
-    /// <param name="driver">Runs the command. If null, it runs as a child of this daemon.</param>
+    /// <param name="driver">Runs the command. If null, the command runs as a child of this daemon.</param>
     /// <param name="to">The destination, which must not exist yet.</param>
-    /// <exception cref="WorkException">The copy failed, or there is not enough free space.</exception>
+    /// <exception cref="WorkException">Copying failed, or there is not enough free space.</exception>
     public static async Task CopyAsync(IDriver? driver, string from, string to, CancellationToken cancel)
     {
         using var freeSpace = new FreeSpaceGuard(Path.GetDirectoryName(to)!, cancel);

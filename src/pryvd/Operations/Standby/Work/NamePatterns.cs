@@ -20,7 +20,8 @@ internal static class NamePatterns
             var name = names[1..end];
             for (var at = 1; name[at..].IndexOf((byte)'/') is >= 0 and var slash; at += slash + 1)
             {
-                // This pattern matches only a folder. If another kind of file has taken the name, it gets its own pattern.
+                // The trailing slash makes this pattern match only a folder. A file that has replaced the folder gets a separate
+                // pattern.
                 var folder = name[..(at + slash + 1)];
                 if (parents.Add(Convert.ToHexString(folder)))
                 {

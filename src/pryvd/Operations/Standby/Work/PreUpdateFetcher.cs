@@ -7,19 +7,20 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Fetches the pre-update copy of an instance into a folder next to its home. The copy comes from the standby node, or from this
-/// node if the instance moved here after the update.
+/// Fetches an instance's pre-update snapshot into a staging folder. The snapshot comes from the standby node, or from this node
+/// if the instance moved to this node after the update.
 /// </summary>
 internal sealed class PreUpdateFetcher(AgentContext context)
 {
-    /// <summary>Prefix for the stream names that moves use.</summary>
+    /// <summary>Prefix added to the standard transfer stream names when a pre-update snapshot is fetched.</summary>
     private const string Prefix = "kept-";
 
-    /// <summary>The streams that the standby node serves for this.</summary>
+    /// <summary>The stream kinds through which the standby node serves the pre-update snapshot.</summary>
     public static readonly IReadOnlyList<StreamKind> Streams = CopyFetch.StreamsOf(Prefix, CopyOf);
 
-    /// <returns>Where the data came from, for the message of the job.</returns>
-    /// <exception cref="WorkException">The copy cannot be fetched.</exception>
+    /// <summary>Fetches the pre-update snapshot.</summary>
+    /// <returns>Text for the job's message that names the source node.</returns>
+    /// <exception cref="WorkException">The snapshot cannot be fetched.</exception>
     public Task<string> RunAsync(Job job, Assignment assignment, CancellationToken cancel)
     {
         var fetch = new CopyFetch(context);

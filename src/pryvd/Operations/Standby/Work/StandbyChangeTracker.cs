@@ -9,9 +9,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Tracks what has changed at the source since a tree last matched it. The lists are sorted and have one record per file and
-/// folder. Records end with a null byte, because names may contain any other character. If little has changed, rsync is
-/// restricted to those names.
+/// Finds the files that changed on the source node since a standby directory tree was last synchronized, by comparing sorted file
+/// lists. Each list has one null-terminated record per file or folder. If few files changed, rsync is restricted to those files.
 /// </summary>
 internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder, IHomeSource source)
 {
@@ -23,18 +22,17 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     /// <summary>Maximum total size of the names that are kept in memory.</summary>
     private const int MaxNameBytes = 4 << 20;
 
-    // Lists the local files, and those among them that are not in the source's list because they existed there only during the
-    // copy.
+    // Lists the local files, then finds the local files that are missing from the source's list. Such files existed at the source
+    // only briefly during copying.
     private const string ScanScript = """
         cd "$1"
         find . -mindepth 1 ! -path ./.pryvd-home -printf '%p\0' | sort -z >"$2/here"
         cut -z -d ' ' -f 3- "$2/before" | sort -z | comm -z -23 "$2/here" - >"$2/more"
         """;
 
-    // Collects all names that are new, deleted or changed, plus the other hard links of the same files, because rsync links only
-    // files that it sees together. Rsync skips a file with the same size and time, so each one gets a time that no source file
-    // has. Rsync also writes through all hard links of a file, although they may be separate files by now, so only one link is
-    // kept.
+    // Collects the new, deleted and changed paths, plus their hard links, because rsync links only files that it transfers
+    // together. Each collected file gets a modification time that no source file has, so that rsync does not skip it. Extra hard
+    // links are deleted, because they may now be separate files at the source.
     private const string MarkScript = """
         cd "$1"
         if [ "$3" != all ]; then
@@ -51,10 +49,12 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
 
     private static readonly TimeSpan ScriptTimeout = TimeSpan.FromHours(12);
 
-    /// <summary>Whether there is a list of the tree's content as of its last copy.</summary>
+    /// <summary>Whether a file list from the tree's last synchronization exists to compare against.</summary>
     private bool _hasBaseline;
 
-    /// <summary>Whether an earlier round changed the tree but did not finish. One full scan is needed then.</summary>
+    /// <summary>
+    /// Whether an earlier standby refresh was interrupted after modifying the tree. If so, one full scan is needed.
+    /// </summary>
     private bool _isInterrupted;
 
     /// <summary>Path of the source's latest file list.</summary>
@@ -62,10 +62,12 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
 
     private string PreviousList => $"{folder.Work}/before";
 
-    /// <summary>The names that were marked last, encoded with one character per byte.</summary>
+    /// <summary>The paths most recently marked as changed, encoded with one character per byte.</summary>
     public IReadOnlySet<string> Marked { get; private set; } = new HashSet<string>();
 
-    /// <summary>The names that have changed since the previous round. Files from the initial copy are not included.</summary>
+    /// <summary>
+    /// The paths that have changed since the previous standby refresh. Files from the initial transfer are not included.
+    /// </summary>
     public HashSet<string> Changing { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The value for <see cref="HomeCopy.IncludeFile"/>.</summary>
@@ -89,18 +91,18 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         FrozenHome.RemoveTrailer(CurrentList, source.Name, isLive: true);
     }
 
-    /// <summary>Size of the list on which the last copy was based.</summary>
+    /// <summary>Size in bytes of the source's file list from the last copy pass.</summary>
     public long ListBytes => new FileInfo(PreviousList).Length;
 
-    /// <summary>Whether the source's latest list equals the one on which the last copy was based.</summary>
+    /// <summary>Whether the source's latest file list equals the file list from the last copy pass.</summary>
     public bool IsUnchangedSinceCopy() => AreSame(CurrentList, PreviousList);
 
-    /// <summary>Whether the source's latest list equals the list of a tree.</summary>
+    /// <summary>Whether the source's latest file list equals the file list stored for the given standby tree.</summary>
     public bool MatchesTree(string tree) => File.Exists(folder.FilesOf(tree)) && AreSame(CurrentList, folder.FilesOf(tree));
 
     /// <summary>
-    /// Prepares a tree for a round. A new tree starts as a copy of the complete one, which takes no extra space if the file
-    /// system supports reflinks.
+    /// Prepares a directory tree for a standby refresh. A new tree is cloned from the last complete tree, using reflinks if the
+    /// file system supports them.
     /// </summary>
     public async Task PrepareAsync(string tree, CancellationToken cancel)
     {
@@ -139,7 +141,8 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
         IncludeFile = _hasBaseline && !_isInterrupted && names.AsSpan().Count((byte)0) <= MaxNames ? $"{folder.Work}/only" : null;
         if (IncludeFile is not null)
         {
-            // The marker is not in any list, but must be copied because it identifies the data's owner.
+            // Always include the home marker file, which identifies the instance that owns the data. The file lists omit this
+            // file.
             await File.WriteAllBytesAsync(IncludeFile, NamePatterns.Build([.. names, .. Marker]), cancel);
         }
 
@@ -169,10 +172,11 @@ internal sealed class StandbyChangeTracker(IDriver? driver, StandbyFolder folder
     public static string CheckedList(StandbyFolder standby, string tree) => $"{standby.Work}/{tree}.checked";
 
     /// <summary>
-    /// Verifies the files that the source has not changed since the last list. If the source does not answer any more, the tree
-    /// counts unverified: it may hold the last writes of a machine that has just gone down. A later round verifies it.
+    /// Verifies the copied files that are unchanged at the source since the last listing. If the source node is unreachable, the
+    /// tree is accepted without verification, because it may contain the last writes of a failed machine. A later refresh
+    /// verifies the tree.
     /// </summary>
-    /// <exception cref="WorkException">The tree differs. The next round repairs it.</exception>
+    /// <exception cref="WorkException">The tree differs from the source. The next refresh repairs the tree.</exception>
     public async Task CheckAsync(string tree, CancellationToken cancel)
     {
         var check = new ContentCheck(

@@ -5,7 +5,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Prepares the standby of an instance to become its home, for the job that fails it over to this node.</summary>
+/// <summary>Prepares the standby on this node to become the instance's data folder during a failover.</summary>
 internal sealed class StandbyPromoter(AgentContext context)
 {
     public WorkKind Kind => new(JobWork.Take, (request, cancel) => Task.Run(() => Promote(request.Job), cancel));

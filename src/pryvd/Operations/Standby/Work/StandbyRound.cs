@@ -8,11 +8,11 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// One standby round. It synchronizes a tree of the standby with the home, first while the instance runs and then during a short
-/// pause. Changes are detected by each file's change time (ctime), which no program can set.
+/// Performs one standby refresh. The instance's data is copied into a standby directory tree, first while the instance runs and
+/// then during a short pause. Changes are detected by each file's change time (ctime), which programs cannot set.
 /// </summary>
 /// <param name="driver">Runs the commands. If null, they run as children of this daemon.</param>
-/// <param name="source">The node that has the home.</param>
+/// <param name="source">The node that stores the instance's data.</param>
 /// <param name="clock">Returns the cluster time in milliseconds.</param>
 /// <param name="pauseLimit">Maximum time for which the instance may be paused.</param>
 internal sealed class StandbyRound(
@@ -30,17 +30,19 @@ internal sealed class StandbyRound(
     /// </summary>
     private const int MaxLivePasses = 6;
 
-    /// <summary>Maximum number of attempts to copy a home with many files while it is idle.</summary>
+    /// <summary>Maximum number of attempts to snapshot a data folder with many files without pausing the instance.</summary>
     private const int MaxIdleAttempts = 3;
 
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
 
-    /// <summary>Short, because the next round retries a lost connection anyway.</summary>
+    /// <summary>
+    /// How long a lost connection is retried. The timeout is short because the next standby refresh retries anyway.
+    /// </summary>
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// A pass that is silent for this long is restarted. Rsync may have opened a named pipe that replaced a file and has no
-    /// writer.
+    /// An rsync pass that sends nothing for this long is restarted. Rsync can hang if a file is replaced by a named pipe that has
+    /// no writer.
     /// </summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
 
@@ -51,21 +53,27 @@ internal sealed class StandbyRound(
 
     public Action<string> ReportWarning { get; init; } = _ => { };
 
-    /// <summary>Whether the other tree becomes the complete one even if nothing has changed.</summary>
+    /// <summary>Whether to write a new standby tree and mark it complete even if no files have changed.</summary>
     public bool IsForced { get; init; }
 
-    /// <summary>The instance's history, read before the round begins. The copy is stamped with its lineage and term.</summary>
+    /// <summary>
+    /// The instance's data history, read before the refresh starts. The history's lineage and term are stored with the finished
+    /// standby.
+    /// </summary>
     public DataHistory History { get; init; } = DataHistory.None;
 
     /// <summary>Minimum size in bytes of a file that counts as large.</summary>
     public long MinHotFileBytes { get; init; } = HotFiles.MinFileBytes;
 
-    /// <summary>A home has many files if its list has at least this many bytes, which is about fifty thousand files.</summary>
+    /// <summary>
+    /// File list size in bytes from which a data folder counts as having many files. The default is about 50,000 files.
+    /// </summary>
     public long LargeListBytes { get; init; } = 4 << 20;
 
-    /// <returns>The complete tree after the round.</returns>
-    /// <exception cref="WorkException">The round failed. The previous copy is still complete.</exception>
-    /// <exception cref="IOException">A disk operation failed. The previous copy is still complete.</exception>
+    /// <summary>Refreshes the standby.</summary>
+    /// <returns>The complete standby tree after the refresh.</returns>
+    /// <exception cref="WorkException">The refresh failed. The previous standby is still complete.</exception>
+    /// <exception cref="IOException">A disk operation failed. The previous standby is still complete.</exception>
     public async Task<CompleteCopy> RunAsync(CancellationToken cancel)
     {
         await Task.Run(folder.Create, cancel);
@@ -73,7 +81,7 @@ internal sealed class StandbyRound(
         await _files.ListAsync(cancel);
         if (!IsForced && folder.Complete is { } complete && _files.MatchesTree(complete.Tree))
         {
-            // Nothing has changed, so the tree matches the home at the time when the listing started.
+            // No files have changed, so only advance the standby's snapshot time to the start of the listing.
             return Record(complete with { MomentMs = startedAt, HeldMs = 0 });
         }
 
@@ -125,10 +133,10 @@ internal sealed class StandbyRound(
     }
 
     /// <summary>
-    /// Listing very many files takes longer than an instance may be paused, but such a home is usually idle. If the lists before
-    /// and after a copy are equal, nothing changed in between, so the copy is a consistent snapshot without a pause.
+    /// Tries to take a snapshot without pausing the instance, for data folders with too many files to list within the pause
+    /// limit. The snapshot is consistent if the file lists before and after copying are equal.
     /// </summary>
-    /// <returns>Null if the home has few files or was not idle.</returns>
+    /// <returns>Null if the folder has few files or changed during copying.</returns>
     private async Task<CompleteCopy?> TryIdleSnapshotAsync(string tree, CancellationToken cancel)
     {
         if (_files.ListBytes < LargeListBytes)
@@ -165,7 +173,8 @@ internal sealed class StandbyRound(
     }
 
     /// <summary>
-    /// Every write that was acknowledged before the snapshot time is in the copy, because the pause starts after that time.
+    /// Takes a snapshot while the instance is paused. The snapshot time is read before the pause, so the snapshot contains every
+    /// write acknowledged before that time.
     /// </summary>
     private async Task<CompleteCopy> PausedSnapshotAsync(string tree, CancellationToken cancel)
     {

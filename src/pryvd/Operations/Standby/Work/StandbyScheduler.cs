@@ -17,25 +17,25 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Runs rounds to maintain the standbys that this node's copy of the state assigns to it (S8). Rounds are not replicated: the
-/// leader learns the snapshot time from this node's reports.
+/// Periodically refreshes the standbys assigned to this node (S8). Refreshes are not written to the replicated log; the leader
+/// learns each snapshot time from this node's reports.
 /// </summary>
 internal sealed class StandbyScheduler(AgentContext context)
 {
     /// <summary>
-    /// The lock key for the instance itself, as opposed to one of its users. It is held by a round, or by work that uses the
-    /// standby.
+    /// The key that locks a whole instance rather than one of its users. The lock is held during a standby refresh and by work
+    /// that uses the standby.
     /// </summary>
     public const string LockKey = "";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The latest round of each instance, with the timestamp of its start.</summary>
+    /// <summary>The latest standby refresh of each instance, with its start timestamp.</summary>
     private readonly Dictionary<InstanceId, (long Began, Task<RoundEnd> Round)> _rounds = [];
 
     /// <summary>
-    /// The cluster time at which each standby was assigned to this node, for those assigned while this loop was running. A copy
-    /// left from an earlier assignment may be very old and is ignored.
+    /// The cluster time at which each standby was assigned to this node, for assignments made while this loop was running.
+    /// Standby data from before that time is ignored as stale.
     /// </summary>
     private readonly ConcurrentDictionary<InstanceId, long> _since = new();
 
@@ -43,7 +43,9 @@ internal sealed class StandbyScheduler(AgentContext context)
 
     private AgentPaths Paths => context.Self.Paths;
 
-    /// <summary>Runs until cancelled. An interrupted round leaves the complete copy unchanged.</summary>
+    /// <summary>
+    /// Runs the refresh loop until cancelled. An interrupted refresh leaves the last complete standby unchanged.
+    /// </summary>
     public async Task RunAsync(CancellationToken cancel)
     {
         for (HashSet<InstanceId>? previous = null; ; )
@@ -52,7 +54,8 @@ internal sealed class StandbyScheduler(AgentContext context)
             var standbys = state.Running.Assignments.All.Where(assignment => assignment.Standby == context.Self.Node).ToList();
             foreach (var assignment in standbys)
             {
-                // Until 0.6: from command set 5 on, the term of a copy shows that it is stale.
+                // Until 0.6: detect a stale standby by its assignment time. From command set 5 on, the term stored with the
+                // standby is used instead.
                 if (
                     previous?.Contains(assignment.Instance) == false
                     && state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth }
@@ -63,7 +66,8 @@ internal sealed class StandbyScheduler(AgentContext context)
                 }
                 else if (previous?.Contains(assignment.Instance) != true)
                 {
-                    // Reports the copy that was made before this daemon started, or before the instance was removed for a while.
+                    // Report any standby data that already exists, from before a daemon restart or a temporary removal of the
+                    // instance.
                     Report(assignment.Instance, "");
                 }
             }
@@ -84,7 +88,10 @@ internal sealed class StandbyScheduler(AgentContext context)
         }
     }
 
-    /// <summary>An instance that moved here may have had its standby on this node, including a pre-update copy.</summary>
+    /// <summary>
+    /// Reports the standby folder of an instance that now runs on this node. The folder may still contain a pre-update snapshot
+    /// from before the instance moved.
+    /// </summary>
     private void ReportLocalStandby(InstanceId instance)
     {
         if (Directory.Exists(Paths.Standby(instance)))
@@ -146,7 +153,8 @@ internal sealed class StandbyScheduler(AgentContext context)
             : null;
     }
 
-    /// <param name="lastRound">The request of a node that is shutting down; null for a regular round.</param>
+    /// <summary>Starts a standby refresh in the background.</summary>
+    /// <param name="lastRound">The request from a node that is shutting down, or null for a scheduled refresh.</param>
     private void Start(Assignment assignment, TaskCompletionSource<string>? lastRound, CancellationToken cancel)
     {
         var failures = LatestEnd(assignment.Instance).Failures;
@@ -154,7 +162,7 @@ internal sealed class StandbyScheduler(AgentContext context)
 
         async Task<RoundEnd> RunRoundAsync()
         {
-            var error = "the round was interrupted";
+            var error = "the standby refresh was interrupted";
             try
             {
                 error = await TryRoundAsync(assignment.Instance, isLast: lastRound is not null, cancel);
@@ -167,9 +175,12 @@ internal sealed class StandbyScheduler(AgentContext context)
         }
     }
 
-    /// <summary>Failures are retried in the next round. Each error is logged once.</summary>
-    /// <param name="isLast">The home is shutting down, so it counts as dead, and no job will continue there.</param>
-    /// <returns>The error; empty if there was none.</returns>
+    /// <summary>
+    /// Refreshes one standby and reports the result. Each distinct error is logged once, and the next refresh retries.
+    /// </summary>
+    /// <param name="isLast">Whether this is the final refresh before the instance's node shuts down. If true, the node's state
+    /// and open jobs do not block the refresh.</param>
+    /// <returns>The error message, or an empty string on success.</returns>
     private async Task<string> TryRoundAsync(InstanceId instance, bool isLast, CancellationToken cancel)
     {
         var error = "";
@@ -218,7 +229,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         var complete =
             folder.Complete is { } recorded && recorded.MomentMs >= _since.GetValueOrDefault(instance) ? recorded : null;
 
-        // After a failover to this node, the pre-update copy is all that the folder has.
+        // After a failover to this node, the standby folder contains only the pre-update snapshot.
         var preUpdate = folder.Complete is null ? folder.Kept : complete?.Kept;
         context.Standbys.Put(
             instance,
@@ -253,7 +264,8 @@ internal sealed class StandbyScheduler(AgentContext context)
             folder.ReleasePreUpdateCopy();
         }
 
-        // A round that starts after a stop has all writes up to that stop, even if this node's clock is slightly behind.
+        // Never date the snapshot before the instance stopped, even if this node's clock is slightly behind. A refresh that
+        // starts after the stop contains all writes.
         var stoppedAtMs = StandbySchedule.StoppedAtMs(state, assignment);
         long NowMs() => Math.Max(context.Session.Time.NowMs, stoppedAtMs ?? 0);
         var source = new HomeSource(context.Session, home, what => new StreamOpening
@@ -295,11 +307,13 @@ internal sealed class StandbyScheduler(AgentContext context)
         {
             folder.KeepPreUpdateCopy(version, hasRun: StandbySchedule.ReplacesKeptCopy(state, assignment));
 
-            // A failover uses up the complete tree. The next round makes that another tree than the kept one.
+            // Request another refresh so that the standby and the pre-update snapshot use separate trees. Otherwise a failover
+            // would consume the pre-update snapshot.
             context.Standbys.RequestRounds(assignment.Instance, rounds: 1);
         }
     }
 
-    /// <param name="Failures">The number of rounds in a row that have failed.</param>
+    /// <summary>The result of a standby refresh.</summary>
+    /// <param name="Failures">The number of consecutive failed refreshes.</param>
     private readonly record struct RoundEnd(long Timestamp, int Failures);
 }

@@ -4,20 +4,25 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Frees the space of a tree that a round could not finish on a full disk, and keeps later rounds from filling it again.
+/// Handles a full disk during a standby refresh: deletes the unfinished directory tree, and blocks further refreshes until there
+/// is enough space.
 /// </summary>
 internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
 {
     /// <summary>
-    /// After this time a round is tried whatever the sizes say: a file system that shares data needs less space.
+    /// After this interval a refresh is retried without the free space check, because a file system with shared blocks may need
+    /// less space than estimated.
     /// </summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromHours(1);
 
-    /// <summary>Exists while the last round has failed for lack of space.</summary>
+    /// <summary>Path of a flag file that exists if the last standby refresh failed because the disk was full.</summary>
     private string FullFlag => $"{folder.Work}/disk-full";
 
-    /// <summary>Runs the part of a round that writes to a tree, which is neither the complete nor the pre-update one.</summary>
-    /// <exception cref="WorkException">The round failed, or there is still too little space for it.</exception>
+    /// <summary>
+    /// Runs the writing phase of a standby refresh and cleans up if the disk fills. The tree must not be the complete standby or
+    /// the pre-update snapshot.
+    /// </summary>
+    /// <exception cref="WorkException">The refresh failed, or there is still not enough free space.</exception>
     public async Task<CompleteCopy> RunAsync(string tree, Func<Task<CompleteCopy>> round, CancellationToken cancel)
     {
         if (File.Exists(FullFlag) && (DateTime.UtcNow - File.GetLastWriteTimeUtc(FullFlag)).Duration() < RetryInterval)
@@ -33,7 +38,7 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
         }
         catch (Exception failure) when (failure is WorkException or IOException && tree == folder.Next)
         {
-            // A tree that is missing could not be created from the complete one, which has the same cause.
+            // A missing tree means that cloning the complete tree failed, which is also treated as a full disk.
             if (
                 new DriveInfo(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes
                 || !Directory.Exists(folder.TreeOf(tree))
@@ -46,7 +51,9 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
         }
     }
 
-    /// <summary>The list goes first: without it the next round does not trust what an interrupted deletion has left.</summary>
+    /// <summary>
+    /// Deletes an unfinished tree. The file list is deleted first, so that the next refresh does not trust a partly deleted tree.
+    /// </summary>
     private void Discard(string tree)
     {
         File.Delete(folder.FilesOf(tree));

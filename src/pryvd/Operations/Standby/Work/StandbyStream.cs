@@ -11,10 +11,12 @@ namespace Pryvd.Operations.Work;
 /// <summary>Serves the home of an instance to its standby node.</summary>
 internal static class StandbyStream
 {
-    /// <summary>Minimum interval between writes of the last-used timestamp when several rounds run at once.</summary>
+    /// <summary>
+    /// Minimum interval between writes of the last-used timestamp, which limits writes during concurrent standby refreshes.
+    /// </summary>
     private const long LastUsedIntervalMs = 500;
 
-    /// <summary>Prefix for the stream names that jobs use.</summary>
+    /// <summary>Prefix added to the standard transfer stream names for standby refreshes.</summary>
     public const string Prefix = "standby-";
 
     public static readonly IReadOnlyList<StreamKind> All =
@@ -52,8 +54,8 @@ internal static class StandbyStream
     }
 
     /// <summary>
-    /// A copy counts as complete only after this disk has recorded a later time. A standby is therefore newer than a disk if its
-    /// snapshot time is later.
+    /// Writes the last-used timestamp to the data disk before a standby refresh completes. A standby with a later snapshot time
+    /// than this timestamp is therefore newer than the disk.
     /// </summary>
     private static void RecordUse(StreamRequest request) =>
         request.Context.Session.Context.RecordHomesInUse(
@@ -80,7 +82,7 @@ internal static class StandbyStream
             || assignment.Standby != request.Caller
         )
         {
-            throw Errors.Conflict($"Node {request.Caller} is not the standby node of this home on node {self.Name}.");
+            throw Errors.Conflict($"Node {request.Caller} is not the standby node of the requested instance on node {self.Name}.");
         }
 
         if (!CopyPolicy.MayOverwriteStandby(assignment, request.Caller, request.Context.Session.Context.Trust.IsVerified))
@@ -90,7 +92,8 @@ internal static class StandbyStream
 
         var home = self.Paths.Home(instance);
 
-        // Do not serve a lost home: the standby may be the only copy of the instance's latest writes.
+        // Refuse the request if the local data is lost, because the refresh could overwrite the only standby that contains the
+        // latest writes.
         return HomeFolders.FindDataError(assignment, home) is { } lost
             ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
             : (instance, new HomeSourceCommands(home, $"{self.Paths.Data}/rsync-home.conf"));

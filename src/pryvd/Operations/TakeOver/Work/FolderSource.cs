@@ -43,7 +43,9 @@ internal sealed class FolderSource(string name, HomeSourceCommands folder) : IHo
         }
     }
 
-    /// <summary>The reader exits only when its input is closed, and only then does this process's input end.</summary>
+    /// <summary>
+    /// Forwards the process's output, then closes the destination. The reading process exits only after its input is closed.
+    /// </summary>
     private static async Task ForwardAsync(Stream output, Stream down, CancellationToken cancel)
     {
         await output.CopyToAsync(down, cancel);

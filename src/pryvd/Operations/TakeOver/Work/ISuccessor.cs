@@ -5,20 +5,23 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal interface ISuccessor
 {
-    /// <summary>Returns once the cluster would place the component on the node that has its data.</summary>
+    /// <summary>Waits until the cluster can place the component on the node that stores the component's data.</summary>
     Task PrepareAsync();
 
-    /// <summary>Applies the component, and returns once its node has everything it needs to start except the data.</summary>
+    /// <summary>
+    /// Applies the component, and waits until its node has fetched everything needed to start the component except the data.
+    /// </summary>
     Task ApplyAsync();
 
-    /// <summary>Starts the component immediately. Its home must be open.</summary>
+    /// <summary>Starts the component immediately. The data folder must already be released to the instance.</summary>
     Task StartAsync();
 
     Task WaitUntilHealthyAsync();
 
     /// <summary>
-    /// Deletes the component if it exists, and returns once none of it runs or can start. Its home must be closed.
+    /// Deletes the component if it exists, and waits until none of its processes is running or can start. The data folder must
+    /// already be blocked for the instance.
     /// </summary>
-    /// <returns>False if no daemon runs on this node. The cluster then still has the component.</returns>
+    /// <returns>False if no daemon is running on this node. The component then remains in the cluster.</returns>
     Task<bool> RemoveAsync();
 }

@@ -6,8 +6,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The processes of an instance that the guard still runs after the node's daemon has died. The home is closed, so a later daemon
-/// does not start them again.
+/// Stops an instance's processes that still run under the guard after the daemon has died. The instance's data folder is blocked,
+/// so a restarted daemon does not start the processes again.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 internal sealed class OrphanedRuns(string data, InstanceId instance)

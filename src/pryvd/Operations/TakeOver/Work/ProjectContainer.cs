@@ -26,7 +26,7 @@ internal sealed record ProjectContainer(
     /// </summary>
     private const string DependsOnLabel = "com.docker.compose.depends_on";
 
-    /// <summary>Marks a one-off container that was run next to the project.</summary>
+    /// <summary>The label that docker compose sets on one-off containers.</summary>
     public const string OneOffLabel = "com.docker.compose.oneoff";
 
     private const string FolderLabel = "com.docker.compose.project.working_dir";

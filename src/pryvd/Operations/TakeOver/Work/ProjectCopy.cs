@@ -5,11 +5,11 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Copies the folders of a project into a home in the same way as a move: an exact copy while the project runs, and then the
-/// remaining changes.
+/// Copies a compose project's folders into an instance's data folder in two phases: all data while the project runs, then the
+/// remaining changes after the project stops.
 /// </summary>
-/// <param name="home">Path of the home.</param>
-/// <param name="work">Folder for the working files of the copies.</param>
+/// <param name="home">Path of the instance's data folder.</param>
+/// <param name="work">Folder for temporary files.</param>
 internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string home, string work, Action<string> report)
     : IDisposable
 {

@@ -8,7 +8,9 @@ namespace Pryvd.Operations.Work;
 /// <summary>Queries and controls a compose project through its container engine. Every request is idempotent.</summary>
 internal sealed class ProjectEngine(Engine engine)
 {
-    /// <summary>Generous, because each container has its own stop timeout, which a compose file can make long.</summary>
+    /// <summary>
+    /// Timeout for a stop request. The value is large because a compose file can give each container a long stop timeout.
+    /// </summary>
     private const int StopTimeoutMs = 60 * 60_000;
 
     private const string NoRestart = "no";
@@ -39,7 +41,7 @@ internal sealed class ProjectEngine(Engine engine)
 
             var others = all.Select(ProjectOf).OfType<string>().Distinct().Order(StringComparer.Ordinal).ToList();
             throw new WorkException(
-                $"No container of the compose project '{project}' runs at {engine.Path}. {(others.Count == 0 ? "No other project does either" : $"There are: {string.Join(", ", others)}; name one with --project")}."
+                $"No container of the compose project '{project}' is running at {engine.Path}. {(others.Count == 0 ? "No other project was found" : $"Other projects: {string.Join(", ", others)}; select one with --project")}."
             );
         }
 
@@ -188,8 +190,11 @@ internal sealed class ProjectEngine(Engine engine)
         }
     }
 
-    /// <summary>Podman before 5.1 does not support this, and drops the connection instead of returning an error.</summary>
-    /// <returns>Whether the container now has the policy.</returns>
+    /// <summary>
+    /// Sets a container's restart policy. Podman before 5.1 does not support the request and drops the connection instead of
+    /// returning an error.
+    /// </summary>
+    /// <returns>Whether the policy is now set.</returns>
     private bool SetRestart(ProjectContainer container, string policy, int retries)
     {
         var update = new JsonObject
@@ -221,7 +226,10 @@ internal sealed class ProjectEngine(Engine engine)
             ? project.GetString()
             : null;
 
-    /// <summary>The engine mounts some volumes only while a container uses them, so they would be empty after the stop.</summary>
+    /// <summary>
+    /// Resolves a volume to its host folder. Sets an error for a volume that the engine mounts only while in use, because its
+    /// folder is empty after the containers stop.
+    /// </summary>
     private ProjectMount ResolveVolume(ProjectMount mount)
     {
         var volume = engine.Find($"/volumes/{Uri.EscapeDataString(mount.Volume)}")

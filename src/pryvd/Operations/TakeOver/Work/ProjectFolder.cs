@@ -10,17 +10,17 @@ namespace Pryvd.Operations.Work;
 /// <param name="HomePath">Its path relative to the home, with a leading slash.</param>
 internal sealed record ProjectFolder(string Name, string Source, string HomePath)
 {
-    /// <summary>Whether it is a single file.</summary>
+    /// <summary>Whether the source is a single file rather than a folder.</summary>
     public bool IsFile { get; init; }
 
     /// <summary>Length of the name that the engine generates for an anonymous volume.</summary>
     private const int AnonymousNameLength = 64;
 
     /// <summary>
-    /// Returns the project's folders to copy: everything that the component persists, at the paths where its node will mount it.
+    /// Returns the project's folders that the component persists, each with its destination path in the instance's data folder.
     /// </summary>
     /// <param name="isFolder">Tests whether a path is a folder.</param>
-    /// <exception cref="WorkException">The component persists no data, or not everything that is in volumes.</exception>
+    /// <exception cref="WorkException">A volume cannot be copied, or the component would not persist it.</exception>
     public static IReadOnlyList<ProjectFolder> Collect(
         ComponentSpec spec,
         IReadOnlyList<ProjectMount> mounts,
@@ -60,7 +60,7 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
             .ToList();
         return all.GroupBy(folder => folder.HomePath).FirstOrDefault(same => same.Count() > 1) is { } both
             ? throw new WorkException(
-                $"{string.Join(" and ", both.Select(folder => folder.Name))} would both become the folder {both.Key[1..]} of {spec.Name}. Give one of them another name under 'data'."
+                $"{string.Join(" and ", both.Select(folder => folder.Name))} would both become the folder {both.Key[1..]} of {spec.Name}. Rename one of them under 'data'."
             )
             : all;
     }
@@ -82,7 +82,9 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
     private static bool IsWritten(ComponentSpec spec, ProjectMount mount, string homePath) =>
         PartOf(spec, mount)!.Files.Any(file => file.IsWritten && $"/{file.Path}" == homePath);
 
-    /// <summary>Returns null for a mount that the component does not persist.</summary>
+    /// <summary>
+    /// Returns the mount's path within the instance's data folder, or null if the component does not persist the mount.
+    /// </summary>
     private static string? HomePathOf(ComponentSpec spec, ProjectMount mount, IReadOnlyList<ProjectMount> mounts)
     {
         if (PartOf(spec, mount) is not { Image: { } image } part)
@@ -90,7 +92,8 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
             return null;
         }
 
-        // An image can declare volumes that no file mentions. A path below another one is stored in that one's folder.
+        // Include anonymous volumes, which an image can declare without the compose file listing them. A nested path is stored
+        // inside the folder of its parent path.
         var dataPaths = image.Data.Concat(
             mounts
                 .Where(other => other.Service == mount.Service && other.Volume.Length == AnonymousNameLength)

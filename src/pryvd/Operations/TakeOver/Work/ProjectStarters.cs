@@ -5,9 +5,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Finds everything other than the engine that starts a compose project: systemd units, crontab lines and scripts that run
-/// automatically. After a take-over, each of them would restart the project with old data. Units are disabled. The others belong
-/// to the operator and are only reported.
+/// Finds the systemd units, crontab lines and scripts that start a compose project automatically. After a take-over, these would
+/// restart the project with old data. Systemd units are disabled; crontab lines and scripts are only reported.
 /// </summary>
 /// <param name="root">The root directory of the machine.</param>
 internal sealed partial class ProjectStarters(string root)
@@ -92,7 +91,7 @@ internal sealed partial class ProjectStarters(string root)
             string[] names = UnitFolders.Any(folder => File.Exists(Path.Combine(root, folder, timer))) ? [unit, timer] : [unit];
             yield return Systemctl(names) is { } error
                 ? $"{unit} would start the project again, and could not be disabled: {error}. Run 'systemctl disable {string.Join(' ', names)}'"
-                : $"{string.Join(" and ", names)} started the project, and {(names.Length == 1 ? "is" : "are")} now disabled";
+                : $"{string.Join(" and ", names)} used to start the project, and {(names.Length == 1 ? "is" : "are")} now disabled";
         }
     }
 
@@ -127,7 +126,7 @@ internal sealed partial class ProjectStarters(string root)
             : Read(path).Replace("%i", instance, StringComparison.Ordinal).Replace("%I", instance, StringComparison.Ordinal);
     }
 
-    /// <summary>Whether a text starts the project, or names a script that does.</summary>
+    /// <summary>Whether the text contains a command that starts the project, either directly or through a script.</summary>
     private bool Starts(string text, string project, string folder)
     {
         var lines = text.Split('\n').Where(line => !line.TrimStart().StartsWith('#')).ToList();
@@ -146,7 +145,10 @@ internal sealed partial class ProjectStarters(string root)
             );
     }
 
-    /// <summary>Whether a text names the folder or a file in it. A folder below it may have another project.</summary>
+    /// <summary>
+    /// Whether the text mentions the folder or a file directly in the folder. Subfolders do not count, because they may contain
+    /// other projects.
+    /// </summary>
     private bool MentionsFolder(string text, string folder) =>
         folder.Length > 1
         && Regex

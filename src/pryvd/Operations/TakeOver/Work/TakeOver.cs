@@ -3,11 +3,11 @@ using Pryvd.Guard.Containers;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Moves a compose project into the cluster, or leaves it as it was. The project's containers and the instance never run at the
-/// same time: the home is closed while the project runs, and the project is restarted only after the cluster has deleted the
-/// component.
+/// Migrates a compose project into the cluster, and restores the project on failure. The project's containers and the instance
+/// never run at the same time. The instance is blocked from starting while the project runs, and the project is restarted only
+/// after the instance can no longer start.
 /// </summary>
-/// <param name="copy">Copies the project's data: while it runs (false), or the remaining changes after it has stopped
+/// <param name="copy">Copies the project's data: while the project runs (false), or the remaining changes after it has stopped
 /// (true).</param>
 /// <param name="progress">Reports progress to the operator.</param>
 internal sealed class TakeOver(
@@ -22,7 +22,7 @@ internal sealed class TakeOver(
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
 
-    /// <summary>Finds other things that would start the project.</summary>
+    /// <summary>Finds the systemd units, cron jobs and scripts that would restart the project.</summary>
     public ProjectStarters Starters { get; init; } = new("/");
 
     /// <summary>
@@ -49,7 +49,8 @@ internal sealed class TakeOver(
             progress("copying the remaining changes");
             await copy(true);
 
-            // The cluster already has the component, so it may start as soon as its home is open.
+            // Record the stage first: the component is already applied, so the instance may start as soon as its data folder is
+            // unblocked.
             journal = Advance(journal, TakeOverStage.Starting);
             home.Open();
             await successor.StartAsync();
@@ -67,8 +68,8 @@ internal sealed class TakeOver(
     }
 
     /// <summary>
-    /// Finishes a take-over whose process has died. An instance that is or becomes healthy stays. Otherwise the project is
-    /// restored.
+    /// Finishes a take-over whose process has died. The take-over is completed if the instance is or becomes healthy. Otherwise
+    /// the compose project is restored.
     /// </summary>
     public async Task RecoverAsync(TakeOverJournal journal)
     {
@@ -141,7 +142,7 @@ internal sealed class TakeOver(
 
         if (journal.Stage == TakeOverStage.Preparing)
         {
-            // The component has never run, so the project did not have to wait for its removal.
+            // Remove the component last. The component has never run, so the project could safely be restarted first.
             await RetryForeverAsync(async () => isRemoved = await successor.RemoveAsync());
         }
 
@@ -167,7 +168,10 @@ internal sealed class TakeOver(
         folder.Close();
     }
 
-    /// <summary>Stops the containers first, because one that is still stopping would otherwise stop after its start.</summary>
+    /// <summary>
+    /// Restarts the project's containers. They are stopped first, because an unfinished earlier stop could otherwise take effect
+    /// after the start.
+    /// </summary>
     private async Task StartAgainAsync(TakeOverJournal journal)
     {
         try
@@ -183,8 +187,8 @@ internal sealed class TakeOver(
     }
 
     /// <summary>
-    /// Nothing else restores the project, so this retries until the cluster and the engine answer or the process exits. In the
-    /// latter case the node's daemon starts the recovery again.
+    /// Retries a rollback step until it succeeds, because the project must be restored. If this process exits first, the node's
+    /// daemon restarts the recovery.
     /// </summary>
     private async Task RetryForeverAsync(Func<Task> step)
     {

@@ -3,19 +3,18 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The folder with the journal of a take-over. The process that runs the take-over holds a lock, which the kernel releases
-/// however the process exits. A journal without a lock is abandoned, and the node's daemon has it finished. A node runs one
-/// take-over at a time.
+/// The folder that stores the journal of a compose project take-over. The take-over process holds a file lock, so only one
+/// take-over runs per node. If a journal exists but the lock is free, the process has died and the daemon starts a recovery.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 internal sealed class TakeOverFolder(string data)
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    /// <summary>Working files of the copies, which are not needed afterwards.</summary>
+    /// <summary>Folder for temporary files used while the project's data is copied.</summary>
     public string Work => $"{data}/take-over/work";
 
-    /// <summary>The progress messages, which are kept even if the terminal is lost.</summary>
+    /// <summary>Path of the log file that stores the progress messages in case the terminal disconnects.</summary>
     public string Log => $"{data}/take-over/log";
 
     public string Journal => $"{data}/take-over/note";

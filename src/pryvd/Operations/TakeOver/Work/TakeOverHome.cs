@@ -6,8 +6,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The home of an instance that the cluster does not run yet. Its marker makes the planner place the instance on this node, and
-/// blocks it from starting while data is missing.
+/// The data folder that a take-over fills for a new instance. The folder's marker file makes the planner place the instance on
+/// this node, and blocks the instance from starting until the data is complete.
 /// </summary>
 /// <param name="clusterId">The cluster that the node belongs to.</param>
 internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceId instance)
@@ -19,7 +19,7 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
 
     public string Folder => paths.Home(instance);
 
-    /// <summary>Whether the home exists and is closed, so that nothing may start in it.</summary>
+    /// <summary>Whether the data folder exists and its marker file blocks the instance from starting.</summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
     public bool IsClosed => HomeMarker.Read(Folder) is { FilledBy: not null };
 
@@ -34,7 +34,7 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
         }
     }
 
-    /// <summary>Creates the home in the closed state.</summary>
+    /// <summary>Creates the data folder with a marker file that blocks the instance from starting.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public void Create(DateTimeOffset now)
     {
@@ -58,12 +58,14 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
         }
     }
 
-    /// <summary>Moves the home out of the way for the next attempt, preserving anything that the instance wrote there.</summary>
-    /// <returns>The new path, or null if there was no home.</returns>
+    /// <summary>
+    /// Renames the data folder so that the take-over can be retried, preserving any data that the instance wrote.
+    /// </summary>
+    /// <returns>The new path, or null if the folder did not exist.</returns>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public string? SetAside() => CopyStore.PutAside(Folder);
 
-    /// <summary>Deletes the copy, provided that the home is closed.</summary>
+    /// <summary>Deletes the data folder, but only while its marker file blocks the instance from starting.</summary>
     /// <exception cref="IOException">A disk operation failed.</exception>
     public void Delete()
     {

@@ -55,15 +55,21 @@ internal enum TakeOverStage
     /// <summary>The project is running, and its data is being copied.</summary>
     Copying,
 
-    /// <summary>Some of the project's containers may have stopped. The cluster has the component, whose home is closed.</summary>
+    /// <summary>
+    /// The project's containers are being stopped. The component exists in the cluster but is blocked from starting.
+    /// </summary>
     Stopping,
 
     /// <summary>The cluster may run the component.</summary>
     Starting,
 
-    /// <summary>The project runs again, and the cluster may still have the component.</summary>
+    /// <summary>
+    /// The take-over is being rolled back: the project is running again, and the component may still exist in the cluster.
+    /// </summary>
     Leaving,
 
-    /// <summary>The project runs, and the cluster may have the component, whose home is closed.</summary>
+    /// <summary>
+    /// The project is still running. The component may already exist in the cluster but is blocked from starting.
+    /// </summary>
     Preparing,
 }

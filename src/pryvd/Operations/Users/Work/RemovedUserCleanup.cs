@@ -7,9 +7,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Records in the home of each running instance which users have been removed, so that every copy of a home shows which users it
-/// may contain. A node that was down during a removal may learn of it only after the instance has started again, and then deletes
-/// the data here.
+/// Records user removals in the data folder of each running instance, so that any snapshot of the folder shows which removed
+/// users it may contain. Also deletes the data of users who were removed while this node was down.
 /// </summary>
 internal sealed class RemovedUserCleanup(AgentContext context)
 {
@@ -18,11 +17,11 @@ internal sealed class RemovedUserCleanup(AgentContext context)
     private readonly RemovedUserCleaner _removedUsers = RemovedUserCleaner.Create(context);
     private readonly Dictionary<InstanceId, string> _lastErrors = [];
 
-    /// <summary>Each instance's user count when it was last recorded in its home.</summary>
+    /// <summary>The user count of each instance when its data folder was last checked.</summary>
     private readonly Dictionary<InstanceId, long> _userCounts = [];
 
     /// <summary>
-    /// The users and running instances at the last time when there was nothing to do. There is no new work until they change.
+    /// The users and running instances as of the last check that found no work. Checks are skipped until this state changes.
     /// </summary>
     private object? _settledState;
 
@@ -38,7 +37,8 @@ internal sealed class RemovedUserCleanup(AgentContext context)
         }
     }
 
-    /// <returns>Whether everything has been recorded.</returns>
+    /// <summary>Checks all serving instances on this node.</summary>
+    /// <returns>Whether all user removals have been recorded.</returns>
     private async Task<bool> CheckAllAsync(ClusterState state, CancellationToken cancel)
     {
         var isDone = true;
@@ -67,7 +67,10 @@ internal sealed class RemovedUserCleanup(AgentContext context)
         return isDone;
     }
 
-    /// <summary>A follower has the same users as its primary, and a serving primary contains no removed users.</summary>
+    /// <summary>
+    /// Whether the instance is a primary or follows a serving primary. A serving primary has already deleted removed users, and
+    /// its followers replicate the deletion.
+    /// </summary>
     private static bool IsPrimaryOrFollowsServingPrimary(ClusterState state, Assignment assignment) =>
         assignment.Role != InstanceRole.Follower
         || (
@@ -76,7 +79,8 @@ internal sealed class RemovedUserCleanup(AgentContext context)
             && RouteTable.IsServing(state, primary, node)
         );
 
-    /// <returns>An error message, an empty string if everything is settled, or null while the work is in progress.</returns>
+    /// <summary>Processes the user removals for one instance.</summary>
+    /// <returns>An error message, an empty string on success, or null while the work is in progress.</returns>
     private async Task<string?> TryAsync(Assignment assignment, long userCount, CancellationToken cancel)
     {
         try

@@ -13,9 +13,9 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// This node's part of backups of single users (S5). The component's hooks export a user's data to a file, which restic stores,
-/// and import it from there. A job's files stay in their own folder until the job has finished, so a restarted daemon can
-/// continue with them.
+/// Performs the node-local steps of per-user backups and restores (S5). The component's hooks export a user's data to a file and
+/// import the data again; restic stores the file. Each job's files are retained until the job ends, so that a restarted daemon
+/// can resume.
 /// </summary>
 internal sealed class UserBackups(AgentContext context, BackupProcessRunner backupRunner)
 {
@@ -23,8 +23,8 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
     private const string DataFile = "data";
 
     /// <summary>
-    /// The file next to the data that identifies its owner by <see cref="User.CreatedAt"/>, because a name can be reused by another
-    /// user later.
+    /// Name of the file that stores the owner's <see cref="User.CreatedAt"/> next to the exported data. The value distinguishes
+    /// users who reuse the same name.
     /// </summary>
     private const string IdentityFile = "given";
 
@@ -128,10 +128,10 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
     }
 
     /// <summary>
-    /// Freezes the user and exports the current data. The user cannot write after the freeze, so nothing is lost before the
-    /// backup replaces it.
+    /// Freezes the user's writes and exports the current data, so that no write is lost when the backup replaces the data.
     /// </summary>
-    /// <returns>Whether the instance has data of the user. It may have none only if the user is unknown to the cluster.</returns>
+    /// <returns>Whether the instance stores data for the user. False is possible only for a user unknown to the
+    /// cluster.</returns>
     private async Task<bool> FreezeAndExportAsync(Job job, UserMove move, CancellationToken cancel)
     {
         var (previous, noDataMarker, mayHaveNoData) = (
@@ -145,7 +145,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
         }
         catch (WorkException) when (mayHaveNoData)
         {
-            // There may be no user to freeze, and an unknown user is not routed here to write.
+            // Ignore the failure: the user may not exist in this instance, and no writes are routed to an unknown user.
         }
 
         if (File.Exists(previous) || File.Exists(noDataMarker))
@@ -181,7 +181,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
         return "";
     }
 
-    /// <summary>The file gets its final name only when it is complete.</summary>
+    /// <summary>Exports the user's data to a temporary file, and renames the file when it is complete.</summary>
     private async Task ExportAsync(UserMove move, string path, CancellationToken cancel)
     {
         DurableFile.CreateFolder(Path.GetDirectoryName(path)!);
@@ -264,7 +264,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
 
     private string PreviousFile(Job job, UserMove move) => FileIn(FolderOf(job.Id, "former"), move);
 
-    /// <summary>A marker file that exists if the instance had no data of the user.</summary>
+    /// <summary>Path of a marker file that records that the instance stored no data for the user before the restore.</summary>
     private string NoDataMarker(Job job) => FolderOf(job.Id, "nothing");
 
     private string FolderOf(long job, string what) =>

@@ -9,18 +9,21 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>This node's part of erasing a user, other than running the component's hooks.</summary>
+/// <summary>
+/// Performs the node-local steps of erasing a user: deletes backups and cleans other data folders. The component's hooks are run
+/// separately.
+/// </summary>
 internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner backupRunner)
 {
     /// <summary>Marks the result lines for deleted items.</summary>
     private const char DeletedPrefix = UserEraseJob.DeletedPrefix;
 
-    /// <summary>How long to wait for the rounds of a standby. They continue after the timeout.</summary>
+    /// <summary>How long to wait for a standby to be refreshed. The refresh continues after the timeout.</summary>
     private static readonly TimeSpan StandbyTimeout = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The whole of the latest answer, so that its further pages need no new work.</summary>
+    /// <summary>The latest complete result, cached so that later pages can be returned without repeating the work.</summary>
     private Answer? _latest;
 
     public IEnumerable<WorkKind> Kinds =>
@@ -28,7 +31,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
 
     private ClusterState State => context.Session.Store.Read().State;
 
-    /// <returns>How many backups were deleted, and then a page of those that remain.</returns>
+    /// <summary>Deletes the user's backups.</summary>
+    /// <returns>The number of deleted backups, followed by one page of the remaining backups.</returns>
     private async Task<string> ForgetAsync(WorkRequest request, CancellationToken cancel)
     {
         if (NextPage(request) is { } page)
@@ -39,7 +43,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         var state = State;
         var settings = BackupSettings.From(state.Vars);
 
-        // An instance that does not run still has the user, and so will its next backups. They have no date.
+        // An instance that is not running still stores the user's data, and so will its future backups. No expiry date can be
+        // calculated for those backups.
         var pending = InstancesOf(request)
             .Where(instance => state.Running.Assignments.Find(instance) is not null && !IsServing(instance))
             .ToList();
@@ -61,7 +66,9 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         return $"{lines[0]}\n{Remember(request, lines[1..])}";
     }
 
-    /// <summary>Cleans this node's other copies of the instances' homes, and deletes files that belong only to the user.</summary>
+    /// <summary>
+    /// Deletes the user's temporary files, refreshes the standbys on this node, and lists the data that remains.
+    /// </summary>
     /// <returns>One item per line: deleted items after a plus sign, and remaining items after their expiry time.</returns>
     private async Task<string> CleanAsync(WorkRequest request, CancellationToken cancel)
     {
@@ -80,11 +87,11 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
                 : []
         )
         {
-            // Temporary files of a backup or restore. No such job is working on the user now.
+            // Delete temporary files left by a backup or restore. No backup or restore job is working on this user now.
             CopyStore.Delete(folder);
         }
 
-        // Standbys come before the scan, because their rounds may put a copy aside.
+        // Refresh the standbys before scanning, because a refresh may set aside old data that the scan must find.
         var instances = InstancesOf(request);
         var renewed = new List<InstanceId>();
         foreach (var instance in instances)
@@ -132,8 +139,11 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         }
     }
 
-    /// <summary>Two rounds replace both trees of a standby. That helps only if the instance has deleted the user.</summary>
-    /// <returns>Whether this node keeps a standby of the instance that no longer has the user.</returns>
+    /// <summary>
+    /// Refreshes the standby twice, so that both of its directory trees no longer contain the user. This is done only while the
+    /// instance is serving.
+    /// </summary>
+    /// <returns>Whether a standby on this node was fully refreshed.</returns>
     private async Task<bool> RenewStandbyAsync(InstanceId instance, CancellationToken cancel)
     {
         if (State.Running.Assignments.Find(instance)?.Standby != context.Self.Node || !IsServing(instance))

@@ -8,10 +8,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// One pass of a user's data from another instance to one on this node. The export hook's output there is piped to the import
-/// hook here.
+/// Copies a user's data once from another instance to an instance on this node, by piping the remote 'export' hook into the local
+/// 'import' hook.
 /// </summary>
-/// <param name="createOpening">Creates the opening message of the stream for a hook on the other side.</param>
+/// <param name="createOpening">Creates the opening message of the stream for a hook on the source node.</param>
 internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove move, Func<string, StreamOpening> createOpening)
 {
     private const int MaxCursorLength = UserMove.MaxCursorLength;
@@ -34,7 +34,7 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
             );
             if (exportError is null && end.ExitCode != 0)
             {
-                throw new WorkException($"hook import exited with code {end.ExitCode}: {end.StderrTail}");
+                throw new WorkException($"the 'import' hook exited with code {end.ExitCode}: {end.StderrTail}");
             }
         }
         catch (OperationCanceledException) when (exportError is not null)
@@ -44,7 +44,8 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
 
         return exportError is null ? ParseCursor(stdout) : throw exportError;
 
-        // A partial export would look complete, so the import hook is killed before it sees the end of its input.
+        // If the export fails, kill the 'import' hook before closing its input. Otherwise the hook would treat the partial data
+        // as complete.
         async Task FeedAsync(Stream input, CancellationToken stop)
         {
             try
@@ -75,7 +76,7 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         if (TextOf(remoteOutput) is var remote && remote != local)
         {
             throw new WorkException(
-                $"the data differs: verify says '{Clip.To(remote, MaxCursorLength)}' in {move.From} and '{Clip.To(local, MaxCursorLength)}' in {move.To}"
+                $"the data differs: the 'verify' hook printed '{Clip.To(remote, MaxCursorLength)}' in {move.From} and '{Clip.To(local, MaxCursorLength)}' in {move.To}"
             );
         }
     }
@@ -95,7 +96,7 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
             ?? throw new RpcException(new Status(StatusCode.Unavailable, $"the stream from {source.Name} was cut off"));
         if (end.ExitCode != 0)
         {
-            throw new WorkException($"hook {hook} of {move.From} exited with code {end.ExitCode}: {end.LastWords}");
+            throw new WorkException($"the '{hook}' hook of {move.From} exited with code {end.ExitCode}: {end.LastWords}");
         }
     }
 

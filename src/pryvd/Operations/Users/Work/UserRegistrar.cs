@@ -13,9 +13,8 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Registers the users that instances on this node have created themselves, as listed by their hook <c>users</c>. Users that the
-/// cluster already knows are not moved, so no instance can claim the users of another. A removed user who reappears in an older
-/// copy of the data is not registered either.
+/// Registers users that instances on this node have created, as listed by the 'users' hook. Known users are never reassigned, so
+/// one instance cannot claim another instance's users. Removed users who reappear in older data are not registered.
 /// </summary>
 internal sealed class UserRegistrar(AgentContext context)
 {
@@ -25,7 +24,7 @@ internal sealed class UserRegistrar(AgentContext context)
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Each batch of this many names delays the next listing by a second, so a million users are listed about every 15 minutes.
+    /// Rate limit for listing users, in names per second. With a million users, the list is read about every 15 minutes.
     /// </summary>
     private const int NamesPerSecond = 1_000;
 

@@ -14,9 +14,8 @@ using Pryvd.Store;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Maintains the read replicas of users' data in the instances on this node (S4), by repeatedly fetching the changes of one
-/// replica after another. Started replicas are recorded on disk, so that one that is no longer wanted is deleted even after a
-/// restart.
+/// Maintains the read replicas of users' data on this node (S4) by fetching the changes for each replica in turn. Replicas are
+/// recorded on disk, so that unwanted replicas are deleted even after a restart.
 /// </summary>
 internal sealed class UserReplicator(AgentContext context, LocalStore local)
 {
@@ -26,7 +25,10 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
 
     private readonly UserHooks _hooks = new(context);
 
-    /// <summary>The cursor of each replica. It is valid only while the replica's origin is unchanged.</summary>
+    /// <summary>
+    /// The export cursor of each read replica, with a fingerprint of the replica's source. The cursor is discarded if the
+    /// fingerprint changes.
+    /// </summary>
     private readonly Dictionary<string, (string Origin, string Mark)> _cursors = new(StringComparer.Ordinal);
 
     private readonly Dictionary<string, string> _lastErrors = new(StringComparer.Ordinal);
@@ -55,7 +57,10 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
 
     private bool IsWanted(UserReplica replica) => State.UserReplicas.Find(replica.Component, replica.Key, replica.To) is not null;
 
-    /// <summary>A job that moves the user, or deletes the copy that a move left here, has exclusive access to the data.</summary>
+    /// <summary>
+    /// Whether an open job is moving the user or deleting the user's old data in this instance. Such a job has exclusive access
+    /// to the data.
+    /// </summary>
     private bool IsMoving(UserReplica replica)
     {
         var (user, copy) = (UserEvent.SubjectOf(replica.Component, replica.Key), UserEvent.CopyOf(replica.Instance, replica.Key));
@@ -89,8 +94,8 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
             ?.Id
             ?? 0;
 
-        // The name may belong to another user by now, and a restart of the instance or a job's deletion may have changed the
-        // replica.
+        // Build a fingerprint that invalidates the cursor if the name was reused by another user, the instance restarted, or a
+        // job deleted the replica's data.
         var origin =
             $"{user.CreatedAt} {user.Instance} {replica.Changed} {lastMoveJob} {State.Running.Assignments.ServingOf(replica.Instance)?.Generation}";
         var cursor = _cursors.GetValueOrDefault(replica.Id) is { Mark: { } known } last && last.Origin == origin ? known : "";
@@ -107,7 +112,7 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
         _cursors[replica.Id] = (origin, await new UserImport(context, _hooks, move, _ => opening).RunAsync(cancel));
     }
 
-    /// <summary>Deletes the replica's data, unless the instance has become the user's home.</summary>
+    /// <summary>Deletes the read replica's data, unless the user has since moved to this instance.</summary>
     private async Task DeleteAsync(UserReplica replica, CancellationToken cancel)
     {
         // After a power failure, the local state may predate the user's move to this instance.

@@ -6,7 +6,7 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Streams a user's data, or the output of the verify hook, to a node that the user moves to or that holds a replica.
+/// Streams a user's data, or the output of the 'verify' hook, to the target node of a user move or to a node with a read replica.
 /// </summary>
 internal static class UserStreams
 {
@@ -43,8 +43,8 @@ internal static class UserStreams
         var hooks = new UserHooks(request.Context);
         try
         {
-            // The need to freeze is checked again under the user's lock, because a cancelled job has already thawed the user by
-            // then.
+            // Check again under the user's lock that the 'freeze' hook is still needed. If the job was cancelled, the user has
+            // already been thawed.
             await (
                 move.IsFinalPass
                     ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsFinalPass(request), cancel)
@@ -67,7 +67,7 @@ internal static class UserStreams
             ? move
             : throw Errors.Conflict($"Job {request.Job.Id} does not move a user to node {request.Caller}.");
 
-    /// <summary>Read-only nodes do not get any user's data.</summary>
+    /// <summary>Resolves an operator's export request. Requests from read-only nodes are rejected.</summary>
     private static UserMove ResolveExport(StreamRequest request)
     {
         var (component, key) = request.Opening.Replica.Split('/') is [var first, var second] ? (first, second) : ("", "");
@@ -81,7 +81,9 @@ internal static class UserStreams
             : throw Errors.NotFound("The user no longer exists.");
     }
 
-    /// <summary>The cluster's state, not the caller, determines which node holds which replica.</summary>
+    /// <summary>
+    /// Resolves a read replica request, and verifies in the cluster state that the replica is assigned to the calling node.
+    /// </summary>
     private static UserMove ResolveReplica(StreamRequest request)
     {
         var replica = request.State.UserReplicas.All.FirstOrDefault(replica => replica.Id == request.Opening.Replica);
@@ -94,6 +96,6 @@ internal static class UserStreams
             {
                 Part = replica.Part,
             }
-            : throw Errors.Conflict($"Node {request.Caller} is not assigned this copy.");
+            : throw Errors.Conflict($"The requested read replica is not assigned to node {request.Caller}.");
     }
 }

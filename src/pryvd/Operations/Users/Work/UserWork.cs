@@ -35,7 +35,8 @@ internal sealed class UserWork(AgentContext context)
         ?? FrozenUsers.Read(job)
         ?? throw new WorkException($"job {job.Id} is not a user job");
 
-    /// <returns>The cursor up to which this node has the data.</returns>
+    /// <summary>Copies the user's data to this node.</summary>
+    /// <returns>The cursor at which the next export starts.</returns>
     private async Task<string> CopyAsync(WorkRequest request, CancellationToken cancel)
     {
         var move = MoveOf(request.Job);
@@ -53,7 +54,7 @@ internal sealed class UserWork(AgentContext context)
                 when (unavailable.StatusCode == StatusCode.Unavailable && attempt < MaxAttempts && !cancel.IsCancellationRequested
                 )
             {
-                // The other daemon may be restarting. The import hook accepts the same data again.
+                // Retry, because the source daemon may be restarting. Importing the same data again is safe.
                 await Task.Delay(RetryDelay, cancel);
             }
         }
