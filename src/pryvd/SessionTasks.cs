@@ -25,7 +25,7 @@ internal sealed class SessionTasks(
     private static readonly TimeSpan IntegrityCheckDelay = TimeSpan.FromSeconds(5);
 
     private readonly Members _members = new(host);
-    private readonly CurrentLeaderLoop _overseer = new(host);
+    private readonly CurrentLeaderLoop _leaderLoop = new(host);
 
     /// <summary>
     /// Runs discovery and notification commands. Like instances, these commands are child processes of the guard.
@@ -35,9 +35,9 @@ internal sealed class SessionTasks(
     public void Register()
     {
         _members.Register(leader);
-        _overseer.Register(leader);
-        new Admissions(host, _members, _overseer).Register(leader);
-        new ComponentPlans(_overseer).Register(leader);
+        _leaderLoop.Register(leader);
+        new Admissions(host, _members, _leaderLoop).Register(leader);
+        new ComponentPlans(_leaderLoop).Register(leader);
         NodeInfoReporter.Register(leader, host);
         DataReports.Register(leader, host);
         new ReceiverCalls(host, leader, CommandRunner).Register();
@@ -77,11 +77,11 @@ internal sealed class SessionTasks(
         [
             session.Faults.RunWithRestartAsync(
                 "the leader's duties",
-                new LeaderDuties(host, session, _members, _overseer, CommandRunner).RunAsync,
+                new LeaderDuties(host, session, _members, _leaderLoop, CommandRunner).RunAsync,
                 session.Ended
             ),
             session.Faults.RunWithRestartAsync(TimingFollower.Create(session).Periodic, session.Ended),
-            _overseer.RunAsync(session),
+            _leaderLoop.RunAsync(session),
             new Notifier(host, session, leader, CommandRunner).RunAsync(),
         ];
 

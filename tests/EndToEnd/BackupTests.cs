@@ -15,7 +15,7 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
     /// <summary>
     /// A component that fails to start if its data contains the file <c>bad</c>, and logs each run of its hooks.
     /// </summary>
-    private const string KeeperYaml = """
+    private const string StatefulYaml = """
         component: keeper
         count: 2
         command: [/bin/sh, -c, 'cd "$PRYVD_DATA"; [ ! -e bad ] || exit 1; echo started >>log; exec sleep 100000']
@@ -35,7 +35,7 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
     {
         var (n1, n2) = (await Nodes.StartAsync(), await Nodes.StartAsync());
         (await n2.JoinAsync(n1, await Nodes.InitAsync())).Ok();
-        await File.WriteAllTextAsync(n1.PathOf("keeper.yaml"), KeeperYaml);
+        await File.WriteAllTextAsync(n1.PathOf("keeper.yaml"), StatefulYaml);
         (await n1.Cli("component", "apply", n1.PathOf("keeper.yaml"), "--yes")).Ok();
         var homes = Nodes.Nodes.ToDictionary(
             node => node,

@@ -200,7 +200,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     [LabFact("rsync")]
     public async Task An_instance_with_a_standby_waits_after_a_boot_without_a_quorum_until_a_person_starts_it()
     {
-        var (home, keeper) = await StartWithStandbyAsync();
+        var (home, standbyNode) = await StartWithStandbyAsync();
         foreach (var node in Nodes.Nodes)
         {
             NodeProcesses.KillAll(node);
@@ -217,14 +217,14 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         await WaitForWritesAsync(home);
         await Task.WhenAll(Nodes.Nodes.Where(node => node != home).Select(node => node.StartAsync()));
         var written = Rows(home);
-        await Until.Holds("standby rounds resume", () => Task.FromResult(StandbyRows(keeper) > written));
+        await Until.Holds("standby rounds resume", () => Task.FromResult(StandbyRows(standbyNode) > written));
     }
 
     /// <summary>The image is taken from the running leader, so neither a start count nor the next leader shows that it is old.</summary>
     [LabFact("rsync")]
     public async Task A_newer_standby_alone_shows_that_a_disk_is_old_and_adopting_the_older_data_starts_a_new_lineage()
     {
-        var (home, keeper) = await StartWithStandbyAsync();
+        var (home, standbyNode) = await StartWithStandbyAsync();
         await TestCluster.StartRecordedAsync(home);
         await Until.Holds("the home's node leads", async () =>
             (await home.StatusAsync()).Leader == home.Name || (await home.Cli("raft", "transfer", home.Name)).ExitCode == 0
@@ -232,18 +232,18 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         var old = Nodes.Add("old");
         await CopyAsync(home, old);
         var copied = Rows(old);
-        await Until.Holds("the standby has more than the image", () => Task.FromResult(StandbyRows(keeper) > copied + 30));
+        await Until.Holds("the standby has more than the image", () => Task.FromResult(StandbyRows(standbyNode) > copied + 30));
         NodeProcesses.KillAll(home);
         await Nodes.LeaderAsync();
 
         await old.StartAsync();
         await Until.Holds("the instance has lost its data", async () =>
-            (await InstanceAsync(keeper)).GetProperty("state").GetString() == "data_lost"
+            (await InstanceAsync(standbyNode)).GetProperty("state").GetString() == "data_lost"
         );
         Assert.Equal(copied, Rows(old));
-        Assert.True(StandbyRows(keeper) > copied + 30);
+        Assert.True(StandbyRows(standbyNode) > copied + 30);
 
-        (await keeper.Cli("component", "adopt", "db/0", "--from", "homes/db/0")).Ok();
+        (await standbyNode.Cli("component", "adopt", "db/0", "--from", "homes/db/0")).Ok();
         Assert.Contains("instance.data_replaced", (await old.CliJson("event", "list")).Ok().Out, StringComparison.Ordinal);
         await WaitForWritesAsync(old);
     }
@@ -258,21 +258,21 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         );
         (await Nodes[0].Cli("component", "apply", file, "--yes")).Ok();
         var homeName = (await InstanceAsync(Nodes[0])).GetProperty("node").GetString();
-        var (home, keeper) = homeName == Nodes[1].Name ? (Nodes[1], Nodes[2]) : (Nodes[2], Nodes[1]);
-        await Until.Holds("the standby has rows", () => Task.FromResult(StandbyRows(keeper) > 0));
-        return (home, keeper);
+        var (home, standbyNode) = homeName == Nodes[1].Name ? (Nodes[1], Nodes[2]) : (Nodes[2], Nodes[1]);
+        await Until.Holds("the standby has rows", () => Task.FromResult(StandbyRows(standbyNode) > 0));
+        return (home, standbyNode);
     }
 
     private static async Task<JsonElement> InstanceAsync(Node apiNode) =>
         (await apiNode.CliJson("component", "show", "db")).Ok().Json.GetProperty("component").GetProperty("instances")[0];
 
     /// <summary>The rows of the larger one of the standby's two trees.</summary>
-    private static int StandbyRows(Node keeper) =>
+    private static int StandbyRows(Node standbyNode) =>
         "ab".Max(tree =>
         {
             try
             {
-                return File.ReadLines(Path.Combine(keeper.DataDir, $"homes/db/0.standby/{tree}/rows")).Count();
+                return File.ReadLines(Path.Combine(standbyNode.DataDir, $"homes/db/0.standby/{tree}/rows")).Count();
             }
             catch (IOException)
             {

@@ -15,8 +15,8 @@ internal static class DataRollbackPlans
     private const int MaxNamedInstances = 20;
 
     /// <summary>Whether the request asks to roll back data too, and all nodes support data rollback.</summary>
-    public static bool ReturnsData(ClusterState state, FormerVersion? former) =>
-        former is { WithData: true } && CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
+    public static bool ReturnsData(ClusterState state, FormerVersion? previous) =>
+        previous is { WithData: true } && CommandVersions.FindNodeBehind(state, CommandVersions.Fifth) is null;
 
     /// <summary>
     /// Describes the downtime and possible data loss of an update. Returns null if the update does not affect a program that
@@ -47,19 +47,19 @@ internal static class DataRollbackPlans
     /// <summary>Describes, per instance, which writes a data rollback would undo.</summary>
     /// <exception cref="Grpc.Core.RpcException">An instance has no suitable copy of its data, or no instance has data newer than
     /// the target version.</exception>
-    public static IEnumerable<string> RollbackNotes(PlanInput input, FormerVersion former)
+    public static IEnumerable<string> RollbackNotes(PlanInput input, FormerVersion previous)
     {
-        var target = input.Running.Versions.Find(former.Component, former.Version)!;
+        var target = input.Running.Versions.Find(previous.Component, previous.Version)!;
         var affected = input
             .Running.Assignments.ForComponent(target.Component)
             .Where(item => item.HomeMade && target.Spec.Has(item.Instance))
             .Where(item => DataRollbacks.IsNewerThan(input.State, target, DataRollbacks.DataVersionOf(item), item.Rollback.Copy))
             .ToList();
-        var hasLeftHomes = input.Running.OrphanedHomes.Values.Any(home =>
+        var hasOrphanedHomes = input.Running.OrphanedHomes.Values.Any(home =>
             home.Instance.Component == target.Component
             && DataRollbacks.IsNewerThan(input.State, target, home.Rollback.DataVersion, home.Rollback.Copy)
         );
-        if (affected.Count == 0 && !hasLeftHomes)
+        if (affected.Count == 0 && !hasOrphanedHomes)
         {
             throw Errors.Conflict(
                 $"No instance of {target.Component} has data newer than version {target.Version}. Roll back without --data."

@@ -12,7 +12,7 @@ namespace Pryvd.Api;
 /// </summary>
 internal static class DiskTrustAlerts
 {
-    public static IEnumerable<Notice> Of(DiskTrust trust, ClusterState state, NodeId self, bool hasQuorum)
+    public static IEnumerable<Notice> Create(DiskTrust trust, ClusterState state, NodeId self, bool hasQuorum)
     {
         if (hasQuorum && !trust.IsGraceOver)
         {
@@ -23,14 +23,14 @@ internal static class DiskTrustAlerts
         var waiting = trust.Waiting(state, self);
         return state
             .Running.Assignments.On(self)
-            .Where(held => held is { Wanted: true, IsLeased: false } && waiting.Contains(held.Instance))
-            .Where(held => CopyPolicy.MayHaveNewerCopy(state, held))
-            .Select(held => new Notice(
+            .Where(assignment => assignment is { Wanted: true, IsLeased: false } && waiting.Contains(assignment.Instance))
+            .Where(assignment => CopyPolicy.MayHaveNewerCopy(state, assignment))
+            .Select(assignment => new Notice(
                 AlertCode.DiskUnverified,
-                $"instance/{held.Instance}",
-                $"{held.Instance} is not started on this node until a leader confirms that this disk is not an older copy, because "
+                $"instance/{assignment.Instance}",
+                $"{assignment.Instance} is not started on this node until a leader confirms that this disk is not an older copy, because "
                     + "a standby or a backup could be newer. If it does not run and this machine was not restored from an image, "
-                    + $"run 'pryvd component adopt {held.Instance} --from {LostHome.Homes}{held.Instance}' on this node to start it."
+                    + $"run 'pryvd component adopt {assignment.Instance} --from {LostHome.Homes}{assignment.Instance}' on this node to start it."
             ));
     }
 }

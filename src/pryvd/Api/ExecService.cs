@@ -55,7 +55,8 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
     }
 
     /// <summary>Formats the command for the audit log.</summary>
-    public static string CommandOf(ProgramOrder order) => order.Command.Count == 0 ? "a shell" : string.Join(' ', order.Command);
+    public static string CommandOf(ProgramOrder request) =>
+        request.Command.Count == 0 ? "a shell" : string.Join(' ', request.Command);
 
     private static (InstanceId Instance, Node Node) Find(ClusterState state, string name)
     {

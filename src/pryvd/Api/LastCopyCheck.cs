@@ -35,8 +35,8 @@ internal static class LastCopyCheck
 
         var needsCatalog =
             CopyPolicy.LastCopiesOn(state, node.Id).Count > 0
-            || state.Running.Assignments.All.Any(held =>
-                held.Spec.KeepsData && (held.Standby == node.Id || CopyPolicy.IsHomeUnavailable(state, held))
+            || state.Running.Assignments.All.Any(assignment =>
+                assignment.Spec.KeepsData && (assignment.Standby == node.Id || CopyPolicy.IsHomeUnavailable(state, assignment))
             );
         RequireRemovable(state, name, needsCatalog ? await ClusterCopies.ListAsync(session, "", measure: false, cancel) : null);
     }
@@ -51,8 +51,9 @@ internal static class LastCopyCheck
         }
 
         // Treat nodes that did not respond as unreachable, because the cluster state still shows a recently failed node as ready.
-        var silent = catalog?.Unlisted.Where(other => other.Reason == UnlistedReason.NoAnswer && other.Node != node.Id) ?? [];
-        foreach (var other in silent.Select(other => state.Nodes.Find(other.Node)).OfType<Node>().ToList())
+        var unresponsive = catalog?.Unlisted.Where(other => other.Reason == UnlistedReason.NoAnswer && other.Node != node.Id)
+            ?? [];
+        foreach (var other in unresponsive.Select(other => state.Nodes.Find(other.Node)).OfType<Node>().ToList())
         {
             state = state with { Nodes = state.Nodes.Put(other with { State = NodeState.Unreachable }) };
         }

@@ -25,7 +25,7 @@ internal static class LocalCopies
         CancellationToken cancel
     )
     {
-        var catalog = CopyCatalog.Of(session);
+        var catalog = CopyCatalog.Create(session);
         var scanned = await Task.Run(() => Scan(session), cancel);
         var copies = scanned.Where(copy => component.Length == 0 || copy.Component == component).ToArray();
         if (measure)
@@ -50,7 +50,7 @@ internal static class LocalCopies
         RequireDeletable(copy, CopyPolicy.CheckDelete(session.Store.Read().State, copy, []), acceptLoss: true);
         try
         {
-            var retention = new CopyRetention(CopyCatalog.Of(session));
+            var retention = new CopyRetention(CopyCatalog.Create(session));
             if (!await Task.Run(() => retention.Delete(copy), CancellationToken.None))
             {
                 throw Errors.Conflict(
@@ -72,7 +72,7 @@ internal static class LocalCopies
     /// <exception cref="RpcException">The verdict forbids the deletion.</exception>
     public static void RequireDeletable(DataCopy copy, DeleteVerdict verdict, bool acceptLoss)
     {
-        var refusal = verdict switch
+        var rejection = verdict switch
         {
             DeleteVerdict.Live =>
                 $"is the live data of {copy.Instance}. 'pryvd component delete {copy.Component} --purge' deletes the component and its data",
@@ -84,9 +84,9 @@ internal static class LocalCopies
                 $"may be the last good copy of {copy.Instance} on any node. Add --accept-loss to delete it anyway",
             _ => null,
         };
-        if (refusal is not null)
+        if (rejection is not null)
         {
-            throw Errors.Conflict($"Copy {copy.Id} was not deleted: it {refusal}.");
+            throw Errors.Conflict($"Copy {copy.Id} was not deleted: it {rejection}.");
         }
     }
 
@@ -94,7 +94,7 @@ internal static class LocalCopies
     {
         try
         {
-            return CopyCatalog.Of(session).Scan();
+            return CopyCatalog.Create(session).Scan();
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -32,7 +32,7 @@ internal static class NodeNotices
             .Concat(TakeoverNotices.Collect(cluster, nowMs))
             .Concat(UpgradeNotices.Collect(cluster))
             .Concat(RunningNotices.Collect(cluster, nowMs))
-            .Concat(DiskTrustAlerts.Of(session.Context.Trust, cluster, new NodeId(session.NodeId), reply.Quorum))
+            .Concat(DiskTrustAlerts.Create(session.Context.Trust, cluster, new NodeId(session.NodeId), reply.Quorum))
             .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, new NodeId(session.NodeId)))
             .Concat(
                 session.Notices.OrphanedHomes is { Length: > 0 } orphanedHomes

@@ -70,12 +70,12 @@ public static class Retention
         foreach (var group in copies.GroupBy(copy => (copy.Subject, copy.IsIncomplete)))
         {
             var status = subjects.StatusOf(group.Key.Subject);
-            var isGone = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
+            var isRemoved = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
 
             // A series without new backups would never expire, so the newer backups of another series count towards its retention
             // limits.
             IEnumerable<DateTimeOffset> successors = [];
-            if (isGone)
+            if (isRemoved)
             {
                 successors = complete[StoredBackup.ClusterSubject];
             }
@@ -88,7 +88,7 @@ public static class Retention
                 new BackupSeries(rules, group, successors)
                 {
                     IsScheduled = status != SubjectStatus.Unscheduled,
-                    AgesWithOthers = isGone || group.Key.IsIncomplete,
+                    AgesWithOthers = isRemoved || group.Key.IsIncomplete,
                     MinAgeOfNewest = status == SubjectStatus.Deleted || group.Key.IsIncomplete ? MinAgeOfLast : TimeSpan.Zero,
                 }
             );

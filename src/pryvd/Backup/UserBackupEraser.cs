@@ -26,10 +26,10 @@ internal sealed class UserBackupEraser(Repository repository, Action<string> rep
             Keep = task.Keep,
             Rate = 0,
         };
-        var left = all.Where(copy => task.Paths.Contains(copy.Subject)).ToList();
-        var expiry = Retention.ExpiryTimes(settings, left, task.Subjects ?? BackupSubjects.Unknown, now);
+        var remaining = all.Where(copy => task.Paths.Contains(copy.Subject)).ToList();
+        var expiry = Retention.ExpiryTimes(settings, remaining, task.Subjects ?? BackupSubjects.Unknown, now);
         var lines = task
-            .Paths.Select(name => left.FindAll(copy => copy.Subject == name))
+            .Paths.Select(name => remaining.FindAll(copy => copy.Subject == name))
             .Where(backups => backups.Count > 0)
             .Select(backups =>
                 Describe(

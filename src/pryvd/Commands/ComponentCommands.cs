@@ -149,7 +149,7 @@ internal static class ComponentCommands
 
             // A data rollback always creates a new component version, so that callers can wait until every instance runs that
             // version.
-            DataRollbackDrafts.RequireReturn(transaction, target, isAutomatic: false);
+            DataRollbackTransactions.RequireReturn(transaction, target, isAutomatic: false);
             version = PutNew(transaction, old, spec, write.SpecJson, isRollback: true).Version;
             return null;
         }
@@ -160,7 +160,7 @@ internal static class ComponentCommands
                 : PutNew(transaction, old, spec, write.SpecJson, write.Returns);
         if (write.Returns && old is { Deleting: false })
         {
-            DataRollbackDrafts.WaiveReturn(transaction, component);
+            DataRollbackTransactions.WaiveReturn(transaction, component);
         }
 
         version = component.Version;

@@ -19,49 +19,49 @@ public static class DataHistories
     /// Builds the decision that records an operator's replacement of the instance's data. The replacement starts a new data
     /// lineage.
     /// </summary>
-    public static Decision Replacement(ClusterState state, Assignment held, string reason) =>
+    public static Decision Replacement(ClusterState state, Assignment assignment, string reason) =>
         new()
         {
-            Component = held.Instance.Component,
-            Ordinal = held.Instance.Number,
+            Component = assignment.Instance.Component,
+            Ordinal = assignment.Instance.Number,
             Action = JobDecision.Replace,
             Reason = reason,
-            ComponentVersion = state.Running.Components[held.Instance.Component].Version,
-            AssignmentChanged = held.Changed.Value,
+            ComponentVersion = state.Running.Components[assignment.Instance.Component].Version,
+            AssignmentChanged = assignment.Changed.Value,
         };
 
-    internal static bool AreRecorded(StateTransaction draft) =>
-        draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
+    internal static bool AreRecorded(StateTransaction transaction) =>
+        transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fifth };
 
     /// <summary>Returns the data history after the standby is assigned to another node or removed.</summary>
-    internal static DataHistory AfterStandbyChange(StateTransaction draft, Assignment old, NodeId? keeper)
+    internal static DataHistory AfterStandbyChange(StateTransaction transaction, Assignment old, NodeId? standbyNode)
     {
         var history = old.History;
-        if (!AreRecorded(draft) || keeper == old.Standby)
+        if (!AreRecorded(transaction) || standbyNode == old.Standby)
         {
             return history;
         }
 
-        if (keeper is null)
+        if (standbyNode is null)
         {
             return history.WithoutStandby();
         }
 
-        if (keeper == history.FormerStandby)
+        if (standbyNode == history.PreviousStandby)
         {
-            return history.WithoutFormerStandby() with { StandbyTerm = history.FormerStandbyTerm };
+            return history.WithoutPreviousStandby() with { StandbyTerm = history.PreviousStandbyTerm };
         }
 
         // Record the outgoing standby as the fallback, unless an earlier handover is unfinished. In that case the outgoing
         // standby is incomplete, so the existing fallback is retained.
-        if (history.FormerStandby is null && LostHome.StandbyNodeOf(draft.State, old) is { } former)
+        if (history.PreviousStandby is null && LostHome.StandbyNodeOf(transaction.State, old) is { } previous)
         {
-            history = history with { FormerStandby = former.Id, FormerStandbyTerm = history.StandbyTerm };
+            history = history with { PreviousStandby = previous.Id, PreviousStandbyTerm = history.StandbyTerm };
         }
 
         return history with
         {
-            StandbyTerm = draft.Index.Value,
+            StandbyTerm = transaction.Index.Value,
         };
     }
 
@@ -75,46 +75,64 @@ public static class DataHistories
             return old.History.WithoutStandby();
         }
 
-        return target == old.History.FormerStandby ? old.History.WithoutFormerStandby() : old.History;
+        return target == old.History.PreviousStandby ? old.History.WithoutPreviousStandby() : old.History;
     }
 
     /// <summary>Adds the history and the standby to the record of a removed instance.</summary>
-    internal static OrphanedHome Remember(StateTransaction draft, Assignment old, OrphanedHome left)
+    internal static OrphanedHome Remember(StateTransaction transaction, Assignment old, OrphanedHome orphaned)
     {
-        if (!AreRecorded(draft))
+        if (!AreRecorded(transaction))
         {
-            return left;
+            return orphaned;
         }
 
         // Undo an unfinished standby handover, because a standby is no longer refreshed after its instance is removed.
-        var former = old.History.FormerStandby is { } id ? draft.State.Nodes.Find(id) : null;
-        var keeper = former is { IsRemoved: false } ? former.Id : old.Standby;
-        var history = AfterStandbyChange(draft, old, keeper).WithoutFormerStandby() with { UsedMs = draft.TimeMs };
-        return left with { Standby = keeper, History = history };
+        var previous = old.History.PreviousStandby is { } id ? transaction.State.Nodes.Find(id) : null;
+        var standbyNode = previous is { IsRemoved: false } ? previous.Id : old.Standby;
+        var history = AfterStandbyChange(transaction, old, standbyNode).WithoutPreviousStandby() with
+        {
+            UsedMs = transaction.TimeMs,
+        };
+        return orphaned with { Standby = standbyNode, History = history };
     }
 
     /// <summary>Restores the data history and the standby node of a previously removed instance that is placed again.</summary>
-    internal static Assignment Resume(StateTransaction draft, Assignment placed)
+    internal static Assignment Resume(StateTransaction transaction, Assignment placed)
     {
-        var state = draft.State;
+        var state = transaction.State;
         var keepsOwnData = placed is { Spec: { KeepsData: true, OnEachNode: false }, Role: not InstanceRole.Follower };
         if (
-            !AreRecorded(draft)
+            !AreRecorded(transaction)
             || !keepsOwnData
-            || state.Running.OrphanedHomes.GetValueOrDefault(placed.Instance) is not { } left
+            || state.Running.OrphanedHomes.GetValueOrDefault(placed.Instance) is not { } orphaned
         )
         {
             return placed;
         }
 
-        var resumed = placed with { HomeJob = left.Job, Standby = left.Standby, History = left.History with { UsedMs = 0 } };
-        if (!Standbys.AreSupported(placed.Spec) || left.Standby == placed.Node || LostHome.StandbyNodeOf(state, resumed) is null)
+        var resumed = placed with
+        {
+            HomeJob = orphaned.Job,
+            Standby = orphaned.Standby,
+            History = orphaned.History with { UsedMs = 0 },
+        };
+        if (
+            !Standbys.AreSupported(placed.Spec)
+            || orphaned.Standby == placed.Node
+            || LostHome.StandbyNodeOf(state, resumed) is null
+        )
         {
             resumed = resumed with { Standby = null, History = resumed.History.WithoutStandby() };
         }
 
         // If a copy of the data survives, mark the home as already created, on any node. A missing or outdated folder is then
         // reported as lost data instead of being treated as a new, empty home.
-        return CopyPolicy.HasSurvivingCopy(state, left) ? resumed with { HomeMade = true, HomeFrom = left.From } : resumed;
+        return CopyPolicy.HasSurvivingCopy(state, orphaned)
+            ? resumed with
+            {
+                HomeMade = true,
+                HomeFrom = orphaned.From,
+            }
+            : resumed;
     }
 }

@@ -31,15 +31,15 @@ public static class DataRollbacks
     }
 
     /// <summary>Returns the rollback state of a previously removed instance that is placed again on its old data.</summary>
-    public static RollbackData AfterPlacement(ClusterState state, Component component, RollbackData left)
+    public static RollbackData AfterPlacement(ClusterState state, Component component, RollbackData previous)
     {
-        if (left.DataVersion == 0 || !Standbys.AreSupported(component.Spec))
+        if (previous.DataVersion == 0 || !Standbys.AreSupported(component.Spec))
         {
             return RollbackData.None;
         }
 
-        var needsReturn = left.ReturnTo > 0 && !RunsPresentVersion(state, component, left.DataVersion);
-        return needsReturn ? left : Admit(state, component, left with { ReturnTo = 0 });
+        var needsReturn = previous.ReturnTo > 0 && !RunsPresentVersion(state, component, previous.DataVersion);
+        return needsReturn ? previous : Admit(state, component, previous with { ReturnTo = 0 });
     }
 
     /// <summary>Returns the rollback state of an instance that fails over to a standby with the given snapshot time.</summary>
@@ -50,7 +50,7 @@ public static class DataRollbacks
             return data;
         }
 
-        if (standbyMs > copy.MomentMs)
+        if (standbyMs > copy.SnapshotTimeMs)
         {
             var hasNewerData = standbyMs < copy.ReturnedMs;
             return hasNewerData ? new RollbackData(0, copy with { ReturnedMs = 0 }, copy.FirstVersion - 1) : data;
@@ -81,8 +81,8 @@ public static class DataRollbacks
     /// Whether the retained pre-update snapshot was taken for the given version, and the instance's data has not been replaced
     /// since.
     /// </summary>
-    public static bool IsCopyFor(Assignment assignment, long version, PreUpdateSnapshot? kept) =>
-        kept?.Version == version && kept.SnapshotTimeMs >= assignment.History.ReplacedMs;
+    public static bool IsCopyFor(Assignment assignment, long version, PreUpdateSnapshot? preUpdate) =>
+        preUpdate?.Version == version && preUpdate.SnapshotTimeMs >= assignment.History.ReplacedMs;
 
     /// <summary>
     /// Whether the standby must catch up before the instance stops for an update. Catching up shortens the final copy after the

@@ -41,7 +41,7 @@ internal static partial class DecideCommand
         }
 
         transaction.RemoveStatus(old.Instance);
-        var rollback = DataRollbackDrafts.AfterMove(transaction, decision, component, old);
+        var rollback = DataRollbackTransactions.AfterMove(transaction, decision, component, old);
         var next = old with
         {
             Rollback = rollback,
@@ -70,13 +70,13 @@ internal static partial class DecideCommand
     /// </summary>
     private static string? NotTakingHome(StateTransaction transaction, Assignment old, NodeId id, long decidedFrom)
     {
-        var isKeeper =
+        var isStandbyNode =
             DataHistories.AreRecorded(transaction)
             && id == old.Standby
             && transaction.State.Nodes.Find(id) is { } node
             && CopyPolicy.AcceptsFailover(node)
             && node.Changed.Value == decidedFrom;
-        return isKeeper ? null : CheckNodeAccepts(transaction, id, decidedFrom);
+        return isStandbyNode ? null : CheckNodeAccepts(transaction, id, decidedFrom);
     }
 
     private static string? Replace(StateTransaction transaction, Decision decision, Assignment old, long job)
@@ -96,12 +96,12 @@ internal static partial class DecideCommand
 
     private static string? FinishHandover(StateTransaction transaction, Decision decision, Assignment old)
     {
-        if (old.History.FormerStandby is null || old.Standby?.Value != decision.NodeId)
+        if (old.History.PreviousStandby is null || old.Standby?.Value != decision.NodeId)
         {
             return $"the standby of {old.Instance} is not being handed over to that node";
         }
 
-        var next = old with { History = old.History.WithoutFormerStandby() };
+        var next = old with { History = old.History.WithoutPreviousStandby() };
         transaction.Put(next);
         transaction.Emit(
             "instance.standby",
@@ -126,7 +126,7 @@ internal static partial class DecideCommand
 
         if (
             standbyNode is { } node
-            && node != old.History.FormerStandby
+            && node != old.History.PreviousStandby
             && CheckNodeAccepts(transaction, node, decision.NodeChanged) is { } error
         )
         {

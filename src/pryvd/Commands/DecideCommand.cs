@@ -121,9 +121,9 @@ internal static partial class DecideCommand
             (StandbyAction, _, { } assignment) when transaction.State.Cluster!.ClusterVersion >= CommandVersions.Fourth =>
                 SetStandby(transaction, decision, assignment),
             (CopyKeptAction, { } wanted, { } assignment) when DataRollbacks.AreRecorded(transaction.State) =>
-                DataRollbackDrafts.RecordCopy(transaction, decision, wanted, assignment),
+                DataRollbackTransactions.RecordCopy(transaction, decision, wanted, assignment),
             (JobDecision.DataReturned, { } wanted, { } assignment) when job > 0 && DataRollbacks.AreRecorded(transaction.State) =>
-                DataRollbackDrafts.RecordReturn(transaction, wanted, assignment),
+                DataRollbackTransactions.RecordReturn(transaction, wanted, assignment),
             (StandbyReadyAction, _, { } assignment) when DataHistories.AreRecorded(transaction) => FinishHandover(
                 transaction,
                 decision,
@@ -188,9 +188,9 @@ internal static partial class DecideCommand
             old
         );
 
-        if (transaction.State.Running.OrphanedHomes.GetValueOrDefault(instance) is { } leftHome && leftHome.Node == id)
+        if (transaction.State.Running.OrphanedHomes.GetValueOrDefault(instance) is { } orphanedHome && orphanedHome.Node == id)
         {
-            var data = DataRollbacks.AfterPlacement(transaction.State, component, leftHome.Rollback);
+            var data = DataRollbacks.AfterPlacement(transaction.State, component, orphanedHome.Rollback);
             placed = data.BlocksStart
                 ? placed with
                 {

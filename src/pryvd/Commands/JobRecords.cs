@@ -72,7 +72,7 @@ public static class JobRecords
             ComponentVersion = requested.ComponentVersion,
             AssignmentChanged = requested.AssignmentChanged.Value,
             NodeChanged = requested.NodeChanged.Value,
-            CopyMomentMs = requested.CopyMomentMs,
+            CopyMomentMs = requested.CopySnapshotTimeMs,
             PrimaryChanged = requested.PrimaryChanged.Value,
         };
         foreach (var (name, number) in requested.Ports)

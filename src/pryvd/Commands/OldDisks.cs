@@ -20,9 +20,9 @@ internal static class OldDisks
     /// </summary>
     public static CommandReply Apply(StateTransaction transaction, RecordOldDisk command)
     {
-        if (transaction.FindActive(command.NodeId, out var node) is { } refusal)
+        if (transaction.FindActive(command.NodeId, out var node) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         if (command.DiskMs <= 0)

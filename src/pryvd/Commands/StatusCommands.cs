@@ -141,7 +141,7 @@ internal static class StatusCommands
             transaction.Index
         )
         {
-            ReportedNote = ComponentEnumNames.TryParse<StatusReason>(record.Note, out var note) ? note : StatusReason.None,
+            ReportedNote = ComponentEnumNames.TryParse<StatusReason>(record.Note, out var reason) ? reason : StatusReason.None,
         };
         if (old is not null && status with { Changed = old.Changed } == old)
         {

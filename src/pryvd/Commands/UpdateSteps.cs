@@ -106,7 +106,7 @@ internal static class UpdateSteps
         if (
             DataRollbacks.AreRecorded(transaction.State)
             && component.Spec.EffectiveUpdatePolicy.RollsBackData
-            && DataRollbackDrafts.RequireReturn(transaction, previous, isAutomatic: true) is { } sinceMs
+            && DataRollbackTransactions.RequireReturn(transaction, previous, isAutomatic: true) is { } sinceMs
         )
         {
             reason =

@@ -32,7 +32,11 @@ public sealed record SettingKey(string Key, SettingKind Kind, string Help, strin
         ),
         new("http_certificate", SettingKind.Path, "PEM file with certificate and key, required to serve http to other machines"),
         new("http_token_file", SettingKind.Path, "file with a name, a role and a token on each line, for access over http"),
-        new("dns", SettingKind.Text, "DNS server for the host names of routes: on (127.0.0.1:7453), off or IP:PORT (default off)"),
+        new(
+            "dns",
+            SettingKind.Text,
+            "DNS server for the host names of routes: on (127.0.0.1:7453), off or IP:PORT (default off)"
+        ),
         new(
             "statsd",
             SettingKind.Text,

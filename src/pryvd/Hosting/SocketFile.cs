@@ -44,7 +44,10 @@ public sealed class SocketFile : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartupException($"The socket {path} cannot be created: {e.Message} Check that this user can write to the folder.", e);
+            throw new StartupException(
+                $"The socket {path} cannot be created: {e.Message} Check that this user can write to the folder.",
+                e
+            );
         }
     }
 

@@ -16,7 +16,7 @@ internal static class DecisionMessages
             ComponentVersion = decision.ComponentVersion,
             AssignmentChanged = decision.AssignmentChanged.Value,
             NodeChanged = decision.NodeChanged.Value,
-            CopyMomentMs = decision.CopyMomentMs,
+            CopyMomentMs = decision.CopySnapshotTimeMs,
             PrimaryChanged = decision.Primary?.Changed.Value ?? 0,
         };
         message.NodeId = decision.Action

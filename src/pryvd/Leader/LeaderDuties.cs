@@ -42,8 +42,8 @@ internal sealed class LeaderDuties(
     /// </summary>
     private static readonly TimeSpan ClocksReportedAfter = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<NodeId, int> _silentTicks = [];
-    private readonly DiskTroubleHandover _diskHandover = new(host, session);
+    private readonly Dictionary<NodeId, int> _unresponsiveTicks = [];
+    private readonly DiskFaultHandover _diskHandover = new(host, session);
     private readonly ObserverPromoter _promotion = new(session, leaderLoop);
     private readonly DiscoveryPoller _discovery = new(session, run);
     private readonly DeadNodeRetirer _retirement = new(session, members, leaderLoop.SilenceOf);
@@ -86,7 +86,7 @@ internal sealed class LeaderDuties(
     {
         if (!session.Leads)
         {
-            _silentTicks.Clear();
+            _unresponsiveTicks.Clear();
             _policy = null;
             return false;
         }
@@ -260,7 +260,11 @@ internal sealed class LeaderDuties(
         }
         catch (RpcException failure)
         {
-            host.Logger.LogDebug("Could not send the cluster keys to member {Member}: {Reason}", member.Id, failure.Status.Detail);
+            host.Logger.LogDebug(
+                "Could not send the cluster keys to member {Member}: {Reason}",
+                member.Id,
+                failure.Status.Detail
+            );
             return null;
         }
     }
@@ -386,10 +390,10 @@ internal sealed class LeaderDuties(
         foreach (var node in state.Nodes.Active.Where(n => n is { State: NodeState.Commissioning, Transitions: <= 1 }))
         {
             var isResponsive = node.Member.IsNone ? leaderLoop.IsReporting(node.Id) : IsResponsive(node.Member);
-            _silentTicks[node.Id] = isResponsive
+            _unresponsiveTicks[node.Id] = isResponsive
                 ? 0
-                : _silentTicks.GetValueOrDefault(node.Id) + (int)(RoundInterval.TotalMilliseconds / 10);
-            if (_silentTicks[node.Id] > JoinTimeoutTicks)
+                : _unresponsiveTicks.GetValueOrDefault(node.Id) + (int)(RoundInterval.TotalMilliseconds / 10);
+            if (_unresponsiveTicks[node.Id] > JoinTimeoutTicks)
             {
                 await ProposeAsync("the join was never completed", e =>
                     e.DismissNode = new DismissNode { Node = node.Id.Value, Why = "expired" }

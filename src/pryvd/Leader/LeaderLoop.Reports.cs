@@ -69,7 +69,7 @@ public sealed partial class LeaderLoop
         // Plan again as soon as a status that needs a decision is recorded: a restart request, a port conflict, a change of a
         // follower, or a change of a scheduled instance.
         _waits |= news.Any(status =>
-            ReportReader.NoteOf(status) is StatusReason.RestartAwaited or StatusReason.PortTaken
+            ReportReader.ReasonOf(status) is StatusReason.RestartAwaited or StatusReason.PortTaken
             || _state.Running.Assignments.Find(InstanceId.FromNumber(status.Component, status.Ordinal))
                 is { Role: InstanceRole.Follower }
                     or { Spec.Schedule: not null }

@@ -124,8 +124,8 @@ internal static class ReportReader
         return changed;
     }
 
-    public static StatusReason NoteOf(StatusRecord status) =>
-        ComponentEnumNames.TryParse<StatusReason>(status.Note, out var note) ? note : LegacyStatusText.Decode(status.Detail);
+    public static StatusReason ReasonOf(StatusRecord status) =>
+        ComponentEnumNames.TryParse<StatusReason>(status.Note, out var reason) ? reason : LegacyStatusText.Decode(status.Detail);
 
     private static WorkResult? Read(WorkReport work) =>
         EnumNames.TryParseWorkState(work.State, out var state)

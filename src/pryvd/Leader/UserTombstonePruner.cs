@@ -28,7 +28,7 @@ internal sealed class UserTombstonePruner(MemberSession session)
 
         var before =
             CommandVersions.FindNodeBehind(state, CommandVersions.Fourth) is null
-            && RetentionSpan.Longest(BackupSettings.From(state.Vars)) is { } maxRetention
+            && RetentionSpan.MaxRetention(BackupSettings.From(state.Vars)) is { } maxRetention
                 ? session.Time.NowMs - (long)maxRetention.TotalMilliseconds
                 : 0;
         var old = before > 0 ? session.Store.Users.RemovedBefore(before, Limits.WritesInCommand) : [];

@@ -34,10 +34,11 @@ internal static class DataReports
             var session = host.RequireSession();
             var state = session.Store.Read().State;
             var instance = InstanceId.FromNumber(decision.Component, decision.Ordinal);
-            var held = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance}.");
+            var assignment = state.Running.Assignments.Find(instance)
+                ?? throw Errors.NotFound($"There is no instance {instance}.");
             var envelope = RequestIds.Envelope("", actor, decision.Reason);
-            envelope.Decide = new Decide { Decisions = { DataHistories.Replacement(state, held, decision.Reason) } };
-            return ProposeAsync(session, envelope, held.Node, actor);
+            envelope.Decide = new Decide { Decisions = { DataHistories.Replacement(state, assignment, decision.Reason) } };
+            return ProposeAsync(session, envelope, assignment.Node, actor);
         });
     }
 
@@ -58,16 +59,16 @@ internal static class DataReports
     public static async Task RecordReplacementAsync(
         LeaderCalls leader,
         ClusterSession session,
-        Assignment held,
+        Assignment assignment,
         string reason,
         CancellationToken cancel
     )
     {
         var state = session.Store.Read().State;
         var hasLeader = session.Leads || (session.Leader is not null && session.LeaderSilence < StartCheck.ReminderInterval);
-        if (DataHistories.AreKnown(state) && (hasLeader || held.Standby is not null))
+        if (DataHistories.AreKnown(state) && (hasLeader || assignment.Standby is not null))
         {
-            await CallAsync(leader, session, ReplacementMethod, DataHistories.Replacement(state, held, reason), cancel);
+            await CallAsync(leader, session, ReplacementMethod, DataHistories.Replacement(state, assignment, reason), cancel);
         }
     }
 
@@ -100,8 +101,8 @@ internal static class DataReports
         }
 
         var reply = await LeaderCalls.ProposeAsync(session, envelope);
-        return reply.Refused is [var refusal, ..]
-            ? throw Errors.Conflict($"The instance changed in the meantime ({refusal.Reason}). Run the command again.")
+        return reply.Refused is [var rejection, ..]
+            ? throw Errors.Conflict($"The instance changed in the meantime ({rejection.Reason}). Run the command again.")
             : new WriteReply { Index = reply.Index };
     }
 }

@@ -87,7 +87,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     private async Task CheckAsync(CancellationToken cancel)
     {
         var leads = session.Leads;
-        var fromLeader = session.Leader is { } leader ? await AskAsync(leader.Node, leader.Address, cancel) : null;
+        var fromLeader = session.Leader is { } leader ? await QueryAsync(leader.Node, leader.Address, cancel) : null;
         if (!leads && await RejoinIfLogIsOldAsync([fromLeader], cancel))
         {
             return;
@@ -101,8 +101,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             await CatchUpAsync(commit, cancel);
         }
 
-        var peers = PeersToAsk(State, withMembers: !isLed);
-        var answers = await Task.WhenAll(peers.Select(peer => AskAsync(peer.Key, peer.Value, cancel)));
+        var peers = PeersToQuery(State, withMembers: !isLed);
+        var answers = await Task.WhenAll(peers.Select(peer => QueryAsync(peer.Key, peer.Value, cancel)));
         cancel.ThrowIfCancellationRequested();
         if (!leads && await RejoinIfLogIsOldAsync(answers, cancel))
         {
@@ -159,11 +159,11 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     /// </summary>
     private void ReleaseConfirmed(ClusterState state, Dictionary<InstanceId, long> standbys)
     {
-        foreach (var held in state.Running.Assignments.On(_self))
+        foreach (var assignment in state.Running.Assignments.On(_self))
         {
-            if (held.History.FormerStandby is null && standbys.ContainsKey(held.Instance))
+            if (assignment.History.PreviousStandby is null && standbys.ContainsKey(assignment.Instance))
             {
-                Trust.Release(held.Instance);
+                Trust.Release(assignment.Instance);
             }
         }
     }
@@ -194,8 +194,8 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
         cancel.ThrowIfCancellationRequested();
 
         // Rejoining ends the session, so run it in a separate task that the session does not wait for.
-        var problem = SessionException.ForOutdatedDisk(host.Folder, State);
-        _ = Task.Run(() => host.RejoinWithOldDiskAsync(session, problem), CancellationToken.None);
+        var error = SessionException.ForOutdatedDisk(host.Folder, State);
+        _ = Task.Run(() => host.RejoinWithOldDiskAsync(session, error), CancellationToken.None);
         await session.Ended;
         return true;
     }
@@ -216,14 +216,16 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     /// Returns the peers to query, as addresses by node id: the nodes that store standbys of this node's instances and,
     /// optionally, all members.
     /// </summary>
-    private Dictionary<string, string> PeersToAsk(ClusterState state, bool withMembers)
+    private Dictionary<string, string> PeersToQuery(ClusterState state, bool withMembers)
     {
         var keepers = state
             .Running.Assignments.On(_self)
-            .SelectMany(held => new[] { held.Standby, held.History.FormerStandby })
-            .Concat(state.Running.OrphanedHomes.Values.Where(left => left.Node == _self).Select(left => left.Standby))
+            .SelectMany(assignment => new[] { assignment.Standby, assignment.History.PreviousStandby })
+            .Concat(
+                state.Running.OrphanedHomes.Values.Where(orphaned => orphaned.Node == _self).Select(orphaned => orphaned.Standby)
+            )
             .OfType<NodeId>()
-            .Select(keeper => state.Nodes.Find(keeper))
+            .Select(standbyNode => state.Nodes.Find(standbyNode))
             .Where(node => node is { IsRemoved: false } && (withMembers || !node.IsUnresponsive))
             .Select(node => (Node: node!.Id.Value, node.Address));
         var members = session.Configuration.All.Where(_ => withMembers).Select(member => (member.Node, member.Address));
@@ -237,18 +239,18 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     private static Dictionary<InstanceId, long> StandbyMoments(IEnumerable<StartAnswer?> answers)
     {
         var moments = new Dictionary<InstanceId, long>();
-        foreach (var (name, momentMs) in answers.OfType<StartAnswer>().SelectMany(answer => answer.Standbys))
+        foreach (var (name, snapshotTimeMs) in answers.OfType<StartAnswer>().SelectMany(answer => answer.Standbys))
         {
             if (InstanceId.TryParse(name, out var instance))
             {
-                moments[instance] = Math.Max(momentMs, moments.GetValueOrDefault(instance));
+                moments[instance] = Math.Max(snapshotTimeMs, moments.GetValueOrDefault(instance));
             }
         }
 
         return moments;
     }
 
-    private async Task<StartAnswer?> AskAsync(string node, string address, CancellationToken cancel)
+    private async Task<StartAnswer?> QueryAsync(string node, string address, CancellationToken cancel)
     {
         var own = (session as MemberSession)?.LogIdentity
             ?? InitialNodeData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);

@@ -22,7 +22,7 @@ public interface IWorkloads
 
     /// <summary>Runs a command in an instance for <c>pryvd exec</c>, until it exits or the caller disconnects.</summary>
     Task ExecAsync(
-        ProgramOrder order,
+        ProgramOrder request,
         IAsyncStreamReader<ProgramInput> from,
         IServerStreamWriter<ProgramOutput> to,
         CancellationToken over

@@ -17,9 +17,9 @@ internal sealed class SeedPeerProber(NodeHost host, ClusterSession session)
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
     public PeriodicTask Periodic =>
-        new("the search for peers", ProbeInterval, _ => AskPeersWithoutLeaderAsync()) { DelaysFirstRun = true };
+        new("the search for peers", ProbeInterval, _ => QueryPeersWithoutLeaderAsync()) { DelaysFirstRun = true };
 
-    private Task AskPeersWithoutLeaderAsync() =>
+    private Task QueryPeersWithoutLeaderAsync() =>
         session.LeaderSilence < ProbeInterval
             ? Task.CompletedTask
             : Task.WhenAll(host.Options.Peers.Select(peer => ProbeAsync($"{peer}")));

@@ -143,15 +143,17 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         var (running, self) = (session.Store.Read().State.Running, new NodeId(session.NodeId));
         var assigned = running
             .Assignments.On(home)
-            .Where(held => held.HomeFrom == 0 && (held.Standby == self || held.History.FormerStandby == self))
-            .Select(held => held.Instance);
+            .Where(assignment =>
+                assignment.HomeFrom == 0 && (assignment.Standby == self || assignment.History.PreviousStandby == self)
+            )
+            .Select(assignment => assignment.Instance);
         var removed = running
-            .OrphanedHomes.Values.Where(left => left.Node == home && left.Standby == self)
-            .Select(left => left.Instance);
-        var kept = assigned.Concat(removed).ToHashSet();
+            .OrphanedHomes.Values.Where(orphaned => orphaned.Node == home && orphaned.Standby == self)
+            .Select(orphaned => orphaned.Instance);
+        var standbys = assigned.Concat(removed).ToHashSet();
         return host
             .Workloads.ReadStandbys()
-            .Where(copy => kept.Contains(copy.Key))
+            .Where(copy => standbys.Contains(copy.Key))
             .OrderByDescending(copy => copy.Value.SnapshotTimeMs)
             .Take(MaxStandbys)
             .ToDictionary(copy => $"{copy.Key}", copy => copy.Value.SnapshotTimeMs);

@@ -13,9 +13,9 @@ namespace Pryvd.Planning;
 internal static class DataGates
 {
     /// <summary>Records the pre-update snapshots that standby nodes have reported.</summary>
-    public static void RecordCopies(PlanBuilder draft)
+    public static void RecordCopies(PlanBuilder builder)
     {
-        foreach (var item in draft.Instances)
+        foreach (var item in builder.Instances)
         {
             if (item.Assignment is not { Standby: { } node } assignment || !DataRollbacks.AwaitsCopy(item.Component, assignment))
             {
@@ -23,29 +23,29 @@ internal static class DataGates
             }
 
             // Do not record the snapshot while a job has locked the instance, because the job may still replace the data.
-            var copy = draft.Input.View.Find(node)?.Standbys.GetValueOrDefault(item.Instance)?.PreUpdate;
+            var copy = builder.Input.View.Find(node)?.Standbys.GetValueOrDefault(item.Instance)?.PreUpdate;
             if (
                 DataRollbacks.IsCopyFor(assignment, assignment.SpecVersion, copy)
-                && !JobRules.LockedInstances(draft.Input.State).ContainsKey(item.Instance)
+                && !JobRules.LockedInstances(builder.Input.State).ContainsKey(item.Instance)
             )
             {
-                draft.RecordCopy(item, node, copy!.SnapshotTimeMs);
+                builder.RecordCopy(item, node, copy!.SnapshotTimeMs);
             }
         }
     }
 
     /// <summary>Returns whether the instance may start. If not, records the wait reason in the plan.</summary>
-    public static bool AllowsStart(PlanBuilder draft, ClassifiedInstance item)
+    public static bool AllowsStart(PlanBuilder builder, ClassifiedInstance item)
     {
-        if (!AllowsUpdate(draft, item))
+        if (!AllowsUpdate(builder, item))
         {
             return false;
         }
 
         if (item.Assignment!.Rollback.BlocksStart)
         {
-            var needsPerson = !HasStandbyCandidate(draft.Input, item.Assignment);
-            draft.Wait(item with { ByTime = !needsPerson }, CopyWait(draft.Input, item.Assignment), needsPerson);
+            var needsPerson = !HasStandbyCandidate(builder.Input, item.Assignment);
+            builder.Wait(item with { ByTime = !needsPerson }, CopyWait(builder.Input, item.Assignment), needsPerson);
             return false;
         }
 
@@ -55,7 +55,7 @@ internal static class DataGates
     /// <summary>
     /// Returns false, and records the wait reason in the plan, while the instance's data still has to be rolled back.
     /// </summary>
-    public static bool AllowsUpdate(PlanBuilder draft, ClassifiedInstance item)
+    public static bool AllowsUpdate(PlanBuilder builder, ClassifiedInstance item)
     {
         var assignment = item.Assignment!;
         if (assignment.Rollback.ReturnTo == 0)
@@ -63,8 +63,8 @@ internal static class DataGates
             return true;
         }
 
-        var error = DataRollbackScheduler.Obstacle(draft.Input.State, assignment, draft.Input.StandbyOf(assignment));
-        if (error is null && DataRollbackScheduler.LastFailure(draft.Input.State, item.Component, assignment) is { } job)
+        var error = DataRollbackScheduler.Obstacle(builder.Input.State, assignment, builder.Input.StandbyOf(assignment));
+        if (error is null && DataRollbackScheduler.LastFailure(builder.Input.State, item.Component, assignment) is { } job)
         {
             error = $"job {job.Id} did not finish ({job.Message}) and is retried every 10 minutes";
         }
@@ -73,7 +73,7 @@ internal static class DataGates
         var advice =
             $"'pryvd backup restore {item.Instance}' uses a backup instead, and "
             + $"'pryvd component rollback {item.Component.Name} --to {item.Component.Version}' continues with the newer data";
-        draft.Wait(item, error is null ? reason : $"{reason}, but {error}. {advice}", needsOperator: error is not null);
+        builder.Wait(item, error is null ? reason : $"{reason}, but {error}. {advice}", needsOperator: error is not null);
         return false;
     }
 

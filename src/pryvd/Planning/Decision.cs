@@ -78,7 +78,7 @@ public sealed record Decision
     public LogIndex NodeChanged { get; init; } = LogIndex.Zero;
 
     /// <summary>The time of the pre-update snapshot, for the CopyKept action.</summary>
-    public long CopyMomentMs { get; init; }
+    public long CopySnapshotTimeMs { get; init; }
 
     /// <summary>The primary, for Promote and for decisions about followers. Otherwise null.</summary>
     public Assignment? Primary { get; init; }

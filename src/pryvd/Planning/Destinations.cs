@@ -31,7 +31,9 @@ public static class Destinations
                 is { } obstacle
         )
         {
-            return Destination.None($"node {input.NameOf(node)} cannot accept the instance: {obstacle}{DescribeStaysIn(assignment, spec)}");
+            return Destination.None(
+                $"node {input.NameOf(node)} cannot accept the instance: {obstacle}{DescribeStaysIn(assignment, spec)}"
+            );
         }
 
         var best = (requested ?? UsableStandbyNode(builder, assignment, spec)) is { } chosen

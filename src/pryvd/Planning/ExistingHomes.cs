@@ -87,14 +87,14 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
     /// </summary>
     private Placement? WithoutHome(OrphanedHome orphaned, ComponentSpec spec)
     {
-        var keeper = orphaned.Standby is { } id ? pool.Find(id) : null;
-        if (keeper is null && (orphaned.From == 0 || pool.Find(orphaned.Node) is null))
+        var standbyNode = orphaned.Standby is { } id ? pool.Find(id) : null;
+        if (standbyNode is null && (orphaned.From == 0 || pool.Find(orphaned.Node) is null))
         {
             return null;
         }
 
         var slot = pool
-            .All.Where(slot => slot != keeper && (keeper is not null || slot.Node.Id == orphaned.Node))
+            .All.Where(slot => slot != standbyNode && (standbyNode is not null || slot.Node.Id == orphaned.Node))
             .Where(slot => Obstacle.Find(slot, spec, orphaned.Instance, parallel: null) is null)
             .OrderBy(slot => slot.Node.Id != orphaned.Node)
             .FirstOrDefault();
@@ -103,9 +103,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             return new Placement(slot, null) { IsWithoutData = true };
         }
 
-        var waits = keeper is null
+        var waits = standbyNode is null
             ? $"its home was on node {input.NameOf(orphaned.Node)}, which cannot accept the instance now"
-            : $"its home is gone, and it needs a node other than {keeper.Node.Name} from which to fail over to its standby there";
+            : $"its home is gone, and it needs a node other than {standbyNode.Node.Name} from which to fail over to its standby there";
         return new Placement(null, waits, NeedsOperator: !pool.All.Any(other => other.IsInTransition));
     }
 
@@ -122,7 +122,9 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         }
 
         var goal = hasStandby ? "go on with its standby" : "start without the data";
-        var action = node.IsUnresponsive ? $"run 'pryvd node decommission {node.Name}'" : $"move homes/{instance} away on that node";
+        var action = node.IsUnresponsive
+            ? $"run 'pryvd node decommission {node.Name}'"
+            : $"move homes/{instance} away on that node";
         return $". To {goal}, {action}";
     }
 

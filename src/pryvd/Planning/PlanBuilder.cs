@@ -135,7 +135,7 @@ internal sealed class PlanBuilder
     /// <summary>
     /// Records the pre-update snapshot on the standby node, unless the plan already contains a decision for the instance.
     /// </summary>
-    public void RecordCopy(ClassifiedInstance item, NodeId node, long momentMs)
+    public void RecordCopy(ClassifiedInstance item, NodeId node, long snapshotTimeMs)
     {
         if (!_decisions.Exists(decision => decision.Instance == item.Instance))
         {
@@ -147,7 +147,7 @@ internal sealed class PlanBuilder
                 DecisionAction.CopyKept,
                 $"node {Input.NameOf(node)} has a copy of its data"
             );
-            _decisions[^1] = _decisions[^1] with { Node = node, CopyMomentMs = momentMs };
+            _decisions[^1] = _decisions[^1] with { Node = node, CopySnapshotTimeMs = snapshotTimeMs };
         }
     }
 

@@ -132,7 +132,7 @@ public static class PlanValidator
                     ? "it is not a follower, or its sync state is already recorded"
                     : null,
                 DecisionAction.Await => assignment.Role == InstanceRole.Primary ? null : "it is not a primary",
-                DecisionAction.Standby when decision.Node == assignment.History.FormerStandby => null,
+                DecisionAction.Standby when decision.Node == assignment.History.PreviousStandby => null,
                 DecisionAction.Standby => ValidateStandby(input, decision, assignment),
                 DecisionAction.StandbyReady => input.StandbyOf(assignment) is { IsComplete: true }
                     ? null

@@ -32,7 +32,11 @@ internal static class RollingRestart
         }
 
         var (next, reason) = waiting[0];
-        builder.Decide(next, DecisionAction.Restart, IsRequested(next) ? reason : $"{reason}, and the instance reads the configuration only at startup");
+        builder.Decide(
+            next,
+            DecisionAction.Restart,
+            IsRequested(next) ? reason : $"{reason}, and the instance reads the configuration only at startup"
+        );
         waiting
             .Skip(1)
             .ToList()

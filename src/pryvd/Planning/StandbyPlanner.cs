@@ -20,7 +20,7 @@ internal static class StandbyPlanner
     public static void Plan(PlanBuilder builder)
     {
         var input = builder.Input;
-        foreach (var item in builder.Instances.Where(item => item.Assignment?.History.FormerStandby is not null))
+        foreach (var item in builder.Instances.Where(item => item.Assignment?.History.PreviousStandby is not null))
         {
             PlanHandover(builder, item, item.Assignment!);
         }
@@ -60,9 +60,9 @@ internal static class StandbyPlanner
     private static void PlanHandover(PlanBuilder builder, ClassifiedInstance item, Assignment assignment)
     {
         var input = builder.Input;
-        var (successor, former) = (
+        var (successor, previous) = (
             builder.Pool.Find(assignment.Standby!.Value),
-            builder.Pool.Find(assignment.History.FormerStandby!.Value)
+            builder.Pool.Find(assignment.History.PreviousStandby!.Value)
         );
         var copy = input.StandbyOf(assignment);
         if (successor is not null && copy is { IsComplete: true })
@@ -78,12 +78,12 @@ internal static class StandbyPlanner
 
         // A new standby node that has not reported to this leader yet may already store the newer standby.
         var hasNoCopy = successor is null || successor.Node.IsUnresponsive || input.View.Find(successor.Node.Id) is not null;
-        if (hasNoCopy && former is { Node.IsUnresponsive: false } && CopyPolicy.IsHomeUnavailable(input.State, assignment))
+        if (hasNoCopy && previous is { Node.IsUnresponsive: false } && CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
             builder.AssignStandby(
                 item,
-                former,
-                $"its home is unavailable, and only node {former.Node.Name} has a complete standby"
+                previous,
+                $"its home is unavailable, and only node {previous.Node.Name} has a complete standby"
             );
             return;
         }

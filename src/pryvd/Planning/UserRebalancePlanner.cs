@@ -68,7 +68,10 @@ internal static class UserRebalancePlanner
                 assignment.Instance.First,
                 assignment.Node,
                 target.Instance.First,
-                string.Create(CultureInfo.InvariantCulture, $"{reason}; node {NameOf(state, target)} has a score of {scoreOf(target.Node)}")
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{reason}; node {NameOf(state, target)} has a score of {scoreOf(target.Node)}"
+                )
             );
     }
 

@@ -56,9 +56,9 @@ public sealed class DiskTrust
 
         return state
             .Running.Assignments.On(self)
-            .Where(held => held.Spec.KeepsData && !known.Released.Contains(held.Instance))
-            .Where(held => !known.IsGraceOver || CopyPolicy.MayHaveNewerCopy(state, held))
-            .Select(held => held.Instance)
+            .Where(assignment => assignment.Spec.KeepsData && !known.Released.Contains(assignment.Instance))
+            .Where(assignment => !known.IsGraceOver || CopyPolicy.MayHaveNewerCopy(state, assignment))
+            .Select(assignment => assignment.Instance)
             .ToImmutableHashSet();
     }
 

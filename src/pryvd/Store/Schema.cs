@@ -129,7 +129,10 @@ internal static class Schema
         var used = database.ReadNumber("SELECT json_extract(value, '$.cluster_version') FROM cluster");
         if (used > CommandVersions.Known)
         {
-            throw NewerVersionError(database, $"the cluster uses command set {used}, but this build supports only up to {CommandVersions.Known}");
+            throw NewerVersionError(
+                database,
+                $"the cluster uses command set {used}, but this build supports only up to {CommandVersions.Known}"
+            );
         }
     }
 

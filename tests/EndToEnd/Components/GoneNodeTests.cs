@@ -8,7 +8,7 @@ namespace EndToEnd.Components;
 /// <summary>S7: a machine that is lost permanently, and a machine that is decommissioned while it still runs.</summary>
 public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const string KeeperYaml = """
+    private const string StatefulYaml = """
         component: keeper
         count: 4
         command: [/bin/sh, -c, 'cd "$PRYVD_DATA"; echo started >>log; echo $$ >pid; exec sleep 100000']
@@ -22,7 +22,7 @@ public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output
     {
         await Nodes.FormThreeAsync();
         var apiNode = await Nodes.LeaderAsync();
-        await File.WriteAllTextAsync(apiNode.PathOf("keeper.yaml"), KeeperYaml);
+        await File.WriteAllTextAsync(apiNode.PathOf("keeper.yaml"), StatefulYaml);
         (await apiNode.Cli("var", "set", "pryvd.dead_timeout_ms=2000")).Ok();
         (await apiNode.Cli("component", "apply", apiNode.PathOf("keeper.yaml"), "--yes")).Ok();
         (await apiNode.Cli("backup", "setup", apiNode.PathOf("backups"))).Ok();

@@ -239,8 +239,8 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
         await WaitAsync($"the standby has record {record}", async () =>
             (await TryShowAsync())?.GetProperty("instances")[0].GetProperty("standby")
                 is { ValueKind: JsonValueKind.Object } standby
-            && standby.GetProperty("moment").GetString() is { } moment
-            && DateTimeOffset.Parse(moment, CultureInfo.InvariantCulture) > now.AddMilliseconds(250)
+            && standby.GetProperty("moment").GetString() is { } snapshotTime
+            && DateTimeOffset.Parse(snapshotTime, CultureInfo.InvariantCulture) > now.AddMilliseconds(250)
         );
     }
 
@@ -263,10 +263,10 @@ public sealed class MixedDataTests(ITestOutputHelper output) : ClusterTest(outpu
     }
 
     private List<long> Acknowledged() =>
-        [.. CompleteLines(Ledger).Where(words => words[0] == "acknowledged").Select(words => Number(words[1]))];
+        [.. CompleteLines(Ledger).Where(fields => fields[0] == "acknowledged").Select(fields => Number(fields[1]))];
 
     private static List<(long Id, int Format)> Records(string file) =>
-        [.. CompleteLines(file).Select(words => (Number(words[0]), (int)Number(words[1])))];
+        [.. CompleteLines(file).Select(fields => (Number(fields[0]), (int)Number(fields[1])))];
 
     private static IEnumerable<string[]> CompleteLines(string file)
     {

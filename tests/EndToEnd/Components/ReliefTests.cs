@@ -30,7 +30,7 @@ public sealed class ReliefTests(ITestOutputHelper output) : ClusterTest(output)
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
-    private const string KeeperYaml = """
+    private const string StatefulYaml = """
         component: keeper
         count: 2
         command: [/bin/sh, -c, 'exec sleep 100000']
@@ -49,7 +49,7 @@ public sealed class ReliefTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task S3_a_user_and_an_instance_leave_a_busy_machine_and_the_reason_is_shown()
     {
         await Nodes.FormAsync(Machine, Machine, Machine);
-        await File.WriteAllTextAsync(Nodes[0].PathOf("keeper.yaml"), KeeperYaml);
+        await File.WriteAllTextAsync(Nodes[0].PathOf("keeper.yaml"), StatefulYaml);
         (await Nodes[0].Cli("component", "apply", Nodes[0].PathOf("keeper.yaml"), "--yes")).Ok();
         var busy = Nodes.Nodes.Single(node => Directory.Exists(HomeOf(node, 0)));
         await File.WriteAllTextAsync(Path.Combine(HomeOf(busy, 0), "user-ana"), "all of it");

@@ -12,7 +12,7 @@ namespace EndToEnd.Components;
 public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(output)
 {
     /// <summary>A component that fails to start if its data contains the file <c>bad</c>.</summary>
-    private const string KeeperYaml = """
+    private const string StatefulYaml = """
         component: keeper
         command: [sh, -c, 'test ! -e "$PRYVD_DATA/bad" && exec sleep 100000']
         hooks:
@@ -29,7 +29,7 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
     public async Task S9_an_adopted_folder_keeps_current_users_and_drops_users_removed_in_the_meantime()
     {
         await Nodes.FormOneAsync();
-        await ApplyAsync(KeeperYaml);
+        await ApplyAsync(StatefulYaml);
         await AddUsersAsync();
         await MoveHomeAwayAsync();
         await EraseAndReplaceUsersAsync();
@@ -55,7 +55,7 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", "pryvd.dead_timeout_ms=2000", "pryvd.standby.after=2s")).Ok();
         (await Nodes[0].Cli("backup", "setup", Directory.CreateDirectory(Nodes[0].PathOf("backups")).FullName)).Ok();
-        await ApplyAsync($"{KeeperYaml}home: standby\nstandby: 2s\n");
+        await ApplyAsync($"{StatefulYaml}home: standby\nstandby: 2s\n");
         await AddUsersAsync();
         var previous = Path.GetDirectoryName(Assert.Single(await HomesAsync()))!;
         (await Nodes[0].Cli("component", "move", "keeper/0", "--timeout", "40s")).Ok();
@@ -102,7 +102,7 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
     public async Task S9_a_follower_that_becomes_the_primary_keeps_current_users()
     {
         await Nodes.FormThreeAsync();
-        await ApplyAsync($"{KeeperYaml}  position: [echo, '1']\nreplicas: 2\n");
+        await ApplyAsync($"{StatefulYaml}  position: [echo, '1']\nreplicas: 2\n");
         await AddUsersAsync();
 
         // The data cannot be deleted while the instance is stopped, so it is deleted at the next start.

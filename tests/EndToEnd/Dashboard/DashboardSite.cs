@@ -20,7 +20,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
 
     public const string Token = "0123456789abcdef0123";
 
-    private readonly TestCluster _nodes = new(new Said(sink));
+    private readonly TestCluster _nodes = new(new SinkOutput(sink));
     private IBrowser? _browser;
 
     public Node Leader => _nodes[0];
@@ -144,7 +144,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
         return free.LocalEndpoint.ToString()!;
     }
 
-    private sealed class Said(IMessageSink sink) : ITestOutputHelper
+    private sealed class SinkOutput(IMessageSink sink) : ITestOutputHelper
     {
         public void WriteLine(string message) => sink.OnMessage(new DiagnosticMessage(message));
 

@@ -21,7 +21,7 @@ internal sealed class NoWorkloads : IWorkloads
     public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) => throw NoComponents();
 
     public Task ExecAsync(
-        ProgramOrder order,
+        ProgramOrder request,
         IAsyncStreamReader<ProgramInput> from,
         IServerStreamWriter<ProgramOutput> to,
         CancellationToken over

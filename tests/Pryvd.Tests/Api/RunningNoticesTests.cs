@@ -51,11 +51,14 @@ public sealed class RunningNoticesTests
         world.SetStatus(
             new InstanceId("core", 1),
             InstanceState.Healthy,
-            $"file a.conf {StatusReasons.FormerFile}: line 1: there is no variable 'x'",
+            $"file a.conf {StatusReasons.PreviousFileInUse}: line 1: there is no variable 'x'",
             StatusReason.FormerFile
         );
 
-        Assert.Equal([$"core/1 runs, but file a.conf {StatusReasons.FormerFile}: line 1: there is no variable 'x'"], All(world));
+        Assert.Equal(
+            [$"core/1 runs, but file a.conf {StatusReasons.PreviousFileInUse}: line 1: there is no variable 'x'"],
+            All(world)
+        );
         Assert.Empty(Outages(world));
     }
 

@@ -131,7 +131,7 @@ public sealed class RetentionTests
         Assert.Equal(
             days,
             RetentionSpan
-                .Longest(
+                .MaxRetention(
                     new BackupSettings
                     {
                         To = "/backups",

@@ -26,16 +26,16 @@ public sealed class DataHistoryTests
     {
         Apply(ComponentCommandBuilder.Put(Spec));
         Decide("place", "n1");
-        Apply(ComponentCommandBuilder.Status("id1", Held, "healthy", homeMade: true));
+        Apply(ComponentCommandBuilder.Status("id1", CurrentAssignment, "healthy", homeMade: true));
         Decide("standby", "n2");
     }
 
     private ClusterState State => _records.State;
 
-    private Assignment Held => State.Running.Assignments.Find(Db)!;
+    private Assignment CurrentAssignment => State.Running.Assignments.Find(Db)!;
 
     private StandbyCopy CurrentCopy =>
-        new(State.TimeMs, 0, "") { Lineage = Held.History.Lineage, Term = Held.History.StandbyTerm };
+        new(State.TimeMs, 0, "") { Lineage = CurrentAssignment.History.Lineage, Term = CurrentAssignment.History.StandbyTerm };
 
     [Fact]
     public void A_standby_from_before_a_replacement_takes_over_only_when_a_person_asks()
@@ -46,7 +46,7 @@ public sealed class DataHistoryTests
 
         Assert.Empty(AutomaticFailovers.Due(State, _ => TimeSpan.FromHours(1), _ => before, State.TimeMs));
         Assert.Single(AutomaticFailovers.Due(State, _ => TimeSpan.FromHours(1), _ => CurrentCopy, State.TimeMs));
-        Assert.Equal(JobState.Failed, JobRules.Start(AutomaticFailovers.CreateJob(Held), Input(before)).Job.State);
+        Assert.Equal(JobState.Failed, JobRules.Start(AutomaticFailovers.CreateJob(CurrentAssignment), Input(before)).Job.State);
         Assert.Equal(JobState.Running, JobRules.Start(FailoverJob.Create(Db, machineOff: true), Input(before)).Job.State);
     }
 
@@ -58,7 +58,7 @@ public sealed class DataHistoryTests
     {
         Kill("n1");
         var copy = CurrentCopy;
-        var job = JobRules.Start(AutomaticFailovers.CreateJob(Held), Input(copy)).Job;
+        var job = JobRules.Start(AutomaticFailovers.CreateJob(CurrentAssignment), Input(copy)).Job;
         Assert.Equal(("take", JobState.Running), (job.Step, job.State));
         switch (change)
         {
@@ -82,7 +82,7 @@ public sealed class DataHistoryTests
         var work = new JobWork
         {
             Id = "w",
-            Node = Held.Node,
+            Node = CurrentAssignment.Node,
             Action = JobWork.Put,
         };
         var job = RestoreJob.Create([Db], "0123456789abcdef", isTest: false) with { Step = "put", Work = work };
@@ -96,8 +96,8 @@ public sealed class DataHistoryTests
         var first = CurrentCopy;
         HandOver("n3");
         HandOver("n2");
-        Assert.Equal(StandbyVerdict.Incomplete, CopyPolicy.MayStartFromStandby(State, Held, first, State.TimeMs));
-        Assert.Equal(StandbyVerdict.Allowed, CopyPolicy.MayStartFromStandby(State, Held, CurrentCopy, State.TimeMs));
+        Assert.Equal(StandbyVerdict.Incomplete, CopyPolicy.MayStartFromStandby(State, CurrentAssignment, first, State.TimeMs));
+        Assert.Equal(StandbyVerdict.Allowed, CopyPolicy.MayStartFromStandby(State, CurrentAssignment, CurrentCopy, State.TimeMs));
     }
 
     [Fact]
@@ -122,17 +122,22 @@ public sealed class DataHistoryTests
         Decide("standby", "n4");
         Kill("n1");
         Decide("standby", "n2");
-        Assert.Equal(StandbyVerdict.Allowed, CopyPolicy.MayStartFromStandby(State, Held, copy, State.TimeMs));
+        Assert.Equal(StandbyVerdict.Allowed, CopyPolicy.MayStartFromStandby(State, CurrentAssignment, copy, State.TimeMs));
 
         Decide("stop");
         Apply(
-            Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(AutomaticFailovers.CreateJob(Held), [])))
+            Make.Envelope(envelope =>
+                envelope.PutJob = JobRecords.ToProto(new JobChange(AutomaticFailovers.CreateJob(CurrentAssignment), []))
+            )
         );
         var job = State.Jobs.Values.Single();
         var move = Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, [])));
         move.PutJob.Decisions.Add(ComponentCommandBuilder.Decision(_records, JobDecision.Move, "db", 0, "n2"));
         Apply(move);
-        Assert.Equal((new NodeId("id2"), null, DataHistory.None), (Held.Node, Held.Standby, Held.History));
+        Assert.Equal(
+            (new NodeId("id2"), null, DataHistory.None),
+            (CurrentAssignment.Node, CurrentAssignment.Standby, CurrentAssignment.History)
+        );
     }
 
     [Fact]
@@ -158,7 +163,7 @@ public sealed class DataHistoryTests
             Role = CopyRole.Standby,
             Instance = Db,
         };
-        var catalog = new CopyList([standby], [new UnlistedNode(Held.Node, "n1", UnlistedReason.NoAnswer)]);
+        var catalog = new CopyList([standby], [new UnlistedNode(CurrentAssignment.Node, "n1", UnlistedReason.NoAnswer)]);
         Assert.Throws<RpcException>(() => LastCopyCheck.RequireRemovable(State, "n2", catalog));
     }
 
@@ -211,12 +216,15 @@ public sealed class DataHistoryTests
         Decide(JobDecision.Replace);
         var copy = CurrentCopy;
         Remove();
-        var left = State.Running.OrphanedHomes[Db];
-        Assert.Equal(left, OrphanedHomeRow.Read("db/0", System.Text.Encoding.UTF8.GetString(OrphanedHomeRow.Write(left))));
+        var orphaned = State.Running.OrphanedHomes[Db];
+        Assert.Equal(
+            orphaned,
+            OrphanedHomeRow.Read("db/0", System.Text.Encoding.UTF8.GetString(OrphanedHomeRow.Write(orphaned)))
+        );
 
         PlaceAgain(node);
-        Assert.Equal((true, new NodeId("id2")), (Held.HomeMade, Held.Standby));
-        Assert.True(CopyPolicy.IsCurrent(Held, copy));
+        Assert.Equal((true, new NodeId("id2")), (CurrentAssignment.HomeMade, CurrentAssignment.Standby));
+        Assert.True(CopyPolicy.IsCurrent(CurrentAssignment, copy));
     }
 
     [Theory]
@@ -228,7 +236,7 @@ public sealed class DataHistoryTests
         Remove();
         RecordOldDisk(diskMs);
         PlaceAgain("n1");
-        Assert.Equal(!isOutdated, CopyPolicy.MayStartFromHome(Held, job: 0, generation: 1));
+        Assert.Equal(!isOutdated, CopyPolicy.MayStartFromHome(CurrentAssignment, job: 0, generation: 1));
     }
 
     [Fact]
@@ -239,10 +247,10 @@ public sealed class DataHistoryTests
             ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, JobDecision.Replace, "db", 0)).At(LaterMs)
         );
         RecordOldDisk(LaterMs + 5_000);
-        Assert.Equal(0, Held.HomeFrom);
+        Assert.Equal(0, CurrentAssignment.HomeFrom);
 
         RecordOldDisk(Make.StartMs);
-        Assert.Equal(_records.Applied.Value, Held.HomeFrom);
+        Assert.Equal(_records.Applied.Value, CurrentAssignment.HomeFrom);
     }
 
     [Fact]
@@ -250,18 +258,18 @@ public sealed class DataHistoryTests
     {
         Decide("standby", "n3");
         RecordOldDisk(Make.StartMs);
-        Assert.Equal(_records.Applied.Value, Held.HomeFrom);
+        Assert.Equal(_records.Applied.Value, CurrentAssignment.HomeFrom);
     }
 
     [Fact]
     public void A_newer_standby_proves_an_older_disk_once()
     {
-        Assert.False(CopyPolicy.ProvesOldDisk(State, Held.Node, Db, homesMs: LaterMs, standbyMs: LaterMs));
-        Assert.True(CopyPolicy.ProvesOldDisk(State, Held.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
+        Assert.False(CopyPolicy.ProvesOldDisk(State, CurrentAssignment.Node, Db, homesMs: LaterMs, standbyMs: LaterMs));
+        Assert.True(CopyPolicy.ProvesOldDisk(State, CurrentAssignment.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
 
         Apply(Make.Envelope(envelope => envelope.PassTime = new PassTime()).At(LaterMs));
         RecordOldDisk(Make.StartMs);
-        Assert.False(CopyPolicy.ProvesOldDisk(State, Held.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
+        Assert.False(CopyPolicy.ProvesOldDisk(State, CurrentAssignment.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
     }
 
     private StepInput Input(StandbyCopy? copy) =>

@@ -103,7 +103,7 @@ public sealed class DiskVerificationTests
 
         trust.EndGrace();
         Assert.Equal([copied], trust.Waiting(records.State, self));
-        var alert = Assert.Single(DiskTrustAlerts.Of(trust, records.State, self, hasQuorum: false));
+        var alert = Assert.Single(DiskTrustAlerts.Create(trust, records.State, self, hasQuorum: false));
         Assert.Equal((AlertCode.DiskUnverified, "instance/copied/0"), (alert.Code, alert.Subject));
 
         trust.Release(copied);

@@ -25,7 +25,7 @@ public sealed class DataRollbackTests
 
     private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(3).WithLatestVersion();
     private readonly Dictionary<InstanceId, ImmutableList<string>> _data = [];
-    private readonly Dictionary<InstanceId, (PreUpdateSnapshot Copy, ImmutableList<string> Data)> _kept = [];
+    private readonly Dictionary<InstanceId, (PreUpdateSnapshot Copy, ImmutableList<string> Data)> _preUpdateCopies = [];
     private readonly Dictionary<InstanceId, int> _oldWrites = [];
     private readonly HashSet<string> _crashing = [];
     private bool _copiesFail;
@@ -166,7 +166,7 @@ public sealed class DataRollbackTests
         AssertRolledBack();
 
         FailOver(standbyMs, standby);
-        _oldWrites[Db] = _kept[Db].Data.Count;
+        _oldWrites[Db] = _preUpdateCopies[Db].Data.Count;
         AssertRolledBack();
     }
 
@@ -175,8 +175,8 @@ public sealed class DataRollbackTests
     {
         Apply("new");
         Until(() => _data[Db].Contains("new"));
-        var (copy, data) = _kept[Db];
-        _kept.Remove(Db);
+        var (copy, data) = _preUpdateCopies[Db];
+        _preUpdateCopies.Remove(Db);
         FailOver(copy.SnapshotTimeMs, data);
         Until(() => _data[Db].Contains("new"));
         _crashing.Add("new");
@@ -253,7 +253,7 @@ public sealed class DataRollbackTests
         {
             Node = node.Id,
             NodeChanged = node.Changed,
-            CopyMomentMs = standbyMs,
+            CopySnapshotTimeMs = standbyMs,
         };
         Put(new JobChange(job with { State = JobState.Done }, []) { Instances = [move] });
         _data[Db] = standby;
@@ -333,10 +333,10 @@ public sealed class DataRollbackTests
         if (
             !_copiesFail
             && assignment.Standby is not null
-            && StandbySchedule.VersionToKeep(State, assignment, _kept.GetValueOrDefault(instance).Copy) is { } version
+            && StandbySchedule.VersionToKeep(State, assignment, _preUpdateCopies.GetValueOrDefault(instance).Copy) is { } version
         )
         {
-            _kept[instance] = (new PreUpdateSnapshot(version, NowMs), _data[instance]);
+            _preUpdateCopies[instance] = (new PreUpdateSnapshot(version, NowMs), _data[instance]);
         }
     }
 
@@ -354,7 +354,7 @@ public sealed class DataRollbackTests
                     {
                         Lineage = item.History.Lineage,
                         Term = item.History.StandbyTerm,
-                        PreUpdate = _kept.GetValueOrDefault(item.Instance).Copy,
+                        PreUpdate = _preUpdateCopies.GetValueOrDefault(item.Instance).Copy,
                     }
                 );
             var homes = State
@@ -401,11 +401,11 @@ public sealed class DataRollbackTests
                 var instance = MoveJob.InstanceOf(job);
                 if (work.Action == JobWork.Fetch)
                 {
-                    Assert.Equal(_kept[instance].Copy.SnapshotTimeMs, RestoreJob.SnapshotTimeOf(job));
+                    Assert.Equal(_preUpdateCopies[instance].Copy.SnapshotTimeMs, RestoreJob.SnapshotTimeOf(job));
                 }
                 else if (work.Action == JobWork.Put)
                 {
-                    _data[instance] = _kept[instance].Data;
+                    _data[instance] = _preUpdateCopies[instance].Data;
                 }
 
                 return new WorkResult(work.Id, WorkState.Done, "");

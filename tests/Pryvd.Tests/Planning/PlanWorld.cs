@@ -122,8 +122,8 @@ internal sealed class PlanWorld
     public void Change(InstanceId instance, Func<Assignment, Assignment> change) =>
         Running(running => running with { Assignments = running.Assignments.Put(change(running.Assignments.Find(instance)!)) });
 
-    public void Remember(OrphanedHome left) =>
-        Running(running => running with { OrphanedHomes = running.OrphanedHomes.SetItem(left.Instance, left) });
+    public void Remember(OrphanedHome orphaned) =>
+        Running(running => running with { OrphanedHomes = running.OrphanedHomes.SetItem(orphaned.Instance, orphaned) });
 
     public void SetUsers(InstanceId instance, int count) =>
         State = State with { UserCounts = State.UserCounts.SetItem(instance, count) };

@@ -92,10 +92,10 @@ public sealed class StandbyPlannerTests
     [Fact]
     public void A_handover_is_undone_when_the_home_dies_before_the_successor_has_a_copy()
     {
-        var former = BeginHandover();
+        var previous = BeginHandover();
         _world.SetState("a1", NodeState.Dead);
         var decision = Assert.Single(Decide(new StandbyCopy(0, 0, "")));
-        Assert.Equal((DecisionAction.Standby, former), (decision.Action, decision.Node));
+        Assert.Equal((DecisionAction.Standby, previous), (decision.Action, decision.Node));
     }
 
     [Theory]
@@ -127,11 +127,11 @@ public sealed class StandbyPlannerTests
     /// <returns>The drained node that has the complete copy.</returns>
     private NodeId BeginHandover()
     {
-        var former = _world.Node(StandbyNode!);
-        var history = new DataHistory { StandbyTerm = 7, FormerStandby = former.Id };
-        _world.SetState(former.Name, NodeState.Draining);
-        _world.Change(Db, held => held with { Standby = _world.Node("a2").Id, History = history });
-        return former.Id;
+        var previous = _world.Node(StandbyNode!);
+        var history = new DataHistory { StandbyTerm = 7, PreviousStandby = previous.Id };
+        _world.SetState(previous.Name, NodeState.Draining);
+        _world.Change(Db, assignment => assignment with { Standby = _world.Node("a2").Id, History = history });
+        return previous.Id;
     }
 
     private IReadOnlyList<Decision> Decide(StandbyCopy reported)

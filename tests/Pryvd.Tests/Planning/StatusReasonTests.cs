@@ -18,11 +18,11 @@ public sealed class StatusReasonTests
     }
 
     [Theory]
-    [InlineData($"file a.conf {StatusReasons.FormerFile}: no variable 'x'", StatusReason.FormerFile)]
+    [InlineData($"file a.conf {StatusReasons.PreviousFileInUse}: no variable 'x'", StatusReason.FormerFile)]
     [InlineData($"file a.conf: {StatusReasons.TemplateRefused}too long", StatusReason.TemplateRefused)]
     [InlineData($"{StatusReasons.CannotRestart}variable x is not set", StatusReason.CannotRestart)]
     [InlineData($"version 2 is being prepared: {StatusReasons.Releasing}", StatusReason.Releasing)]
-    [InlineData($"version 2 {StatusReasons.GivenUp}, version 1 keeps running", StatusReason.GivenUp)]
+    [InlineData($"version 2 {StatusReasons.FailedPermanently}, version 1 keeps running", StatusReason.GivenUp)]
     [InlineData($"port 80 {StatusReasons.PortTaken} nginx", StatusReason.PortTaken)]
     [InlineData(StatusReasons.DeletesRemovedUsers, StatusReason.DeletingRemovedUsers)]
     [InlineData($"{StatusReasons.HasRemovedUsers}disk full", StatusReason.RemovedUsersRemain)]

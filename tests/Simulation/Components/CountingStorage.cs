@@ -9,7 +9,7 @@ namespace Simulation.Components;
 /// <summary>Storage without files: each copy is a number of writes in <see cref="SimDisks"/>.</summary>
 internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeStorage
 {
-    private const int TidyMs = 2_000;
+    private const int CleanupIntervalMs = 2_000;
     private const int StandbyMs = 1_000;
 
     private readonly SortedSet<InstanceId> _homes = [];
@@ -19,7 +19,7 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
 
     public void Start()
     {
-        node.Later(TidyMs, Tidy);
+        node.Later(CleanupIntervalMs, CleanUp);
         node.Later(StandbyMs, CopyStandbys);
     }
 
@@ -27,7 +27,7 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
 
     public void Wipe() => _homes.Clear();
 
-    public void Look(ClusterState state) => _work.OnStateChanged(state);
+    public void OnStateChanged(ClusterState state) => _work.OnStateChanged(state);
 
     public void OnStarted(StartRequest order) => run.Checks.RequireAllWrites(node, order.Instance.Parent);
 
@@ -69,38 +69,38 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
         }
     }
 
-    private void Tidy()
+    private void CleanUp()
     {
         node.Disk.CleanUp(run.State.At(node.Applied), node.Id);
-        node.Later(TidyMs, Tidy);
+        node.Later(CleanupIntervalMs, CleanUp);
     }
 
     /// <summary>Copies the standbys. A round is atomic, whichever machine dies during it.</summary>
     private void CopyStandbys()
     {
         foreach (
-            var held in run
+            var assignment in run
                 .State.At(node.Applied)
-                .Running.Assignments.All.Where(held =>
-                    held.Standby == node.Id && node.Disk.Standbys.GetValueOrDefault(held.Instance).Job == 0
+                .Running.Assignments.All.Where(assignment =>
+                    assignment.Standby == node.Id && node.Disk.Standbys.GetValueOrDefault(assignment.Instance).Job == 0
                 )
                 .ToList()
         )
         {
-            var source = run.Nodes.Single(other => other.Id == held.Node);
+            var source = run.Nodes.Single(other => other.Id == assignment.Node);
             if (
                 source is { IsUp: true, IsFrozen: false }
-                && source.Disk.Homes.TryGetValue(held.Instance, out var home)
-                && run.State.At(source.Applied).Running.Assignments.Find(held.Instance) is { } known
+                && source.Disk.Homes.TryGetValue(assignment.Instance, out var home)
+                && run.State.At(source.Applied).Running.Assignments.Find(assignment.Instance) is { } known
                 && known.Node == source.Id
                 && known.Standby == node.Id
             )
             {
-                node.Disk.Standbys[held.Instance] = (
+                node.Disk.Standbys[assignment.Instance] = (
                     home.Written,
                     ComponentRun.StartMs + run.Scheduler.Now,
                     0,
-                    held.History.StandbyTerm
+                    assignment.History.StandbyTerm
                 );
             }
         }

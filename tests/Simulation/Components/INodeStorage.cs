@@ -20,7 +20,7 @@ internal interface INodeStorage
     void Wipe();
 
     /// <summary>The node has applied a newer state.</summary>
-    void Look(ClusterState state);
+    void OnStateChanged(ClusterState state);
 
     /// <summary>Prepares the folder of an instance, and tells the agent the result.</summary>
     void MakeFolder(Assignment order);

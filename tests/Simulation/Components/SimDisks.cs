@@ -58,7 +58,7 @@ internal sealed class SimDisks
     {
         foreach (
             var instance in Homes
-                .Where(home => CopyPolicy.GivenAwayBy(state, self, home.Key, home.Value.Job) is not null)
+                .Where(home => CopyPolicy.MovedAwayBy(state, self, home.Key, home.Value.Job) is not null)
                 .Select(home => home.Key)
                 .ToList()
         )

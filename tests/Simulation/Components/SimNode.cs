@@ -228,7 +228,7 @@ internal sealed class SimNode
 
     private void Follow()
     {
-        Storage.Look(_run.State.At(Applied));
+        Storage.OnStateChanged(_run.State.At(Applied));
         _copies.OnStateChanged(_run.State.At(Applied));
         ToAgent(new AgentEvent.AssignmentsChanged(NodeAssignments.FromState(_run.State.At(Applied), Id, Epoch.First, Applied)));
         LeaderLoop.Handle(new LeaderEvent.Changed(_run.State.At(Applied), Applied));

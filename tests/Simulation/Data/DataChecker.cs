@@ -111,7 +111,7 @@ internal sealed class DataChecker(DataRun run)
 
     public void OnStandbyTaken(long job, int data) => _taken[job] = data;
 
-    public void OnStandbyOverwritten(DataMachine keeper, InstanceId instance, int before, int after)
+    public void OnStandbyOverwritten(DataMachine standbyNode, InstanceId instance, int before, int after)
     {
         var model = this[instance];
         var isOlder = model.IsOn(model.Current, before) && !model.History.Contains(after, before);
@@ -120,7 +120,7 @@ internal sealed class DataChecker(DataRun run)
         Require(
             !isOlder || isChosen || (model.HasLostDisk && isWithinTolerance),
             1,
-            $"the standby of {instance} on {keeper} had #{before} and is overwritten with the older #{after}"
+            $"the standby of {instance} on {standbyNode} had #{before} and is overwritten with the older #{after}"
         );
     }
 
@@ -242,12 +242,12 @@ internal sealed class DataChecker(DataRun run)
         }
 
         // A new leader measures the silence of a node from the start of its own term.
-        var keeper = run.MachineOf(assignment.Standby.Value);
+        var standbyNode = run.MachineOf(assignment.Standby.Value);
         return run.IsWanted(assignment.Instance)
-            && run.IsConnected(keeper)
+            && run.IsConnected(standbyNode)
             && Now - run.Cluster.Leader!.LeaderLoop.LedSince > DataRun.FailoverAfterMs
-            && run.State.Nodes.Find(keeper.Id) is { State: NodeState.Ready, Cordoned: false }
-            && keeper.Standbys.FreshCopyOf(assignment.Instance) is { } data
+            && run.State.Nodes.Find(standbyNode.Id) is { State: NodeState.Ready, Cordoned: false }
+            && standbyNode.Standbys.FreshCopyOf(assignment.Instance) is { } data
             && model.IsOn(model.Current, data)
             && model.Alternatives.Count == 0;
     }

@@ -29,7 +29,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         Paths = new AgentPaths(Directory.CreateDirectory(folder).FullName);
         Folders = new HomeFolders(Paths, ClusterId, new ClusterClock(run));
         Work = new DataWork(run, this);
-        Standbys = new StandbyKeeper(run, this);
+        Standbys = new SimStandbyNode(run, this);
         Catalog = new CopyCatalog(Paths, ClusterId, node.Id);
         _retention = new CopyRetention(Catalog);
     }
@@ -46,7 +46,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
 
     public DataWork Work { get; }
 
-    public StandbyKeeper Standbys { get; }
+    public SimStandbyNode Standbys { get; }
 
     public ClusterState State => Node.State;
 
@@ -78,12 +78,12 @@ internal sealed class DataMachine : INodeStorage, IDisposable
 
     public void Wipe() => Directory.Delete(Paths.Homes, recursive: true);
 
-    public void Look(ClusterState state) => Work.Look(state);
+    public void OnStateChanged(ClusterState state) => Work.OnStateChanged(state);
 
     public void AddTo(AgentReport report)
     {
         report.Work.Add(Work.Reports(State));
-        report.Standbys.Add(Standbys.Book.Reports());
+        report.Standbys.Add(Standbys.Registry.Reports());
     }
 
     public void MakeFolder(Assignment order)
@@ -140,16 +140,16 @@ internal sealed class DataMachine : INodeStorage, IDisposable
     public SimProgram? ProgramOf(InstanceId instance)
     {
         CloseEndedPrograms();
-        return _programs.Find(program => program.Order.Instance == instance);
+        return _programs.Find(program => program.Request.Instance == instance);
     }
 
     /// <summary>Each healthy program that clients can reach acknowledges one write.</summary>
     public void AcceptWrites()
     {
         CloseEndedPrograms();
-        foreach (var program in _programs.Where(program => IsHomeOf(program.Order.Instance)))
+        foreach (var program in _programs.Where(program => IsHomeOf(program.Request.Instance)))
         {
-            if (!program.Data.IsFrozen && !program.Order.Command.Contains(ComponentRun.Unhealthy))
+            if (!program.Data.IsFrozen && !program.Request.Command.Contains(ComponentRun.Unhealthy))
             {
                 Write(program, isAcknowledged: true);
             }
@@ -196,7 +196,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         if (folder.StartsWith(standby.Path, StringComparison.Ordinal))
         {
             var tree = Path.GetFileName(folder);
-            return standby.Complete is { } whole && (tree == whole.Tree || tree == whole.Kept?.Tree);
+            return standby.Complete is { } complete && (tree == complete.Tree || tree == complete.Kept?.Tree);
         }
 
         var isStaged =
@@ -214,13 +214,13 @@ internal sealed class DataMachine : INodeStorage, IDisposable
 
     private void Write(SimProgram program, bool isAcknowledged)
     {
-        var write = _run.Checker.OnWrite(program.Order.Instance, program.Data.Write, program.Format, isAcknowledged);
+        var write = _run.Checker.OnWrite(program.Request.Instance, program.Data.Write, program.Format, isAcknowledged);
         program.Save(program.Data with { Write = write });
     }
 
     private void CloseEndedPrograms()
     {
-        foreach (var program in _programs.Where(program => Node.Alive.All(run => run.Run != program.Order.Run)).ToList())
+        foreach (var program in _programs.Where(program => Node.Alive.All(run => run.Run != program.Request.Run)).ToList())
         {
             program.Dispose();
             _programs.Remove(program);

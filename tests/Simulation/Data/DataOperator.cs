@@ -25,7 +25,7 @@ internal sealed class DataOperator(DataRun run)
     private int _lastFormat = 1;
 
     /// <summary>The error of the last command that was refused.</summary>
-    public string LastRefusal { get; set; } = "";
+    public string LastRejection { get; set; } = "";
 
     private ClusterState State => run.State;
 
@@ -53,7 +53,9 @@ internal sealed class DataOperator(DataRun run)
 
         var isOff = run.MachineOf(assignment.Node).IsDestroyed;
         var isPossible =
-            assignment.Standby is { } keeper && !JobPreemption.IsNodeDown(State, keeper) && (isOff || assignment.IsLeased);
+            assignment.Standby is { } standbyNode
+            && !JobPreemption.IsNodeDown(State, standbyNode)
+            && (isOff || assignment.IsLeased);
         if (isPossible && JobPreemption.BlockingJob(State, assignment) is { } blocking)
         {
             ChangeJob($"preempt job {blocking.Id}", JobPreemption.Preempt(State, blocking, assignment));
@@ -237,20 +239,22 @@ internal sealed class DataOperator(DataRun run)
     }
 
     public void Adopt(InstanceId instance, DataMachine machine, string folder) =>
-        WithHome(instance, machine, () => DecideOnData($"adopt {instance} from {machine}:{folder}", instance, (home, order) =>
+        WithHome(instance, machine, () =>
+            DecideOnData($"adopt {instance} from {machine}:{folder}", instance, (home, assignment) =>
             {
                 bool IsHome(InstanceId other) => Find(other)?.Node == home.Id;
-                home.Folders.RequireAdoptable(order, folder, IsHome);
-                RecordReplacement(home, order);
-                home.Folders.Adopt(order, folder, IsHome, home.Folders.MarkerOf(order, folder));
-            }));
+                home.Folders.RequireAdoptable(assignment, folder, IsHome);
+                RecordReplacement(home, assignment);
+                home.Folders.Adopt(assignment, folder, IsHome, home.Folders.MarkerOf(assignment, folder));
+            })
+        );
 
     public void ForgetData(InstanceId instance) =>
-        WithHome(instance, to: null, () => DecideOnData($"forget-data {instance}", instance, (home, order) =>
+        WithHome(instance, to: null, () => DecideOnData($"forget-data {instance}", instance, (home, assignment) =>
             {
-                home.Folders.RequireLost(order);
-                RecordReplacement(home, order);
-                home.Folders.ResetToEmpty(order);
+                home.Folders.RequireLost(assignment);
+                RecordReplacement(home, assignment);
+                home.Folders.ResetToEmpty(assignment);
             }));
 
     public void Cancel(Job job)
@@ -294,9 +298,9 @@ internal sealed class DataOperator(DataRun run)
                 run.When(() => State.Jobs[job].State == JobState.Done, then);
             }
         }
-        catch (RpcException refusal)
+        catch (RpcException rejection)
         {
-            Refuse($"rehome {instance}", refusal.Status.Detail);
+            Refuse($"rehome {instance}", rejection.Status.Detail);
         }
     }
 
@@ -317,9 +321,9 @@ internal sealed class DataOperator(DataRun run)
         {
             decide(home, assignment);
         }
-        catch (IOException refusal)
+        catch (IOException rejection)
         {
-            Refuse(what, refusal.Message);
+            Refuse(what, rejection.Message);
             return;
         }
 
@@ -328,11 +332,14 @@ internal sealed class DataOperator(DataRun run)
         home.Node.ToAgent(new AgentEvent.FolderChanged(instance));
     }
 
-    private void RecordReplacement(DataMachine home, Assignment order)
+    private void RecordReplacement(DataMachine home, Assignment assignment)
     {
-        var decide = new Decide { Decisions = { DataHistories.Replacement(State, order, Cause) } };
+        var decide = new Decide { Decisions = { DataHistories.Replacement(State, assignment, Cause) } };
         var (index, reply) = run.Cluster.Commit(new CommandEnvelope { Cause = Cause, Decide = decide });
-        SimulationException.Require(reply.Refused.Count == 0, $"The replacement of {order.Instance} was not recorded: {reply}");
+        SimulationException.Require(
+            reply.Refused.Count == 0,
+            $"The replacement of {assignment.Instance} was not recorded: {reply}"
+        );
         home.Node.Apply(index);
     }
 
@@ -355,16 +362,16 @@ internal sealed class DataOperator(DataRun run)
         {
             return Send(what, create());
         }
-        catch (RpcException refusal)
+        catch (RpcException rejection)
         {
-            Refuse(what, refusal.Status.Detail);
+            Refuse(what, rejection.Status.Detail);
             return false;
         }
     }
 
     private void Refuse(string what, string reason)
     {
-        LastRefusal = reason;
+        LastRejection = reason;
         run.Note($"== {what} is refused: {reason}");
     }
 

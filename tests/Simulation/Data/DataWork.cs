@@ -41,7 +41,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
             Detail = result?.Detail ?? "",
         };
 
-    public void Look(ClusterState state)
+    public void OnStateChanged(ClusterState state)
     {
         foreach (var (job, work) in JobWork.For(state, machine.Id))
         {
@@ -206,12 +206,12 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
 
     private IEnumerable<string?> Fetch(Job job, JobWork work)
     {
-        var words = work.Command.Split(' ');
-        var assignment = AssignmentOf(machine, ParseInstance(words[0]));
+        var arguments = work.Command.Split(' ');
+        var assignment = AssignmentOf(machine, ParseInstance(arguments[0]));
         var image =
-            words[^1] == RestoreJob.PreUpdate
+            arguments[^1] == RestoreJob.PreUpdate
                 ? ReadPreUpdateCopy(job, assignment)
-                : run.Backups.Single(backup => backup.Id == words[^1]).Image;
+                : run.Backups.Single(backup => backup.Id == arguments[^1]).Image;
         yield return null;
         image.WriteTo(Paths.Staging(assignment.Instance, job.Id));
         yield return "fetched";
@@ -219,8 +219,8 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
 
     private FolderImage ReadPreUpdateCopy(Job job, Assignment assignment)
     {
-        DataMachine[] holders = (assignment.Rollback.Copy?.Node ?? assignment.Standby) is { } keeper
-            ? [machine, run.MachineOf(keeper)]
+        DataMachine[] holders = (assignment.Rollback.Copy?.Node ?? assignment.Standby) is { } standbyNode
+            ? [machine, run.MachineOf(standbyNode)]
             : [machine];
         var tree = holders
             .Where(holder => run.CanTalk(machine, holder))
@@ -233,14 +233,14 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
 
     private IEnumerable<string?> Put(Job job, JobWork work)
     {
-        var words = work.Command.Split(' ');
-        var assignment = AssignmentOf(machine, ParseInstance(words[^1]));
+        var arguments = work.Command.Split(' ');
+        var assignment = AssignmentOf(machine, ParseInstance(arguments[^1]));
         var homes = new HomeSwapper(Paths, DataMachine.ClusterId);
         SimulationException.Require(
             machine.ProgramOf(assignment.Instance) is null,
             $"Job {job.Id} replaces a home that is in use."
         );
-        if (words[0] == RestoreJob.Back)
+        if (arguments[0] == RestoreJob.Back)
         {
             homes.RollBack(assignment, job.Id, run.Now);
         }
@@ -260,8 +260,8 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     private static FolderImage ReadHome(DataMachine holder, InstanceId instance)
     {
         var home = holder.Paths.Home(instance);
-        return HomeFolders.FindDataError(AssignmentOf(holder, instance), home) is { } problem
-            ? throw new WorkException(problem)
+        return HomeFolders.FindDataError(AssignmentOf(holder, instance), home) is { } error
+            ? throw new WorkException(error)
             : new FolderImage(home);
     }
 

@@ -25,14 +25,14 @@ internal sealed partial class Healing(DataRun run)
     public void Require()
     {
         run.Note("== the faults end");
-        run.Operator.LastRefusal = "";
+        run.Operator.LastRejection = "";
         run.Faults.End();
         run.PassUntil(() => !run.HasPendingSteps && run.HasLeader, 60_000);
         run.Faults.End();
         for (var round = 0; round < MaxRounds; round++)
         {
             UndoOwnCommands();
-            if (run.PassUntil(() => Problem() is null, RoundMs))
+            if (run.PassUntil(() => FindError() is null, RoundMs))
             {
                 return;
             }
@@ -43,7 +43,7 @@ internal sealed partial class Healing(DataRun run)
             }
         }
 
-        throw new SimulationException($"The cluster does not heal: {Problem()}. Status says:\n{string.Join('\n', Status())}\n");
+        throw new SimulationException($"The cluster does not heal: {FindError()}. Status says:\n{string.Join('\n', Status())}\n");
     }
 
     /// <summary>
@@ -72,7 +72,7 @@ internal sealed partial class Healing(DataRun run)
     private bool WillRollBack(Component component) =>
         component.Update.IsTrial && run.State.Running.Versions.LastThatRan(component) is not null;
 
-    private string? Problem()
+    private string? FindError()
     {
         if (run.State.Jobs.Values.FirstOrDefault(job => job.IsOpen) is { } open)
         {
@@ -86,11 +86,11 @@ internal sealed partial class Healing(DataRun run)
 
         return component
             .Spec.Instances()
-            .Select(instance => Problem(component, instance))
-            .FirstOrDefault(problem => problem is not null);
+            .Select(instance => FindError(component, instance))
+            .FirstOrDefault(error => error is not null);
     }
 
-    private string? Problem(Component component, InstanceId instance)
+    private string? FindError(Component component, InstanceId instance)
     {
         if (run.State.Running.Assignments.Find(instance) is not { } assignment)
         {
@@ -113,7 +113,7 @@ internal sealed partial class Healing(DataRun run)
             return $"{instance} runs another version than its component";
         }
 
-        var standby = assignment.Standby is { } keeper ? run.MachineOf(keeper) : null;
+        var standby = assignment.Standby is { } standbyNode ? run.MachineOf(standbyNode) : null;
         var copy = standby is { Node.IsUp: true } ? standby.Standbys.FreshCopyOf(instance) : null;
         var isCurrent =
             copy is { } data
@@ -137,7 +137,7 @@ internal sealed partial class Healing(DataRun run)
         var failed = run.State.Jobs.Values.LastOrDefault() is { State: JobState.Failed, Cause: DataOperator.Cause } job
             ? job.Message
             : "";
-        return _attempts.Count == 0 ? texts : [.. texts, run.Operator.LastRefusal, failed];
+        return _attempts.Count == 0 ? texts : [.. texts, run.Operator.LastRejection, failed];
     }
 
     /// <summary>Runs the first named command among those that were tried least often.</summary>

@@ -179,15 +179,15 @@ internal sealed class MachineFaults(DataRun run)
         var isOver = true;
         foreach (var assignment in machine.State.Running.Assignments.On(machine.Id).Where(item => item.Standby is not null))
         {
-            var keeper = run.MachineOf(assignment.Standby!.Value);
-            if (!run.CanTalk(machine, keeper) || machine.State.Nodes.Find(keeper.Id) is not { IsUnresponsive: false })
+            var standbyNode = run.MachineOf(assignment.Standby!.Value);
+            if (!run.CanTalk(machine, standbyNode) || machine.State.Nodes.Find(standbyNode.Id) is not { IsUnresponsive: false })
             {
                 continue;
             }
 
             if (!rounds.ContainsKey(assignment.Instance))
             {
-                rounds[assignment.Instance] = keeper.Standbys.Book.RequestLastRound(assignment.Instance);
+                rounds[assignment.Instance] = standbyNode.Standbys.Registry.RequestLastRound(assignment.Instance);
             }
 
             isOver &= rounds[assignment.Instance].IsCompleted;
@@ -203,8 +203,8 @@ internal sealed class MachineFaults(DataRun run)
             return false;
         }
 
-        var keeper = run.MachineOf(standby);
-        return IsAvailable(keeper) && run.IsConnected(keeper) && run.IsConnected(machine);
+        var standbyNode = run.MachineOf(standby);
+        return IsAvailable(standbyNode) && run.IsConnected(standbyNode) && run.IsConnected(machine);
     }
 
     /// <summary>The daemon has learned from its peers that its disk is old, and asks the leader to take it back.</summary>

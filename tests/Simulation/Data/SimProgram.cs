@@ -5,13 +5,13 @@ using Pryvd.Agent.Drivers;
 namespace Simulation.Data;
 
 /// <summary>A running instance. Like a real process it keeps its file open, whatever happens to the folder.</summary>
-internal sealed class SimProgram(StartRequest order, string home, long startedMs) : IDisposable
+internal sealed class SimProgram(StartRequest request, string home, long startedMs) : IDisposable
 {
     private readonly SafeFileHandle _file = DataFile.Open(home);
 
-    public StartRequest Order => order;
+    public StartRequest Request => request;
 
-    public int Format { get; } = FormatOf(order.Command);
+    public int Format { get; } = FormatOf(request.Command);
 
     public DataFile Data { get; private set; } = DataFile.Read(home);
 

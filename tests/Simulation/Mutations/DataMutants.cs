@@ -11,13 +11,13 @@ public static class DataMutants
         new(
             "an instance starts from an old disk",
             "pryvd/Model/Copies/CopyPolicy.Lineage.cs",
-            "generation >= order.HomeFrom",
+            "generation >= assignment.HomeFrom",
             "true"
         ),
         new(
             "decommission does not warn about the last standby",
             "pryvd/Model/Copies/CopyPolicy.LastCopies.cs",
-            "IsHomeUnavailable(state, held) && !hasOtherStandby",
+            "IsHomeUnavailable(state, assignment) && !hasOtherStandby",
             "false"
         ),
         new(
@@ -28,7 +28,7 @@ public static class DataMutants
         ),
         new(
             "a rollback does not wait for the data",
-            "pryvd/Commands/DataRollbackDrafts.cs",
+            "pryvd/Commands/DataRollbackTransactions.cs",
             "ReturnTo = target.Version",
             "ReturnTo = 0"
         ),

@@ -32,7 +32,7 @@ public static class MoveMutants
         new(
             "an older copy is taken for the home",
             "pryvd/Model/Copies/CopyPolicy.Lineage.cs",
-            "job >= order.HomeJob",
+            "job >= assignment.HomeJob",
             "job >= 0"
         ),
     ];

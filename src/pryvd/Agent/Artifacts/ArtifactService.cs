@@ -31,7 +31,9 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
         var cancel = context.CancellationToken;
         if (!await requestStream.MoveNext(cancel))
         {
-            throw Errors.Invalid("The request is empty; its first message must contain the SHA-256 and the size of the artifact.");
+            throw Errors.Invalid(
+                "The request is empty; its first message must contain the SHA-256 and the size of the artifact."
+            );
         }
 
         var first = requestStream.Current;

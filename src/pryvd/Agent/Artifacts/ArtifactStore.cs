@@ -139,7 +139,7 @@ public sealed class ArtifactStore(
     {
         lock (_gate)
         {
-            foreach (var file in Deletable().Where(file => !IsFormer(file) && SinceUse(file) > MaxUnusedAge))
+            foreach (var file in Deletable().Where(file => !IsPrevious(file) && SinceUse(file) > MaxUnusedAge))
             {
                 DurableFile.Delete(file.FullName);
             }
@@ -153,7 +153,7 @@ public sealed class ArtifactStore(
     public async Task WithSpaceAsync(Func<Task> write)
     {
         // The second retry also deletes the artifacts of previous versions.
-        foreach (var includeFormer in new[] { false, true })
+        foreach (var includePrevious in new[] { false, true })
         {
             try
             {
@@ -162,7 +162,7 @@ public sealed class ArtifactStore(
             }
             catch (ArtifactException failure) when (failure.IsDiskFull)
             {
-                if (!DeleteAll(includeFormer) && !DeleteAll(includeFormer: true))
+                if (!DeleteAll(includePrevious) && !DeleteAll(includePrevious: true))
                 {
                     throw;
                 }
@@ -199,11 +199,11 @@ public sealed class ArtifactStore(
         }
     }
 
-    private bool DeleteAll(bool includeFormer)
+    private bool DeleteAll(bool includePrevious)
     {
         lock (_gate)
         {
-            var files = Deletable().FindAll(file => includeFormer || !IsFormer(file));
+            var files = Deletable().FindAll(file => includePrevious || !IsPrevious(file));
             files.ForEach(file => DurableFile.Delete(file.FullName));
             return files.Count > 0;
         }
@@ -217,7 +217,7 @@ public sealed class ArtifactStore(
     {
         foreach (var file in Deletable())
         {
-            var mustGo = IsFormer(file)
+            var mustGo = IsPrevious(file)
                 ? new DriveInfo(folder).AvailableFreeSpace < size + FreeSpaceGuard.MinFreeBytes
                 : IsGettingFull(folder, size);
             if (!mustGo)
@@ -239,11 +239,11 @@ public sealed class ArtifactStore(
                     .GetFiles()
                     .Where(IsEvictable)
                     .Where(file => SinceUse(file) > MinRetention)
-                    .OrderBy(IsFormer)
+                    .OrderBy(IsPrevious)
                     .ThenByDescending(SinceUse),
             ];
 
-    private bool IsFormer(FileInfo file) => isInPreviousVersion?.Invoke(file.Name) == true;
+    private bool IsPrevious(FileInfo file) => isInPreviousVersion?.Invoke(file.Name) == true;
 
     private static TimeSpan SinceUse(FileInfo file) => (DateTime.UtcNow - file.LastAccessTimeUtc).Duration();
 

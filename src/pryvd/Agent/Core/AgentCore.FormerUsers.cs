@@ -58,7 +58,10 @@ public sealed partial class AgentCore
         };
         if (deleted.Error is { } error)
         {
-            Log(true, $"{deleted.Instance} contains data of removed users and will not serve requests until that data is deleted: {error}");
+            Log(
+                true,
+                $"{deleted.Instance} contains data of removed users and will not serve requests until that data is deleted: {error}"
+            );
         }
         else if (runtime.Current?.Run == deleted.Run)
         {

@@ -203,7 +203,7 @@ public sealed partial class AgentCore
             {
                 Health = new HealthResult(run.Run, true, StatusReason.ChecksAwaited.Sentence())
                 {
-                    Note = StatusReason.ChecksAwaited,
+                    ReasonCode = StatusReason.ChecksAwaited,
                 },
             }
             : unwatched;

@@ -185,7 +185,7 @@ public sealed partial class AgentCore
         var previous =
             runtime.Status is { } reported
             && reported.Generation == assignment.Generation
-            && reported is { State: not InstanceState.GaveUp, Note: not StatusReason.Done }
+            && reported is { State: not InstanceState.GaveUp, ReasonCode: not StatusReason.Done }
                 ? reported
                 : null;
         var status = new LocalStatus(
@@ -197,7 +197,7 @@ public sealed partial class AgentCore
             IsHomeMade(assignment)
         )
         {
-            Note = step.State is null ? previous?.Note ?? StatusReason.None : step.Note,
+            ReasonCode = step.State is null ? previous?.ReasonCode ?? StatusReason.None : step.ReasonCode,
         };
         if (status.IsTransitionFrom(runtime.Status))
         {

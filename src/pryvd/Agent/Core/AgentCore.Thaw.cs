@@ -8,28 +8,28 @@ namespace Pryvd.Agent.Core;
 /// </summary>
 public sealed partial class AgentCore
 {
-    private void Thaw(InstanceRuntime facts)
+    private void Thaw(InstanceRuntime runtime)
     {
-        _instances[facts.Instance] = facts with { Thawing = facts.Current!.Run };
-        _effects.Add(new AgentEffect.Thaw(facts.Current, facts.Assignment!));
+        _instances[runtime.Instance] = runtime with { Thawing = runtime.Current!.Run };
+        _effects.Add(new AgentEffect.Thaw(runtime.Current, runtime.Assignment!));
     }
 
     private void OnThawed(AgentEvent.Thawed thawed)
     {
-        var facts = RuntimeOf(thawed.Instance);
-        if (facts.Thawing != thawed.Run)
+        var runtime = RuntimeOf(thawed.Instance);
+        if (runtime.Thawing != thawed.Run)
         {
             return;
         }
 
         if (thawed.Error is null)
         {
-            _instances[thawed.Instance] = facts with { Thawing = null, ThawFailure = null, NeedsThaw = false };
+            _instances[thawed.Instance] = runtime with { Thawing = null, ThawFailure = null, NeedsThaw = false };
             return;
         }
 
-        var failure = NextFailure(facts with { StartFailure = facts.ThawFailure }, thawed.Error);
-        _instances[thawed.Instance] = facts with { Thawing = null, ThawFailure = failure };
+        var failure = NextFailure(runtime with { StartFailure = runtime.ThawFailure }, thawed.Error);
+        _instances[thawed.Instance] = runtime with { Thawing = null, ThawFailure = failure };
         Log(true, $"{thawed.Instance} does not serve requests until its '{HookNames.Thaw}' hook succeeds: {thawed.Error}");
     }
 }

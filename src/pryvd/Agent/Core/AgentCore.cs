@@ -370,7 +370,7 @@ public sealed partial class AgentCore
             f with
             {
                 Starting = null,
-                StartFailure = NextFailure(f, failed.Reason) with { Note = failed.Note },
+                StartFailure = NextFailure(f, failed.Reason) with { ReasonCode = failed.ReasonCode },
             }
         );
         if (RuntimeOf(failed.Instance).Version is { } version)

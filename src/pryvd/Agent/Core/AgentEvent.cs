@@ -36,7 +36,7 @@ public abstract record AgentEvent
     /// <summary>
     /// <see cref="AgentEffect.Start"/> failed. The next process list shows whether the process was created anyway.
     /// </summary>
-    public sealed record StartFailed(InstanceId Instance, long Run, string Reason, StatusReason Note = StatusReason.None)
+    public sealed record StartFailed(InstanceId Instance, long Run, string Reason, StatusReason ReasonCode = StatusReason.None)
         : AgentEvent;
 
     /// <summary>

@@ -236,7 +236,7 @@ public enum FolderStage
 /// <summary>A failed attempt, such as a start, and when to retry it.</summary>
 public sealed record FailedAttempt(string Reason, int Failures, long RetryAtMs)
 {
-    public StatusReason Note { get; init; }
+    public StatusReason ReasonCode { get; init; }
 }
 
 /// <summary>A lease that the leader granted to this node.</summary>
@@ -255,7 +255,7 @@ public sealed record HealthResult(long Run, bool Healthy, string Detail)
     /// <summary>Whether the process was ever healthy.</summary>
     public bool WasHealthy { get; init; } = Healthy;
 
-    public StatusReason Note { get; init; }
+    public StatusReason ReasonCode { get; init; }
 }
 
 /// <summary>The agent's status of an instance.</summary>
@@ -270,11 +270,11 @@ public sealed record LocalStatus(
 {
     public const int MaxDetail = 500;
 
-    public StatusReason Note { get; init; }
+    public StatusReason ReasonCode { get; init; }
 
     /// <summary>
     /// Whether the status change must be reported immediately. A change that affects only the description text can wait.
     /// </summary>
     public bool IsTransitionFrom(LocalStatus? previous) =>
-        previous is null || this with { Detail = previous.Detail, Note = previous.Note } != previous;
+        previous is null || this with { Detail = previous.Detail, ReasonCode = previous.ReasonCode } != previous;
 }

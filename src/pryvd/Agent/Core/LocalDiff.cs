@@ -39,16 +39,16 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
     public static LocalStep Status(InstanceState state, string detail, long? wakeAtMs = null) =>
         new(LocalAction.None, state, detail, wakeAtMs);
 
-    public static LocalStep Status(InstanceState state, StatusReason note) => Status(state, "").With(note);
+    public static LocalStep Status(InstanceState state, StatusReason reasonCode) => Status(state, "").With(reasonCode);
 
     /// <summary>
     /// Machine-readable reason code for <see cref="Detail"/>. Set when other nodes or the CLI need to act on the reason.
     /// </summary>
-    public StatusReason Note { get; init; }
+    public StatusReason ReasonCode { get; init; }
 
     public LocalStep With(LocalAction action) => this with { Action = action };
 
-    public LocalStep With(StatusReason note) => this with { Detail = note.Sentence(), Note = note };
+    public LocalStep With(StatusReason reasonCode) => this with { Detail = reasonCode.Sentence(), ReasonCode = reasonCode };
 }
 
 /// <summary>Compares an instance's assignment with its actual processes and computes the next step as a pure function.</summary>
@@ -205,7 +205,7 @@ public static class LocalDiff
             { Configuration: { } configuration } => step with
             {
                 Detail = configuration.Warning,
-                Note = configuration.WarningCode,
+                ReasonCode = configuration.WarningCode,
             },
             _ => step,
         };
@@ -214,7 +214,7 @@ public static class LocalDiff
         step with
         {
             Detail = $"{StatusReasons.CannotRestart}{configuration.Error}",
-            Note = configuration.ErrorCode == StatusReason.None ? StatusReason.CannotRestart : configuration.ErrorCode,
+            ReasonCode = configuration.ErrorCode == StatusReason.None ? StatusReason.CannotRestart : configuration.ErrorCode,
         };
 
     /// <summary>Installs the new version while the old one keeps running.</summary>
@@ -225,16 +225,17 @@ public static class LocalDiff
         var running = Running(runtime, run, nowMs);
         var hasFailedForGood =
             installing.State == InstanceState.Failed && version is { Stage: VersionStage.Failed, RetryAtMs: null };
-        var note = hasFailedForGood && installing.Note == StatusReason.None ? StatusReason.GivenUp : installing.Note;
+        var reasonCode =
+            hasFailedForGood && installing.ReasonCode == StatusReason.None ? StatusReason.GivenUp : installing.ReasonCode;
         var detail =
             installing.State == InstanceState.Failed
-                ? $"version {target} {(hasFailedForGood ? StatusReasons.GivenUp : "cannot be prepared")}, version {run.SpecVersion} keeps running: {installing.Detail}"
+                ? $"version {target} {(hasFailedForGood ? StatusReasons.FailedPermanently : "cannot be prepared")}, version {run.SpecVersion} keeps running: {installing.Detail}"
                 : $"version {target} is being installed{(installing.Detail.Length > 0 ? $": {installing.Detail}" : "")}";
         return running with
         {
             Action = running.Action == LocalAction.Stop ? LocalAction.Stop : installing.Action,
             Detail = detail,
-            Note = note,
+            ReasonCode = reasonCode,
             WakeAtMs = Earlier(running.WakeAtMs, installing.WakeAtMs),
         };
     }
@@ -258,7 +259,7 @@ public static class LocalDiff
                 failure.RetryAtMs
             ) with
             {
-                Note = StatusReason.RemovedUsersRemain,
+                ReasonCode = StatusReason.RemovedUsersRemain,
             };
         }
 
@@ -312,7 +313,10 @@ public static class LocalDiff
 
         if (KeepsRecordedStatus(runtime, run))
         {
-            return LocalStep.Status(runtime.Recorded!.State, runtime.Recorded.Detail) with { Note = runtime.Recorded.Reason };
+            return LocalStep.Status(runtime.Recorded!.State, runtime.Recorded.Detail) with
+            {
+                ReasonCode = runtime.Recorded.Reason,
+            };
         }
 
         if (runtime.Assignment.Spec.IsProbed)
@@ -348,7 +352,7 @@ public static class LocalDiff
         health.Healthy
             ? LocalStep.Status(InstanceState.Healthy, health.Detail) with
             {
-                Note = health.Note,
+                ReasonCode = health.ReasonCode,
             }
             : LocalStep.Status(InstanceState.Unhealthy, health.Detail) with
             {
@@ -409,7 +413,7 @@ public static class LocalDiff
             ? step with
             {
                 Detail = LastFailure(runtime),
-                Note = runtime.StartFailure?.Note ?? StatusReason.None,
+                ReasonCode = runtime.StartFailure?.ReasonCode ?? StatusReason.None,
             }
             : step;
     }
@@ -477,7 +481,7 @@ public static class LocalDiff
             null => LocalStep.Wait,
             { Error.Length: > 0 } configuration => LocalStep.Status(InstanceState.Failed, configuration.Error) with
             {
-                Note = configuration.ErrorCode,
+                ReasonCode = configuration.ErrorCode,
             },
             _ => null,
         };
@@ -514,7 +518,7 @@ public static class LocalDiff
         return runtime.StartFailure is { } failure && nowMs < failure.RetryAtMs
             ? LocalStep.Status(InstanceState.Failed, failure.Reason, failure.RetryAtMs) with
             {
-                Note = failure.Note,
+                ReasonCode = failure.ReasonCode,
             }
             : null;
     }

@@ -136,7 +136,7 @@ internal static class PartAggregator
                     {
                         State = InstanceState.Starting,
                         Detail = LocalDiff.PreviousRunStopping,
-                        Note = StatusReason.None,
+                        ReasonCode = StatusReason.None,
                     }
                     : parent.Status,
             };
@@ -163,7 +163,7 @@ internal static class PartAggregator
     private static LocalStatus StatusOf(List<InstanceRuntime> parts)
     {
         // Completed run-once parts are ignored. The instance is done when all of its parts have completed.
-        var counted = parts.FindAll(part => part.Status!.Note != StatusReason.Done);
+        var counted = parts.FindAll(part => part.Status!.ReasonCode != StatusReason.Done);
         var isDone = counted.Count == 0;
         counted = isDone ? parts : counted;
         var running = counted.Exists(part => part.Status!.State != InstanceState.Stopped)
@@ -179,7 +179,7 @@ internal static class PartAggregator
                 .Min(),
             Restart = parts.Min(part => part.Status!.Restart),
             HomeMade = parts.Exists(part => part.Status!.HomeMade),
-            Note = isDone ? StatusReason.Done : NoteOf([.. running.Select(part => part.Status!)]),
+            ReasonCode = isDone ? StatusReason.Done : ReasonOf([.. running.Select(part => part.Status!)]),
             Detail = isDone ? StatusReason.Done.Sentence() : CombineDetails(worst.State, running),
         };
     }
@@ -193,14 +193,14 @@ internal static class PartAggregator
             );
 
     /// <summary>Returns the reason code of the first part that is mentioned in the instance's status text.</summary>
-    private static StatusReason NoteOf(List<LocalStatus> parts)
+    private static StatusReason ReasonOf(List<LocalStatus> parts)
     {
         var unhealthy = parts.FindAll(part => part.State != InstanceState.Healthy);
         var noted =
             unhealthy.Count == 0
                 ? parts.Find(part => part.Detail.Length > 0)
-                : unhealthy.Find(part => part.Note != StatusReason.None);
-        return noted?.Note ?? StatusReason.None;
+                : unhealthy.Find(part => part.ReasonCode != StatusReason.None);
+        return noted?.ReasonCode ?? StatusReason.None;
     }
 
     private static string DescribePart(InstanceRuntime part) =>

@@ -161,7 +161,7 @@ public sealed record ReportSchedule(
                 ? status.State != recorded.State
                     || status.Detail != recorded.Detail
                     || status.SpecVersion != recorded.SpecVersion
-                    || status.Note != recorded.ReportedNote
+                    || status.ReasonCode != recorded.ReportedNote
                     || status.Restart != recorded.Restart
                     || (status.HomeMade && !runtime.Assignment!.HomeMade)
                 : status.State != InstanceState.Pending || !runtime.IsIdle || (status.HomeMade && !runtime.Assignment!.HomeMade)
@@ -177,7 +177,7 @@ public sealed record ReportSchedule(
             Restart = runtime.Status.Restart,
             State = ToSnakeCase(runtime.Status.State),
             Detail = runtime.Status.Detail,
-            Note = runtime.Status.Note.WordOrEmpty(),
+            Note = runtime.Status.ReasonCode.WordOrEmpty(),
             HomeMade = runtime.Status.HomeMade,
         };
 
@@ -187,13 +187,13 @@ public sealed record ReportSchedule(
     /// </summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
     {
-        if (runtime.Status is not { Note: not StatusReason.None } status)
+        if (runtime.Status is not { ReasonCode: not StatusReason.None } status)
         {
             return runtime;
         }
 
         var detail = Model.Clip.To(LegacyStatusText.Encode(status.Detail), LocalStatus.MaxDetail);
-        return runtime with { Status = status with { Detail = detail, Note = StatusReason.None } };
+        return runtime with { Status = status with { Detail = detail, ReasonCode = StatusReason.None } };
     }
 
     private static PositionReport Position(InstanceRuntime runtime)

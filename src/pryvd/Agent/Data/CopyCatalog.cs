@@ -21,7 +21,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
 
     public AgentPaths Paths => paths;
 
-    public static CopyCatalog Of(ClusterSession session) =>
+    public static CopyCatalog Create(ClusterSession session) =>
         new(new AgentPaths(Path.GetFullPath(session.Context.Folder.Path)), session.ClusterId, new NodeId(session.NodeId));
 
     /// <summary>Classifies a data folder (home, standby, staging and so on) by its name alone.</summary>
@@ -118,16 +118,16 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         try
         {
             // Skip the symbolic link that a move creates to its staging folder. The staging folder has its own record.
-            if (FileStat.FromPath(path) is not { } facts || (!facts.IsFolder && CopyLinkName().IsMatch(folder)))
+            if (FileStat.FromPath(path) is not { } stat || (!stat.IsFolder && CopyLinkName().IsMatch(folder)))
             {
                 return [];
             }
 
-            copy = copy with { Id = IdOf(folder, facts.Inode), MountPoint = mounts.FindIn(path) ?? "" };
+            copy = copy with { Id = IdOf(folder, stat.Inode), MountPoint = mounts.FindIn(path) ?? "" };
             return copy.Role switch
             {
                 CopyRole.Home => [ReadHome(copy, path)],
-                CopyRole.Retired => [ReadRetired(copy, path, facts.Inode)],
+                CopyRole.Retired => [ReadRetired(copy, path, stat.Inode)],
                 CopyRole.Standby => ReadStandby(copy, new StandbyFolder(path)),
                 _ => [copy],
             };
@@ -166,18 +166,18 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
 
     private List<DataCopy> ReadStandby(DataCopy copy, StandbyFolder folder)
     {
-        var whole = folder.Complete;
+        var complete = folder.Complete;
         var expiresMs = folder.ExpiresAt?.ToUnixTimeMilliseconds();
         var standby = copy with
         {
-            Tree = whole?.Tree ?? "",
-            IsComplete = whole is not null,
-            TimeMs = whole?.MomentMs ?? 0,
-            Job = whole?.Job ?? 0,
+            Tree = complete?.Tree ?? "",
+            IsComplete = complete is not null,
+            TimeMs = complete?.MomentMs ?? 0,
+            Job = complete?.Job ?? 0,
             ExpiresMs = expiresMs,
             Reason = expiresMs is null ? CopyReason.None : CopyReason.FormerStandby,
         };
-        var trees = whole is null ? Subfolders(folder.Path) : [folder.TreeOf(whole.Tree)];
+        var trees = complete is null ? Subfolders(folder.Path) : [folder.TreeOf(complete.Tree)];
         List<DataCopy> copies =
         [
             WithMarker(standby, trees.Select(HomeMarker.TryRead).FirstOrDefault(marker => marker is not null)),

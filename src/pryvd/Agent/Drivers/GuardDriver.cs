@@ -243,7 +243,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             {
                 return await HoldOnceAsync(instance, maxDuration, ct);
             }
-            catch (DriverException refusal) when (refusal.IsBusy && !deadline.IsExpired)
+            catch (DriverException rejection) when (rejection.IsBusy && !deadline.IsExpired)
             {
                 await Task.Delay(HoldRetryInterval, ct);
             }
@@ -408,7 +408,10 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (GuardLostException e)
         {
-            throw new DriverException($"The connection to the guard was lost twice during one call; see {_folder.LogPath} for the cause.", e);
+            throw new DriverException(
+                $"The connection to the guard was lost twice during one call; see {_folder.LogPath} for the cause.",
+                e
+            );
         }
     }
 

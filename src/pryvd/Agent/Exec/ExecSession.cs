@@ -47,7 +47,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     private readonly AnonymousPipeServerStream _errors = new(PipeDirection.In);
     private PseudoTerminal? _terminal;
     private volatile RunningCommand? _running;
-    private volatile bool _isClientGone;
+    private volatile bool _isClientDisconnected;
     private volatile string _reason = "";
     private int _chunkCount;
     private int _sending;
@@ -110,7 +110,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         }
 
         _reason = reason;
-        _isClientGone |= reason.Length == 0;
+        _isClientDisconnected |= reason.Length == 0;
         _kill.CancelAfter(Grace);
         _terminal?.Dispose();
         _input.Dispose();
@@ -141,7 +141,9 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
             && Libc.ChangeOwner(terminal.Path, owner.User, uint.MaxValue) != 0
         )
         {
-            throw new IOException($"The owner of the program's terminal could not be changed to user {user}: {Libc.LastError()}.");
+            throw new IOException(
+                $"The owner of the program's terminal could not be changed to user {user}: {Libc.LastError()}."
+            );
         }
 
         return command with
@@ -228,7 +230,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         await _writeLock.WaitAsync();
         try
         {
-            await (_isClientGone ? Task.CompletedTask : to.WriteAsync(chunk));
+            await (_isClientDisconnected ? Task.CompletedTask : to.WriteAsync(chunk));
         }
         catch (Exception lost)
             when (lost is RpcException or IOException or OperationCanceledException or InvalidOperationException)
@@ -262,7 +264,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         try
         {
             await (
-                _isClientGone
+                _isClientDisconnected
                     ? Task.CompletedTask
                     : to.WriteAsync(
                         new ProgramOutput
@@ -274,7 +276,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         }
         finally
         {
-            _isClientGone = true;
+            _isClientDisconnected = true;
             _writeLock.Release();
         }
     }

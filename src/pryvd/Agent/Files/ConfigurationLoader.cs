@@ -95,7 +95,8 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
                         warningCode = exceedsLimit ? StatusReason.TemplateRefused : StatusReason.FormerFile;
                     }
 
-                    warning = warning.Length > 0 ? warning : $"file {file.Path} {StatusReasons.FormerFile}: {failure.Message}";
+                    warning =
+                        warning.Length > 0 ? warning : $"file {file.Path} {StatusReasons.PreviousFileInUse}: {failure.Message}";
                     contents.Add((file, previous));
                 }
                 else

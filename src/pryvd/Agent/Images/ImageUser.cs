@@ -39,7 +39,9 @@ internal static class ImageUser
                     : Lines(engine, container!, "/etc/group").FirstOrDefault(line => line[NameField] == group);
             return (account is null ? null : Number(account[IdField])) is { } number
                 ? (number, Number(group) ?? Number(groupLine?[IdField] ?? account!.ElementAtOrDefault(GroupField) ?? "") ?? 0)
-                : throw new EngineException($"The image has no user '{name}'. Specify a user from the image's /etc/passwd, or a numeric id.");
+                : throw new EngineException(
+                    $"The image has no user '{name}'. Specify a user from the image's /etc/passwd, or a numeric id."
+                );
         }
         finally
         {

@@ -77,7 +77,9 @@ internal sealed class AgentRunner(
             Repeat(new PeriodicTask("the tag plugins", PluginInterval, RunPluginsAsync)),
             RunWithRestart("rendering the files of instances", effectRunner.ConfigureAsync),
             RunWithRestart("deleting unused versions", effectRunner.PruneVersionsAsync),
-            RunWithRestart("reading the replication positions of replicas", () => new PositionPoller(context, PostAsync).RunAsync(_stop.Token)),
+            RunWithRestart("reading the replication positions of replicas", () =>
+                new PositionPoller(context, PostAsync).RunAsync(_stop.Token)
+            ),
             RunWithRestart("prefetching artifacts", () => context.Mirror(_stop.Token)),
             operations(_stop.Token),
             effectRunner.Fault.Task

@@ -55,7 +55,7 @@ internal static class PartStates
         {
             Id = runtime.Instance.ToString(),
             State =
-                runtime.Status?.Note == StatusReason.Done
+                runtime.Status?.ReasonCode == StatusReason.Done
                     ? StatusReason.Done.Word()
                     : (runtime.Status?.State ?? InstanceState.Pending).Word(),
             Detail = runtime.Status?.Detail ?? "",

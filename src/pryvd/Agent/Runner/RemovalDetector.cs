@@ -71,7 +71,7 @@ internal sealed class RemovalDetector
     /// <summary>Checks hourly which local data folders belong to instances that now run on other nodes.</summary>
     private async Task PruneAsync(CancellationToken stop)
     {
-        var homes = new RemovedNodeCleaner(CopyCatalog.Of(_session), $"{MarkerPath}-hours");
+        var homes = new RemovedNodeCleaner(CopyCatalog.Create(_session), $"{MarkerPath}-hours");
         while (true)
         {
             if ((await QueryAllAsync(stop)).FirstOrDefault(IsProof)?.Elsewhere.ToHashSet(StringComparer.Ordinal) is { } elsewhere)

@@ -11,7 +11,7 @@ namespace Pryvd.Cli.Client;
 /// <summary>Lists the data copies on the nodes and the instance backups, for the <c>pryvd data</c> commands.</summary>
 internal sealed class CopyListing(Call call)
 {
-    private readonly BackupLocationOptions _place = new();
+    private readonly BackupLocationOptions _location = new();
 
     public Task<ListCopiesReply> OnNodesAsync(string component, bool measure) =>
         call.Once(
@@ -21,7 +21,7 @@ internal sealed class CopyListing(Call call)
         );
 
     /// <summary>Opens the cluster's backup repository.</summary>
-    public async Task<BackupCatalog> RepositoryAsync() => BackupLocationOptions.CatalogOf(call, await _place.OpenAsync(call));
+    public async Task<BackupCatalog> RepositoryAsync() => BackupLocationOptions.CatalogOf(call, await _location.OpenAsync(call));
 
     /// <summary>Returns all backups created by this cluster, including user backups and cluster state backups.</summary>
     public async Task<IReadOnlyList<StoredBackup>> BackupsAsync(ListCopiesReply reply)

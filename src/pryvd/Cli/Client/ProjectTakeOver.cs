@@ -49,7 +49,10 @@ internal sealed class ProjectTakeOver : IDisposable
         var node = await call.Read(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
         if (node.State != "running")
         {
-            throw CliException.Failed($"This node is {node.State}; it has to be in a cluster first.", "'pryvd init' creates a cluster");
+            throw CliException.Failed(
+                $"This node is {node.State}; it has to be in a cluster first.",
+                "'pryvd init' creates a cluster"
+            );
         }
 
         var folder = new TakeOverFolder(node.DataFolder);

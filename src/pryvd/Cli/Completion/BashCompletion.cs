@@ -6,16 +6,16 @@ namespace Pryvd.Cli.Completion;
 /// </summary>
 internal static class BashCompletion
 {
-    public static string Script(CompletionModel words) =>
+    public static string Script(CompletionModel model) =>
         ShellText.Script(
             "# bash completion for pryvd: source <(pryvd completion bash)",
-            words,
+            model,
             scope => $"commands='{Join(scope.Commands)}'; options='{Join(scope.Options)}'",
             list => $"'{list}'",
             Walk
         );
 
-    private static string Join(IEnumerable<CompletionModel.Word> words) => string.Join(' ', words.Select(word => word.Text));
+    private static string Join(IEnumerable<CompletionModel.Word> model) => string.Join(' ', model.Select(word => word.Text));
 
     private const string Walk = $$"""
         _pryvd() {

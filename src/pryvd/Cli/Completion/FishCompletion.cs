@@ -46,16 +46,16 @@ internal static class FishCompletion
 
         """;
 
-    public static string Script(CompletionModel words)
+    public static string Script(CompletionModel model)
     {
         var script = new StringBuilder(Head);
-        var valued = words
+        var valued = model
             .Scopes.SelectMany(scope => scope.Options)
             .Where(word => word.Names is not null)
             .Select(word => word.Text)
             .Distinct();
         script.Append($"set -g __pryvd_valued {string.Join(' ', valued)}\n");
-        foreach (var scope in words.Scopes)
+        foreach (var scope in model.Scopes)
         {
             AppendScope(script, scope);
         }

@@ -16,7 +16,7 @@ internal static class ShellText
     /// <param name="walk">The shell-specific completion function.</param>
     public static string Script(
         string head,
-        CompletionModel words,
+        CompletionModel model,
         Func<CompletionModel.CommandScope, string> offers,
         Func<string, string> list,
         string walk
@@ -26,13 +26,13 @@ internal static class ShellText
             _pryvd_words() {
               case "$1" in
             {{string.Concat(
-                words.Scopes.Select(scope => $"    '{scope.Path}') {offers(scope)}; takes=({string.Join(' ', scope.Takes)}) ;;\n")
+                model.Scopes.Select(scope => $"    '{scope.Path}') {offers(scope)}; takes=({string.Join(' ', scope.Takes)}) ;;\n")
             )}}    *) return 1 ;;
               esac
             }
             _pryvd_values() {
               case "$1 $2" in
-            {{OptionValueCases(words, list)}}    *) return 1 ;;
+            {{OptionValueCases(model, list)}}    *) return 1 ;;
               esac
             }
             _pryvd_names() {
@@ -49,9 +49,9 @@ internal static class ShellText
     /// wildcard branch with each option's most common completion.
     /// </summary>
     /// <param name="list">Formats a list of words for the shell.</param>
-    private static string OptionValueCases(CompletionModel words, Func<string, string> list)
+    private static string OptionValueCases(CompletionModel model, Func<string, string> list)
     {
-        var all = words
+        var all = model
             .Scopes.SelectMany(scope =>
                 scope
                     .Options.Where(word => word.Names is not null)

@@ -3,17 +3,17 @@ namespace Pryvd.Cli.Completion;
 /// <summary>Generates the zsh completion script, which works like the bash script but also shows descriptions.</summary>
 internal static class ZshCompletion
 {
-    public static string Script(CompletionModel words) =>
+    public static string Script(CompletionModel model) =>
         ShellText.Script(
             "#compdef pryvd\n# zsh completion for pryvd: pryvd completion zsh > a folder of $fpath/_pryvd",
-            words,
+            model,
             scope => $"commands=({Described(scope.Commands)}); options=({Described(scope.Options)})",
             list => $"({list})",
             Walk
         );
 
-    private static string Described(IEnumerable<CompletionModel.Word> words) =>
-        string.Join(' ', words.Select(word => $"'{word.Text}:{ShellText.Quoted(word.Description)}'"));
+    private static string Described(IEnumerable<CompletionModel.Word> model) =>
+        string.Join(' ', model.Select(word => $"'{word.Text}:{ShellText.Quoted(word.Description)}'"));
 
     private const string Walk = $$"""
         _pryvd() {

@@ -26,7 +26,10 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
             Scalar => ReadScalar(),
             SequenceStart => ReadList(depth),
             MappingStart => ReadObject(depth),
-            AnchorAlias alias => throw errorAt(alias.Start, $"'*{alias.Value}' is a YAML alias, which is not supported; write the full value instead."),
+            AnchorAlias alias => throw errorAt(
+                alias.Start,
+                $"'*{alias.Value}' is a YAML alias, which is not supported; write the full value instead."
+            ),
             var other => throw errorAt(other!.Start, "a value is missing here."),
         };
     }

@@ -8,7 +8,11 @@ internal static class BackupVerify
 {
     public static Verb Create(GlobalOptions globals)
     {
-        var instance = new Argument<string?>("INSTANCE") { Description = "An instance, such as core/1", Arity = ArgumentArity.ZeroOrOne };
+        var instance = new Argument<string?>("INSTANCE")
+        {
+            Description = "An instance, such as core/1",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var (user, choice) = (new BackupUser(), new BackupChoice());
         var detach = JobStart.Detach();
         return new Verb(

@@ -45,8 +45,7 @@ internal static class ComponentForgetData
                     Node = call.Value(to) ?? "",
                 }
             );
-            var aside =
-                reply.PutAside == "" ? "" : $" Existing files without a marker file have been moved to {reply.PutAside}.";
+            var aside = reply.PutAside == "" ? "" : $" Existing files without a marker file have been moved to {reply.PutAside}.";
             call.Output.Print(
                 ToJson(name, reply),
                 Visible.Sanitize($"{name} begins with an empty folder, {reply.Folder} on node {reply.Node}.{aside}")

@@ -88,7 +88,10 @@ internal static class ComponentImport
                 imported.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Sanitize(note.ToString())));
                 if (imported.KeepData)
                 {
-                    Report.Note(call.Terminal, "the imported application stores data, which is not backed up until you run 'pryvd backup setup'.");
+                    Report.Note(
+                        call.Terminal,
+                        "the imported application stores data, which is not backed up until you run 'pryvd backup setup'."
+                    );
                 }
             }
         });

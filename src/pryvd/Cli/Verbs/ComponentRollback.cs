@@ -47,17 +47,17 @@ internal static class ComponentRollback
                             $"'pryvd component history {Visible.Sanitize(component)}' shows the stored versions"
                         )
                 );
-            var former = new FormerVersion { Component = component, Version = version };
-            former.WithData = call.Value(data) && await ClusterReturnsDataAsync(call, component, version);
+            var previous = new FormerVersion { Component = component, Version = version };
+            previous.WithData = call.Value(data) && await ClusterReturnsDataAsync(call, component, version);
 
             // Until 0.6: while a node is older than 0.5, this command starts the restores itself.
             var restorable =
-                call.Value(data) && !former.WithData
+                call.Value(data) && !previous.WithData
                     ? await ConfirmDataRollbackAsync(call, component, version, call.Value(yes))
                     : [];
 
             // Do not wait for health before the data is restored, because the previous version may fail with the newer data.
-            await new ApplyFlow(call, ComponentFiles.None, former).Run(
+            await new ApplyFlow(call, ComponentFiles.None, previous).Run(
                 call.Value(yes),
                 call.Value(detach) || restorable.Count > 0,
                 ifVersion: null

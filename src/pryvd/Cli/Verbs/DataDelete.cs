@@ -10,7 +10,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class DataDelete
 {
-    public static Verb Create(GlobalOptions kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
         var acceptLoss = new Option<bool>("--accept-loss")
@@ -18,8 +18,13 @@ internal static class DataDelete
             Description = "With --yes: allow deleting the last good copy of an instance's data",
         };
         var yes = Flags.Yes();
-        var verb = new Verb("delete", "Permanently delete one copy of an instance's data", "pryvd data delete 3f9c02ab") { copy, acceptLoss, yes };
-        return verb.WithAction(kit, async call =>
+        var verb = new Verb("delete", "Permanently delete one copy of an instance's data", "pryvd data delete 3f9c02ab")
+        {
+            copy,
+            acceptLoss,
+            yes,
+        };
+        return verb.WithAction(globals, async call =>
         {
             var id = call.Value(copy);
             var consent = new Consent(call.Value(yes), call.Value(acceptLoss) || !call.Value(yes));
@@ -37,8 +42,8 @@ internal static class DataDelete
         // Ask for confirmation only if the deletion is possible. Otherwise the daemon rejects the request and reports the reason.
         var verdict = CopyCodes.Parse(copy.Deletion, DeleteVerdict.Allowed);
         var isLastGood = verdict == DeleteVerdict.LastGoodCopy;
-        var isAsked = isLastGood || verdict == DeleteVerdict.Allowed;
-        if (isAsked)
+        var needsConfirmation = isLastGood || verdict == DeleteVerdict.Allowed;
+        if (needsConfirmation)
         {
             var warning = isLastGood ? $" It may be the last good copy of {copy.Instance} on any node." : "";
             if (copy.Reason == CopyCodes.Format(CopyReason.LeftBehind))

@@ -18,7 +18,7 @@ internal static class DataList
     private static readonly string Live = CopyCodes.Format(DeleteVerdict.Live);
     private static readonly string NoReason = CopyCodes.Format(CopyReason.None);
 
-    public static Verb Create(GlobalOptions kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var target = new Argument<string?>("TARGET")
         {
@@ -34,7 +34,7 @@ internal static class DataList
         {
             target,
         };
-        return verb.WithAction(kit, call => RunAsync(call, call.Optional(target) ?? ""));
+        return verb.WithAction(globals, call => RunAsync(call, call.Optional(target) ?? ""));
     }
 
     private static async Task RunAsync(Call call, string target)

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class DataRestore
 {
-    public static Verb Create(GlobalOptions kit)
+    public static Verb Create(GlobalOptions globals)
     {
         var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
         var machineOff = new Option<bool>("--machine-off")
@@ -28,7 +28,7 @@ internal static class DataRestore
             detach,
             yes,
         };
-        return verb.WithAction(kit, async call =>
+        return verb.WithAction(globals, async call =>
         {
             var id = call.Value(copy);
             var options = new Options(call.Value(yes), call.Value(machineOff), call.Value(cause) ?? "", call.Value(detach));

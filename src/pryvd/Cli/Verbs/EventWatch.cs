@@ -11,7 +11,11 @@ internal static class EventWatch
     public static Verb Create(GlobalOptions globals)
     {
         var since = Since.Option("Start with the events since this time, or after this position [default: from now on]");
-        var subject = new Option<string>("--subject") { Description = "Only events about this object, for example node/n1", HelpName = "S" };
+        var subject = new Option<string>("--subject")
+        {
+            Description = "Only events about this object, for example node/n1",
+            HelpName = "S",
+        };
         return new Verb(
             "watch",
             "Print each event as it happens, without gaps or duplicates, until Ctrl-C (exit 130)",

@@ -38,7 +38,10 @@ internal static class JobCancel
                         options
                     )
             );
-            call.Output.Print(JsonViews.Write(reply), $"job {job} is being cancelled; 'pryvd job watch {job}' shows the progress.");
+            call.Output.Print(
+                JsonViews.Write(reply),
+                $"job {job} is being cancelled; 'pryvd job watch {job}' shows the progress."
+            );
         });
     }
 }

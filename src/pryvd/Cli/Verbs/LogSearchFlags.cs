@@ -46,7 +46,10 @@ internal sealed class LogSearchFlags
         var other = searchOnlyFlags.FirstOrDefault(flag => flag.IsGiven).Name;
         if (isSearch && isFollowed)
         {
-            throw CliException.Usage("--search shows logs that were already collected and cannot be combined with --follow.", "pryvd logs INSTANCE -f");
+            throw CliException.Usage(
+                "--search shows logs that were already collected and cannot be combined with --follow.",
+                "pryvd logs INSTANCE -f"
+            );
         }
 
         if (!isSearch && other is not null)

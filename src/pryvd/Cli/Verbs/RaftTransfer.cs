@@ -22,7 +22,10 @@ internal static class RaftTransfer
         {
             var request = new TransferRequest { Node = call.Optional(node) ?? "" };
             var reply = await call.Once(options => call.Daemon.Raft.TransferAsync(request, options));
-            call.Output.Print(new JsonObject { ["leader"] = reply.Leader }, $"{Visible.Sanitize(reply.Leader)} is now the leader.");
+            call.Output.Print(
+                new JsonObject { ["leader"] = reply.Leader },
+                $"{Visible.Sanitize(reply.Leader)} is now the leader."
+            );
         });
     }
 }

@@ -53,7 +53,10 @@ internal static class VarHistory
             call.Output.Print(json, table, "this variable has no stored versions.");
             if (reply.LeftOut > 0)
             {
-                Report.Note(call.Terminal, $"{reply.LeftOut} older versions are stored but not shown, because the response would be too large.");
+                Report.Note(
+                    call.Terminal,
+                    $"{reply.LeftOut} older versions are stored but not shown, because the response would be too large."
+                );
             }
 
             call.Output.Age(reply.Info);

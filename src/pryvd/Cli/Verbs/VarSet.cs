@@ -23,7 +23,8 @@ internal static class VarSet
         var json = new Option<bool>("--json") { Description = "Every VALUE must be JSON" };
         var secret = new Option<bool>("--secret")
         {
-            Description = "Encrypt the value; it is masked everywhere except with --reveal, and stays secret when it is set again",
+            Description =
+                "Encrypt the value; it is masked everywhere except with --reveal, and stays secret when it is set again",
         };
         var plain = new Option<bool>("--plain") { Description = "Turn a secret into a plain, readable variable" };
         var ifVersion = Flags.IfVersion();

@@ -48,7 +48,9 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
                 .GetString();
             return isWanted()
                 ? StartCreated()
-                : throw new EngineException("The instance was stopped, or its lease expired, before the container engine could start it.");
+                : throw new EngineException(
+                    "The instance was stopped, or its lease expired, before the container engine could start it."
+                );
         }
         finally
         {

@@ -27,7 +27,10 @@ public static class HookNames
         (Thaw, "Resumes writes. This hook always runs, even if the operation or the 'freeze' hook failed."),
         (Export, "Writes the data of PRYVD_USER to standard output."),
         (Import, "Reads the output of the 'export' hook from standard input and replaces the data of PRYVD_USER with it."),
-        (Verify, "Prints a checksum or summary of the data of PRYVD_USER. The source and target instances must print the same output."),
+        (
+            Verify,
+            "Prints a checksum or summary of the data of PRYVD_USER. The source and target instances must print the same output."
+        ),
         (Delete, "Deletes the data of PRYVD_USER here, if there is any."),
         (
             Users,

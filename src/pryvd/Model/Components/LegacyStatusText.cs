@@ -17,13 +17,13 @@ public static class LegacyStatusText
 
     private static readonly (string Current, string Legacy)[] Phrases =
     [
-        (StatusReasons.FormerFile, OutdatedFile),
+        (StatusReasons.PreviousFileInUse, OutdatedFile),
         (StatusReasons.TemplateRefused, TemplateLimit),
         (StatusReasons.CannotRestart, CannotRestart),
         (StatusReasons.Releasing, Releasing),
         (StatusReasons.DeletesRemovedUsers, DeletingUsers),
         (StatusReasons.HasRemovedUsers, UsersRemain),
-        (StatusReasons.GivenUp, VersionFailed),
+        (StatusReasons.FailedPermanently, VersionFailed),
         (StatusReasons.PortTaken, PortTaken),
     ];
 

@@ -18,7 +18,7 @@ public sealed record RollbackData(long DataVersion, PreUpdateCopy? Copy, long Re
 /// <param name="DataVersion">The version that wrote the data.</param>
 /// <param name="FirstVersion">The first version of the component that started after the snapshot.</param>
 /// <param name="LastRunVersion">The last version that relied on this snapshot. The value changes with a second update.</param>
-public sealed record PreUpdateCopy(NodeId Node, long MomentMs, long DataVersion, long FirstVersion, long LastRunVersion)
+public sealed record PreUpdateCopy(NodeId Node, long SnapshotTimeMs, long DataVersion, long FirstVersion, long LastRunVersion)
 {
     /// <summary>
     /// The time at which this snapshot was restored over the newer data, or 0. A standby synced before this time still contains

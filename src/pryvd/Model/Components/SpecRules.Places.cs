@@ -53,7 +53,8 @@ public static partial class SpecRules
             {
                 { OnEachNode: true } =>
                     "with an instance on each node, instances cannot move, so a standby is of no use; remove standby",
-                { IsReplicated: true } => "a replicated component needs no standby, because replicas have newer data; remove either 'standby' or 'replicas'",
+                { IsReplicated: true } =>
+                    "a replicated component needs no standby, because replicas have newer data; remove either 'standby' or 'replicas'",
                 _ => $"there is no data to copy with 'home: {spec.Home.Word()}'; remove either standby or home",
             };
             yield return new SpecError("standby", message);

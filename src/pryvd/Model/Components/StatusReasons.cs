@@ -7,7 +7,7 @@ namespace Pryvd.Model.Components;
 public static class StatusReasons
 {
     /// <summary>Message fragment that goes between the file name and the cause of the error.</summary>
-    public const string FormerFile = "could not be rendered, so the previous file is still in use";
+    public const string PreviousFileInUse = "could not be rendered, so the previous file is still in use";
 
     public const string TemplateRefused = "its template exceeds a limit: ";
 
@@ -20,7 +20,7 @@ public static class StatusReasons
     public const string HasRemovedUsers = "the data of removed users must be deleted first, which failed: ";
 
     /// <summary>Message fragment that goes after the new version's number.</summary>
-    public const string GivenUp = "failed and is not retried";
+    public const string FailedPermanently = "failed and is not retried";
 
     /// <summary>Message fragment that goes between the port number and the name of the process that uses the port.</summary>
     public const string PortTaken = "was assigned by the cluster, but is in use by";

@@ -54,8 +54,8 @@ public static partial class CopyPolicy
     /// <summary>Returns the last remaining data copies on a node, based only on the cluster state.</summary>
     public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node)
     {
-        var assigned = state.Running.Assignments.All.Select(held => LastCopyOn(state, node, held));
-        var removed = state.Running.OrphanedHomes.Values.Select(left => LastCopyOn(state, node, left));
+        var assigned = state.Running.Assignments.All.Select(assignment => LastCopyOn(state, node, assignment));
+        var removed = state.Running.OrphanedHomes.Values.Select(orphaned => LastCopyOn(state, node, orphaned));
         return [.. assigned.Concat(removed).OfType<LastCopy>()];
     }
 
@@ -68,7 +68,7 @@ public static partial class CopyPolicy
     {
         var retired = catalog
             .Where(copy => copy.Node == node && copy.Role is CopyRole.Retired or CopyRole.Standby && IsGood(copy))
-            .Where(copy => AssignmentOfCopy(state, copy) is { } held && IsHomeUnavailable(state, held))
+            .Where(copy => AssignmentOfCopy(state, copy) is { } assignment && IsHomeUnavailable(state, assignment))
             .Where(copy => !catalog.Any(other => IsNewerElsewhere(state, other, copy)))
             .Select(copy => new LastCopy(copy.Instance!.Value, LastCopyKind.Retired));
         var present = catalog.Where(copy => copy.Node == node).Select(copy => copy.Instance).ToHashSet();
@@ -90,7 +90,8 @@ public static partial class CopyPolicy
 
     private static bool IsNewerElsewhere(ClusterState state, DataCopy other, DataCopy copy)
     {
-        var isLostHome = other.Role == CopyRole.Home && AssignmentOfCopy(state, other) is { } held && HasLostHome(state, held);
+        var isLostHome =
+            other.Role == CopyRole.Home && AssignmentOfCopy(state, other) is { } assignment && HasLostHome(state, assignment);
         return other.Node != copy.Node
             && other.Instance?.First == copy.Instance?.First
             && IsGood(other)
@@ -98,41 +99,48 @@ public static partial class CopyPolicy
             && other.TimeMs >= copy.TimeMs;
     }
 
-    private static LastCopy? LastCopyOn(ClusterState state, NodeId node, Assignment held)
+    private static LastCopy? LastCopyOn(ClusterState state, NodeId node, Assignment assignment)
     {
-        if (held.Standby == node || held.History.FormerStandby == node)
+        if (assignment.Standby == node || assignment.History.PreviousStandby == node)
         {
-            var hasOtherStandby = held.Standby == node && IsAnswering(state, held.History.FormerStandby);
-            return IsHomeUnavailable(state, held) && !hasOtherStandby ? new LastCopy(held.Instance, LastCopyKind.Standby) : null;
+            var hasOtherStandby = assignment.Standby == node && IsAnswering(state, assignment.History.PreviousStandby);
+            return IsHomeUnavailable(state, assignment) && !hasOtherStandby
+                ? new LastCopy(assignment.Instance, LastCopyKind.Standby)
+                : null;
         }
 
-        if (held.Node != node || held is not { Role: InstanceRole.Follower, HomeMade: true } || HasLostHome(state, held))
+        if (
+            assignment.Node != node
+            || assignment is not { Role: InstanceRole.Follower, HomeMade: true }
+            || HasLostHome(state, assignment)
+        )
         {
             return null;
         }
 
         var hasOtherReplica = state
-            .Running.Assignments.CopiesOf(held.Instance)
-            .Where(other => other.Instance != held.Instance && other.HomeMade && !IsHomeUnavailable(state, other))
-            .Any(other => other.Role != InstanceRole.Follower || other.InSync || !held.InSync);
-        return hasOtherReplica ? null : new LastCopy(held.Instance, LastCopyKind.Replica);
+            .Running.Assignments.CopiesOf(assignment.Instance)
+            .Where(other => other.Instance != assignment.Instance && other.HomeMade && !IsHomeUnavailable(state, other))
+            .Any(other => other.Role != InstanceRole.Follower || other.InSync || !assignment.InSync);
+        return hasOtherReplica ? null : new LastCopy(assignment.Instance, LastCopyKind.Replica);
     }
 
-    private static LastCopy? LastCopyOn(ClusterState state, NodeId node, OrphanedHome left)
+    private static LastCopy? LastCopyOn(ClusterState state, NodeId node, OrphanedHome orphaned)
     {
-        var isHomeUsable = IsAnswering(state, left.Node) && left.From == 0;
-        if (left.Node != node && (left.Standby != node || isHomeUsable))
+        var isHomeUsable = IsAnswering(state, orphaned.Node) && orphaned.From == 0;
+        if (orphaned.Node != node && (orphaned.Standby != node || isHomeUsable))
         {
             return null;
         }
 
-        var component = state.Running.Components.GetValueOrDefault(left.Instance.Component);
-        var isFollower = !left.WasPrimary && (left.Instance != left.Instance.First || HasLeftReplica(state, left));
-        if (isFollower || component is { Spec.OnEachNode: true } || state.Running.Assignments.CopiesOf(left.Instance).Any())
+        var component = state.Running.Components.GetValueOrDefault(orphaned.Instance.Component);
+        var isFollower =
+            !orphaned.WasPrimary && (orphaned.Instance != orphaned.Instance.First || HasOrphanedReplica(state, orphaned));
+        if (isFollower || component is { Spec.OnEachNode: true } || state.Running.Assignments.CopiesOf(orphaned.Instance).Any())
         {
             return null;
         }
 
-        return new LastCopy(left.Instance, component is { Deleting: false } ? LastCopyKind.ScaledDown : LastCopyKind.Deleted);
+        return new LastCopy(orphaned.Instance, component is { Deleting: false } ? LastCopyKind.ScaledDown : LastCopyKind.Deleted);
     }
 }

@@ -32,28 +32,29 @@ public static partial class CopyPolicy
     /// Returns true if the job id and generation in a data folder's marker file show that the folder is current and not an
     /// outdated copy.
     /// </summary>
-    public static bool MayStartFromHome(Assignment order, long job, long generation) =>
-        job >= order.HomeJob && generation >= order.HomeFrom;
+    public static bool MayStartFromHome(Assignment assignment, long job, long generation) =>
+        job >= assignment.HomeJob && generation >= assignment.HomeFrom;
 
-    public static StandbyVerdict MayStartFromStandby(ClusterState state, Assignment held, StandbyCopy? copy, long nowMs)
+    public static StandbyVerdict MayStartFromStandby(ClusterState state, Assignment assignment, StandbyCopy? copy, long nowMs)
     {
-        if (copy is not { IsComplete: true } || copy.Term != held.History.StandbyTerm)
+        if (copy is not { IsComplete: true } || copy.Term != assignment.History.StandbyTerm)
         {
             return StandbyVerdict.Incomplete;
         }
 
-        if (copy.Lineage != held.History.Lineage)
+        if (copy.Lineage != assignment.History.Lineage)
         {
             return StandbyVerdict.Replaced;
         }
 
-        var maxAgeMs = Math.Max(DefaultMaxStandbyAgeMs, MaxMissedRounds * Standbys.IntervalMs(state.Settings, held.Spec));
+        var maxAgeMs = Math.Max(DefaultMaxStandbyAgeMs, MaxMissedRounds * Standbys.IntervalMs(state.Settings, assignment.Spec));
         if (nowMs - copy.SnapshotTimeMs > maxAgeMs)
         {
             return StandbyVerdict.TooOld;
         }
 
-        var mayHomeBeNewer = held.HomeFrom > 0 && state.Nodes.Find(held.Node)?.OldDisk?.IsBefore(copy.SnapshotTimeMs) != true;
+        var mayHomeBeNewer =
+            assignment.HomeFrom > 0 && state.Nodes.Find(assignment.Node)?.OldDisk?.IsBefore(copy.SnapshotTimeMs) != true;
         return mayHomeBeNewer ? StandbyVerdict.OlderThanHome : StandbyVerdict.Allowed;
     }
 
@@ -61,38 +62,38 @@ public static partial class CopyPolicy
     /// Returns true if the node may take over an instance whose standby it stores. Draining nodes and nodes in maintenance also
     /// qualify, because no other node stores the standby.
     /// </summary>
-    public static bool AcceptsFailover(Node keeper) =>
-        keeper.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance;
+    public static bool AcceptsFailover(Node standbyNode) =>
+        standbyNode.State is NodeState.Ready or NodeState.Draining or NodeState.Maintenance;
 
     /// <summary>
     /// Returns true if the standby is complete and matches the instance's current data lineage and standby term.
     /// </summary>
-    public static bool IsCurrent(Assignment held, StandbyCopy? copy) =>
-        copy is { IsComplete: true } && copy.Lineage == held.History.Lineage && copy.Term == held.History.StandbyTerm;
+    public static bool IsCurrent(Assignment assignment, StandbyCopy? copy) =>
+        copy is { IsComplete: true } && copy.Lineage == assignment.History.Lineage && copy.Term == assignment.History.StandbyTerm;
 
     /// <summary>
     /// Returns true if the standby on a node may be overwritten with the instance's data. The data folder must also pass
     /// <see cref="MayStartFromHome"/>. The source disk must be verified, because a node restored from an older disk image does
     /// not know that the standby is newer.
     /// </summary>
-    public static bool MayOverwriteStandby(Assignment held, NodeId keeper, bool isDiskVerified) =>
-        isDiskVerified && held.Standby == keeper;
+    public static bool MayOverwriteStandby(Assignment assignment, NodeId standbyNode, bool isDiskVerified) =>
+        isDiskVerified && assignment.Standby == standbyNode;
 
     /// <summary>
     /// Returns true if the instance has standbys, replicas or backups. These would be newer than the instance's data if its node
     /// were restored from an old disk image.
     /// </summary>
-    public static bool MayHaveNewerCopy(ClusterState state, Assignment held)
+    public static bool MayHaveNewerCopy(ClusterState state, Assignment assignment)
     {
-        if (!held.Spec.KeepsData || held.Role == InstanceRole.Follower)
+        if (!assignment.Spec.KeepsData || assignment.Role == InstanceRole.Follower)
         {
             return false;
         }
 
-        return held.Standby is not null
-            || held.Spec.IsReplicated
-            || Standbys.IntervalMs(state.Settings, held.Spec) > 0
-            || LastBackupMs(state, held.Instance) > 0;
+        return assignment.Standby is not null
+            || assignment.Spec.IsReplicated
+            || Standbys.IntervalMs(state.Settings, assignment.Spec) > 0
+            || LastBackupMs(state, assignment.Instance) > 0;
     }
 
     /// <summary>
@@ -109,16 +110,16 @@ public static partial class CopyPolicy
             return false;
         }
 
-        if (state.Running.Assignments.Find(instance) is not { } held)
+        if (state.Running.Assignments.Find(instance) is not { } assignment)
         {
-            return state.Running.OrphanedHomes.GetValueOrDefault(instance) is { From: 0 } left && left.Node == node;
+            return state.Running.OrphanedHomes.GetValueOrDefault(instance) is { From: 0 } orphaned && orphaned.Node == node;
         }
 
         // A standby sync from before the instance moved to this node was recorded on the previous node's disk, so it proves
         // nothing about this disk.
-        var job = state.Jobs.GetValueOrDefault(held.HomeJob);
-        var isFromFormerHome = job is not null && (job.IsOpen || !(disk with { Ms = job.ChangedMs }).IsBefore(standbyMs));
-        return held.Node == node && !isFromFormerHome && !HasLostHome(state, held);
+        var job = state.Jobs.GetValueOrDefault(assignment.HomeJob);
+        var isFromPreviousHome = job is not null && (job.IsOpen || !(disk with { Ms = job.ChangedMs }).IsBefore(standbyMs));
+        return assignment.Node == node && !isFromPreviousHome && !HasLostHome(state, assignment);
     }
 
     /// <summary>
@@ -127,52 +128,56 @@ public static partial class CopyPolicy
     /// </summary>
     /// <param name="standbyMs">Snapshot time of the instance's standby. Null if unknown, in which case the standby may be
     /// newer.</param>
-    public static bool IsOutdated(ClusterState state, Assignment held, OldDisk disk, long? standbyMs)
+    public static bool IsOutdated(ClusterState state, Assignment assignment, OldDisk disk, long? standbyMs)
     {
-        var isStandbyNewer = IsMember(state, held.Standby) && (standbyMs is not { } momentMs || disk.IsBefore(momentMs));
-        var hasArrivedLater = state.Jobs.GetValueOrDefault(held.HomeJob) is { } job && disk.MayLack(job.ChangedMs);
+        var isStandbyNewer =
+            IsMember(state, assignment.Standby) && (standbyMs is not { } snapshotTimeMs || disk.IsBefore(snapshotTimeMs));
+        var hasArrivedLater = state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job && disk.MayLack(job.ChangedMs);
         var hasReplica = state
-            .Running.Assignments.CopiesOf(held.Instance)
-            .Any(copy => copy.Instance != held.Instance && copy.HomeMade && IsMember(state, copy.Node));
-        return isStandbyNewer || hasArrivedLater || hasReplica || IsOutdated(state, held.Instance, held.History, disk);
+            .Running.Assignments.CopiesOf(assignment.Instance)
+            .Any(copy => copy.Instance != assignment.Instance && copy.HomeMade && IsMember(state, copy.Node));
+        return isStandbyNewer
+            || hasArrivedLater
+            || hasReplica
+            || IsOutdated(state, assignment.Instance, assignment.History, disk);
     }
 
     /// <summary>
     /// Returns true if a removed instance's data on an old disk image is outdated. The instance's standby or replicas may contain
     /// data up to the time of the removal.
     /// </summary>
-    public static bool IsOutdated(ClusterState state, OrphanedHome left, OldDisk disk)
+    public static bool IsOutdated(ClusterState state, OrphanedHome orphaned, OldDisk disk)
     {
-        var hasOtherCopy = IsMember(state, left.Standby) || (left.WasPrimary && HasLeftReplica(state, left));
-        var isOtherCopyNewer = hasOtherCopy && left.History.UsedMs > 0 && disk.MayLack(left.History.UsedMs);
-        return isOtherCopyNewer || IsOutdated(state, left.Instance, left.History, disk);
+        var hasOtherCopy = IsMember(state, orphaned.Standby) || (orphaned.WasPrimary && HasOrphanedReplica(state, orphaned));
+        var isOtherCopyNewer = hasOtherCopy && orphaned.History.UsedMs > 0 && disk.MayLack(orphaned.History.UsedMs);
+        return isOtherCopyNewer || IsOutdated(state, orphaned.Instance, orphaned.History, disk);
     }
 
     /// <summary>
     /// Returns true if a copy of a removed instance's data still exists. In that case the instance must not start empty when it
     /// is recreated.
     /// </summary>
-    public static bool HasSurvivingCopy(ClusterState state, OrphanedHome left) =>
-        left.From > 0 || IsMember(state, left.Standby) || LastBackupMs(state, left.Instance) > 0;
+    public static bool HasSurvivingCopy(ClusterState state, OrphanedHome orphaned) =>
+        orphaned.From > 0 || IsMember(state, orphaned.Standby) || LastBackupMs(state, orphaned.Instance) > 0;
 
     /// <summary>
     /// Returns true if the instance's data folder is unreachable or lost, so that only standbys and other copies may remain.
     /// </summary>
-    public static bool IsHomeUnavailable(ClusterState state, Assignment held) =>
-        !IsAnswering(state, held.Node) || HasLostHome(state, held);
+    public static bool IsHomeUnavailable(ClusterState state, Assignment assignment) =>
+        !IsAnswering(state, assignment.Node) || HasLostHome(state, assignment);
 
     private static bool IsOutdated(ClusterState state, InstanceId instance, DataHistory history, OldDisk disk) =>
         disk.IsBefore(LastBackupMs(state, instance))
-        || IsMember(state, history.FormerStandby)
+        || IsMember(state, history.PreviousStandby)
         || (history.ReplacedMs > 0 && disk.MayLack(history.ReplacedMs));
 
-    private static bool HasLeftReplica(ClusterState state, OrphanedHome left) =>
+    private static bool HasOrphanedReplica(ClusterState state, OrphanedHome orphaned) =>
         state.Running.OrphanedHomes.Values.Any(other =>
-            other.Instance != left.Instance && other.Instance.First == left.Instance.First && IsMember(state, other.Node)
+            other.Instance != orphaned.Instance && other.Instance.First == orphaned.Instance.First && IsMember(state, other.Node)
         );
 
-    private static bool HasLostHome(ClusterState state, Assignment held) =>
-        held.HomeFrom > 0 || state.Running.StatusOf(held) is { State: InstanceState.DataLost };
+    private static bool HasLostHome(ClusterState state, Assignment assignment) =>
+        assignment.HomeFrom > 0 || state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
 
     private static long LastBackupMs(ClusterState state, InstanceId instance) =>
         state.Backups.GetValueOrDefault($"{instance.First}");

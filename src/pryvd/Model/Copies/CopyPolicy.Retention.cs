@@ -69,7 +69,7 @@ public static partial class CopyPolicy
     /// <summary>Returns the id of the job that moved the instance from this node to another node, or null.</summary>
     /// <param name="homeJob">Id of the job that moved the data to this node. Job ids only increase, so an outdated cluster state
     /// is harmless.</param>
-    public static long? GivenAwayBy(ClusterState state, NodeId self, InstanceId instance, long homeJob) =>
+    public static long? MovedAwayBy(ClusterState state, NodeId self, InstanceId instance, long homeJob) =>
         HomeLocation(state, instance) is var (node, last) && node != self && last > homeJob ? last : null;
 
     /// <summary>Returns true if the data that a job copied to this node will never become the instance's active data.</summary>
@@ -92,7 +92,7 @@ public static partial class CopyPolicy
             return false;
         }
 
-        return data.ReturnTo > 0 || IsUpdating(state, instance) || nowMs - copy.MomentMs < DefaultRetentionMs;
+        return data.ReturnTo > 0 || IsUpdating(state, instance) || nowMs - copy.SnapshotTimeMs < DefaultRetentionMs;
     }
 
     /// <summary>Returns true if the pre-update snapshot has expired, so that standby syncs may overwrite it.</summary>
@@ -266,7 +266,7 @@ public static partial class CopyPolicy
     {
         var state = context.State;
         var instance = home.Instance!.Value;
-        if (GivenAwayBy(state, home.Node, instance, home.HomeJob) is not { } job)
+        if (MovedAwayBy(state, home.Node, instance, home.HomeJob) is not { } job)
         {
             return null;
         }
@@ -316,7 +316,7 @@ public static partial class CopyPolicy
             return Change(copy, leftBehind);
         }
 
-        if (copy.AwaitsHealth && HasRunWell(state, copy))
+        if (copy.AwaitsHealth && HasBeenHealthy(state, copy))
         {
             return Change(copy, copy with { AwaitsHealth = false });
         }
@@ -327,22 +327,23 @@ public static partial class CopyPolicy
     private static RetentionDecision? DecideStandby(DataCopy standby, RetentionContext context)
     {
         var assignment = AssignmentOfCopy(context.State, standby);
-        var isKept = assignment is null || assignment.Standby == standby.Node || assignment.History.FormerStandby == standby.Node;
+        var isRetained =
+            assignment is null || assignment.Standby == standby.Node || assignment.History.PreviousStandby == standby.Node;
         if (assignment?.Node == standby.Node)
         {
             var home = context.LocalHome;
             var servesHere = home is not null && IsLive(context.State, home) && context.State.Running.IsServing(assignment);
-            isKept = !servesHere || MayRollBack(standby, context);
+            isRetained = !servesHere || MayRollBack(standby, context);
 
             // A standby from a different data lineage contains writes that the current data lacks, so the standby is retained
             // until it expires instead of being deleted now.
-            if (!isKept && (!IsGood(standby) || standby.Lineage == home!.Lineage))
+            if (!isRetained && (!IsGood(standby) || standby.Lineage == home!.Lineage))
             {
                 return Deletion(standby);
             }
         }
 
-        if (isKept)
+        if (isRetained)
         {
             return Change(standby, standby with { Reason = CopyReason.None, ExpiresMs = null });
         }
@@ -391,7 +392,7 @@ public static partial class CopyPolicy
         HasLostHome(state, assignment) || state.Running.StatusOf(assignment)?.State == InstanceState.CrashLoop;
 
     /// <summary>Returns true if the instance has run successfully since its data was moved from the source folder.</summary>
-    private static bool HasRunWell(ClusterState state, DataCopy source)
+    private static bool HasBeenHealthy(ClusterState state, DataCopy source)
     {
         if (AssignmentOfCopy(state, source) is not { } assignment || assignment.HomeJob < source.Job)
         {
@@ -461,7 +462,9 @@ public static partial class CopyPolicy
             return (assignment.Node, assignment.HomeJob);
         }
 
-        return state.Running.OrphanedHomes.GetValueOrDefault(instance) is { } left ? (left.Node, left.Job) : (new NodeId(""), 0);
+        return state.Running.OrphanedHomes.GetValueOrDefault(instance) is { } orphaned
+            ? (orphaned.Node, orphaned.Job)
+            : (new NodeId(""), 0);
     }
 
     private static Assignment? AssignmentOfCopy(ClusterState state, DataCopy copy) =>

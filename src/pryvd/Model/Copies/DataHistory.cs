@@ -22,10 +22,10 @@ public sealed record DataHistory
     public long StandbyTerm { get; init; }
 
     /// <summary>The previous standby node. Set until the new standby node has completed its first sync.</summary>
-    public NodeId? FormerStandby { get; init; }
+    public NodeId? PreviousStandby { get; init; }
 
-    /// <summary>The <see cref="StandbyTerm"/> of <see cref="FormerStandby"/>.</summary>
-    public long FormerStandbyTerm { get; init; }
+    /// <summary>The <see cref="StandbyTerm"/> of <see cref="PreviousStandby"/>.</summary>
+    public long PreviousStandbyTerm { get; init; }
 
     /// <summary>
     /// Cluster time at which the instance was removed, or 0 while it is assigned. No copy of the data can be newer than this
@@ -33,7 +33,7 @@ public sealed record DataHistory
     /// </summary>
     public long UsedMs { get; init; }
 
-    public DataHistory WithoutFormerStandby() => this with { FormerStandby = null, FormerStandbyTerm = 0 };
+    public DataHistory WithoutPreviousStandby() => this with { PreviousStandby = null, PreviousStandbyTerm = 0 };
 
-    public DataHistory WithoutStandby() => WithoutFormerStandby() with { StandbyTerm = 0 };
+    public DataHistory WithoutStandby() => WithoutPreviousStandby() with { StandbyTerm = 0 };
 }

@@ -39,7 +39,7 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     public IReadOnlyDictionary<string, int> Ports { get; init; } = new SortedDictionary<string, int>(StringComparer.Ordinal);
 
     /// <summary>For a failover, the snapshot time of the standby. Set since command set version 5.</summary>
-    public long CopyMomentMs { get; init; }
+    public long CopySnapshotTimeMs { get; init; }
 
     public required long ComponentVersion { get; init; }
 

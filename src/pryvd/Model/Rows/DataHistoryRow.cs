@@ -12,8 +12,8 @@ internal static class DataHistoryRow
         json.OptionalNumber("lineage", history.Lineage)
             .OptionalNumber("replaced_ms", history.ReplacedMs)
             .OptionalNumber("standby_term", history.StandbyTerm)
-            .OptionalText("former_standby", history.FormerStandby?.Value)
-            .OptionalNumber("former_standby_term", history.FormerStandbyTerm)
+            .OptionalText("former_standby", history.PreviousStandby?.Value)
+            .OptionalNumber("former_standby_term", history.PreviousStandbyTerm)
             .OptionalNumber("used_ms", history.UsedMs);
 
     public static DataHistory Read(RowReader row) =>
@@ -22,8 +22,8 @@ internal static class DataHistoryRow
             Lineage = row.OptionalNumber("lineage"),
             ReplacedMs = row.OptionalNumber("replaced_ms"),
             StandbyTerm = row.OptionalNumber("standby_term"),
-            FormerStandby = row.Has("former_standby") ? new NodeId(row.Text("former_standby")) : null,
-            FormerStandbyTerm = row.OptionalNumber("former_standby_term"),
+            PreviousStandby = row.Has("former_standby") ? new NodeId(row.Text("former_standby")) : null,
+            PreviousStandbyTerm = row.OptionalNumber("former_standby_term"),
             UsedMs = row.OptionalNumber("used_ms"),
         };
 }

@@ -26,7 +26,7 @@ internal static class RollbackDataRow
                 "copy",
                 new CanonicalJson()
                     .Text("node", copy.Node.Value)
-                    .Number("moment_ms", copy.MomentMs)
+                    .Number("moment_ms", copy.SnapshotTimeMs)
                     .Number("data_version", copy.DataVersion)
                     .Number("first_version", copy.FirstVersion)
                     .Number("last_run_version", copy.LastRunVersion)

@@ -49,7 +49,12 @@ internal static class SpecFields
         [
             .. Keys(KeyScope.Component)
                 .Select(field =>
-                    field.Key!.Name == Parts ? field.Key with { Schema = new MapSchema(Part, "a map of part names to programs") } : field.Key
+                    field.Key!.Name == Parts
+                        ? field.Key with
+                        {
+                            Schema = new MapSchema(Part, "a map of part names to programs"),
+                        }
+                        : field.Key
                 ),
         ],
         [],

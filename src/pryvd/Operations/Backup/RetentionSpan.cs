@@ -11,10 +11,10 @@ public static class RetentionSpan
     /// <summary>
     /// A retention of more than a century counts as unlimited. This limit also prevents date overflow with extreme policies.
     /// </summary>
-    private const int MostDays = 36_525;
+    private const int MaxDays = 36_525;
 
     /// <summary>Returns how long copies of deleted data may still exist, or null for no limit.</summary>
-    public static TimeSpan? Longest(BackupSettings settings)
+    public static TimeSpan? MaxRetention(BackupSettings settings)
     {
         var days =
             DaysOfDisks
@@ -23,7 +23,7 @@ public static class RetentionSpan
                 .Select(rule => (long)rule.Count * DaysOf(rule.Age))
                 .DefaultIfEmpty(0)
                 .Max();
-        return days > MostDays || (settings.To.Length > 0 && settings.Keep.Length == 0) ? null : TimeSpan.FromDays(days);
+        return days > MaxDays || (settings.To.Length > 0 && settings.Keep.Length == 0) ? null : TimeSpan.FromDays(days);
     }
 
     /// <summary>

@@ -117,7 +117,7 @@ public static class DrainJob
         }
 
         var all = input.State.Running.Assignments.All;
-        return all.FirstOrDefault(assignment => assignment.History.FormerStandby == node.Id)
+        return all.FirstOrDefault(assignment => assignment.History.PreviousStandby == node.Id)
             ?? all.Where(assignment => assignment.Standby == node.Id)
                 .FirstOrDefault(assignment =>
                     CopyPolicy.IsHomeUnavailable(input.State, assignment)

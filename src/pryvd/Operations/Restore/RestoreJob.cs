@@ -116,10 +116,10 @@ public static class RestoreJob
             var name = NodeOf(input, assignment);
             if (job.Work is not { } work)
             {
-                var kept = DataRollbackScheduler.CopyOf(input.State, assignment, input.StandbyOf(assignment));
+                var preUpdate = DataRollbackScheduler.CopyOf(input.State, assignment, input.StandbyOf(assignment));
                 if (
                     job.Get(Copy) == PreUpdate
-                    && (kept?.Node ?? assignment.Standby) is { } standbyNode
+                    && (preUpdate?.Node ?? assignment.Standby) is { } standbyNode
                     && !input.IsResponsive(standbyNode)
                 )
                 {
@@ -130,7 +130,7 @@ public static class RestoreJob
                         : StepResult.Wait($"looking for {NameOf(job)} of {assignment.Instance}");
                 }
 
-                var copy = job.Get(Copy) == PreUpdate ? $"{kept?.MomentMs ?? 0} {PreUpdate}" : job.Get(Copy);
+                var copy = job.Get(Copy) == PreUpdate ? $"{preUpdate?.MomentMs ?? 0} {PreUpdate}" : job.Get(Copy);
                 return StepResult.Wait($"fetching {NameOf(job)} of {assignment.Instance} to {name}") with
                 {
                     Job = job with

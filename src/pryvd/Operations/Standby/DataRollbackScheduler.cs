@@ -42,7 +42,7 @@ public static class DataRollbackScheduler
     {
         if (assignment.Rollback.Copy is { } copy)
         {
-            return copy.FirstVersion > assignment.Rollback.ReturnTo ? (copy.Node, copy.MomentMs) : null;
+            return copy.FirstVersion > assignment.Rollback.ReturnTo ? (copy.Node, copy.SnapshotTimeMs) : null;
         }
 
         return

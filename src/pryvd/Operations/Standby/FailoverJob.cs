@@ -76,7 +76,7 @@ public static class FailoverJob
     /// Returns the snapshot time of the standby that the job promoted. Returns 0 before the promotion and for other kinds of
     /// jobs.
     /// </summary>
-    public static long MomentOf(Job job) => job.Kind == Name ? job.Get(SnapshotMs) : 0;
+    public static long SnapshotTimeOf(Job job) => job.Kind == Name ? job.Get(SnapshotMs) : 0;
 
     /// <summary>Returns the reason why an instance cannot fail over to its standby, or null if it can.</summary>
     /// <param name="copy">The reported status of the standby.</param>
@@ -134,7 +134,9 @@ public static class FailoverJob
         var isReplaced = input.StandbyOf(assignment) is { IsComplete: true } copy && copy.Lineage != assignment.History.Lineage;
         if (isReplaced && job.Get(ByItself))
         {
-            return Fail($"the standby of {instance} is outdated: the instance's data was replaced after the standby was last refreshed");
+            return Fail(
+                $"the standby of {instance} is outdated: the instance's data was replaced after the standby was last refreshed"
+            );
         }
 
         job = job.With(Lineage, assignment.History.Lineage).With(Replaced, isReplaced);
@@ -262,7 +264,7 @@ public static class FailoverJob
                     Node = standbyNode.Id,
                     Ports = destination.Ports,
                     NodeChanged = standbyNode.Changed,
-                    CopyMomentMs = assignment.Rollback.Copy is null ? 0 : Number(snapshotTime),
+                    CopySnapshotTimeMs = assignment.Rollback.Copy is null ? 0 : Number(snapshotTime),
                 },
             ],
         };
@@ -276,7 +278,10 @@ public static class FailoverJob
             return new StepResult(StepOutcome.End, $"{instance} was assigned to {job.Get(To)}, but has been changed since");
         }
 
-        if (input.State.Running.IsServing(assignment) && FrozenUsers.Thaw(job, input, assignment, MomentOf(job)) is { } thawing)
+        if (
+            input.State.Running.IsServing(assignment)
+            && FrozenUsers.Thaw(job, input, assignment, SnapshotTimeOf(job)) is { } thawing
+        )
         {
             return thawing;
         }

@@ -39,11 +39,11 @@ public static class StandbySchedule
     /// Returns the component version that needs a pre-update snapshot from the next complete standby refresh, or null if none
     /// does. Pass the cluster state from before the refresh.
     /// </summary>
-    public static long? VersionToKeep(ClusterState state, Assignment assignment, PreUpdateSnapshot? kept)
+    public static long? VersionToKeep(ClusterState state, Assignment assignment, PreUpdateSnapshot? preUpdate)
     {
         if (
             state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component
-            || DataRollbacks.IsCopyFor(assignment, component.Version, kept)
+            || DataRollbacks.IsCopyFor(assignment, component.Version, preUpdate)
         )
         {
             return null;
@@ -86,7 +86,7 @@ public static class StandbySchedule
     /// Whether a new pre-update snapshot replaces the previous snapshot. Until 0.6 the standby node may have to make this
     /// decision.
     /// </summary>
-    public static bool ReplacesKeptCopy(ClusterState state, Assignment assignment) =>
+    public static bool ReplacesPreUpdateCopy(ClusterState state, Assignment assignment) =>
         DataRollbacks.AreRecorded(state)
         || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion)
             is not { Fate: not VersionOutcome.Ran };
@@ -114,7 +114,7 @@ public static class StandbySchedule
     /// <param name="running">The number of refreshes in progress.</param>
     public static IEnumerable<DueRound> Choose(IEnumerable<DueRound> due, int running) =>
         due.OrderByDescending(round => round.IsUrgent)
-            .ThenBy(round => round.MomentMs)
+            .ThenBy(round => round.SnapshotTimeMs)
             .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent ? 2 : 1));
 
     /// <summary>
@@ -134,6 +134,6 @@ public static class StandbySchedule
 }
 
 /// <summary>A standby refresh that is due.</summary>
-/// <param name="MomentMs">The snapshot time of the current standby, or 0 if there is none.</param>
+/// <param name="SnapshotTimeMs">The snapshot time of the current standby, or 0 if there is none.</param>
 /// <param name="IsUrgent">Whether an update or a job is waiting for the refresh.</param>
-public sealed record DueRound(Assignment Assignment, long MomentMs, bool IsUrgent);
+public sealed record DueRound(Assignment Assignment, long SnapshotTimeMs, bool IsUrgent);

@@ -17,7 +17,7 @@ public static class ErasePages
     /// Prefix of the final line of a page when more pages follow. A leader before 0.5 interprets the prefix as an unknown expiry
     /// time.
     /// </summary>
-    private const string MoreMark = "00 ";
+    private const string MorePrefix = "00 ";
 
     /// <summary>Maximum length of a page's entries, leaving room for a header line and a continuation line.</summary>
     private const int MaxPageLength = Job.MaxMessage - 60;
@@ -35,7 +35,7 @@ public static class ErasePages
         var page = rest.TakeWhile(line => (length += line.Length + 1) <= MaxPageLength).ToList();
         if (page.Count < rest.Count)
         {
-            page.Add(string.Create(CultureInfo.InvariantCulture, $"{MoreMark}{rest.Count - page.Count} more entries"));
+            page.Add(string.Create(CultureInfo.InvariantCulture, $"{MorePrefix}{rest.Count - page.Count} more entries"));
         }
 
         return string.Join('\n', page);
@@ -48,7 +48,7 @@ public static class ErasePages
     public static (IReadOnlyList<string> Lines, string Cursor) Read(string answer, string node)
     {
         var lines = answer.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        if (lines is [.., var last, var mark] && mark.StartsWith(MoreMark, StringComparison.Ordinal))
+        if (lines is [.., var last, var marker] && marker.StartsWith(MorePrefix, StringComparison.Ordinal))
         {
             return (lines[..^1], last);
         }

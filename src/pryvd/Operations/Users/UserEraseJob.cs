@@ -300,7 +300,7 @@ public static class UserEraseJob
     {
         var backups = BackupSettings.From(input.State.Vars);
         var eventsEndMs = input.NowMs + (long)TimeSpan.FromHours(input.State.Settings.EventsMaxAgeHours).TotalMilliseconds;
-        var rememberedUntilMs = RetentionSpan.Longest(backups) is { } span ? input.NowMs + (long)span.TotalMilliseconds : 0;
+        var rememberedUntilMs = RetentionSpan.MaxRetention(backups) is { } span ? input.NowMs + (long)span.TotalMilliseconds : 0;
         job = AddRemaining(job, eventsEndMs, "the name in events");
         job = AddRemaining(job, 0, $"the name in jobs, this one included, until more than {Limits.Jobs} later jobs have ended");
         job = AddRemaining(

@@ -245,7 +245,7 @@ public static class UserMoveJob
         }
 
         var arrivedMs = job.Get(Due) - KeepMs(job);
-        var standbyMs = input.State.Jobs.GetValueOrDefault(target.HomeJob) is { } mover ? FailoverJob.MomentOf(mover) : 0;
+        var standbyMs = input.State.Jobs.GetValueOrDefault(target.HomeJob) is { } mover ? FailoverJob.SnapshotTimeOf(mover) : 0;
         var hasMovedSince = job.Get(Generations).Split(' ')[^1] != Text(target.Generation);
         if (hasMovedSince && standbyMs > 0 && standbyMs < arrivedMs)
         {

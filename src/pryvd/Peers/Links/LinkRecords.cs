@@ -111,9 +111,7 @@ internal static class LinkRecords
 
         if (length < 0 || length > maxBytes)
         {
-            throw new WireFormatException(
-                $"the peer announced a record of {(uint)length} bytes, but the limit is {maxBytes}"
-            );
+            throw new WireFormatException($"the peer announced a record of {(uint)length} bytes, but the limit is {maxBytes}");
         }
 
         if (reader.Remaining < length)

@@ -5,7 +5,8 @@ namespace Pryvd.Specs.Compose;
 /// </summary>
 internal static class PartAdvice
 {
-    private const string Address = "the engine assigns the MAC address; a program that needs a fixed MAC address must stay in compose";
+    private const string Address =
+        "the engine assigns the MAC address; a program that needs a fixed MAC address must stay in compose";
 
     private static readonly HashSet<string> IgnoredKeys =
     [

@@ -21,7 +21,7 @@ public sealed class Recorder : IAsyncDisposable
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
-    private readonly List<Seen> _history = [];
+    private readonly List<ObservedOperation> _history = [];
     private readonly List<string> _unexpectedErrors = [];
     private readonly IReadOnlyList<Node> _nodes;
     private readonly List<Task> _running;
@@ -38,7 +38,7 @@ public sealed class Recorder : IAsyncDisposable
     }
 
     /// <summary>The operations recorded so far.</summary>
-    public IReadOnlyList<Seen> History
+    public IReadOnlyList<ObservedOperation> History
     {
         get
         {
@@ -120,7 +120,7 @@ public sealed class Recorder : IAsyncDisposable
             };
             var var = (await node.Vars.GetVarAsync(request, deadline: DateTime.UtcNow + AttemptTimeout)).Var;
             Record(
-                new Seen(
+                new ObservedOperation(
                     key,
                     false,
                     long.Parse(var.Json, null),
@@ -133,7 +133,7 @@ public sealed class Recorder : IAsyncDisposable
         }
         catch (RpcException missing) when (missing.StatusCode == StatusCode.NotFound)
         {
-            Record(new Seen(key, false, 0, 0, start, Stopwatch.GetTimestamp(), $"c{client} at {node.Name}"));
+            Record(new ObservedOperation(key, false, 0, 0, start, Stopwatch.GetTimestamp(), $"c{client} at {node.Name}"));
         }
         catch (RpcException failure)
         {
@@ -168,14 +168,22 @@ public sealed class Recorder : IAsyncDisposable
             if (reply is not null)
             {
                 Record(
-                    new Seen(key, true, value, reply.Versions[0], start, Stopwatch.GetTimestamp(), $"c{client} at {target.Name}")
+                    new ObservedOperation(
+                        key,
+                        true,
+                        value,
+                        reply.Versions[0],
+                        start,
+                        Stopwatch.GetTimestamp(),
+                        $"c{client} at {target.Name}"
+                    )
                 );
             }
         }
 
         if (reply is null)
         {
-            Record(new Seen(key, true, value, null, start, long.MaxValue, $"c{client}"));
+            Record(new ObservedOperation(key, true, value, null, start, long.MaxValue, $"c{client}"));
         }
     }
 
@@ -234,7 +242,7 @@ public sealed class Recorder : IAsyncDisposable
         {
             var var = vars.GetValueOrDefault(KeyOf(key));
             Record(
-                new Seen(
+                new ObservedOperation(
                     key,
                     false,
                     long.Parse(var?.Json ?? "0", null),
@@ -267,7 +275,7 @@ public sealed class Recorder : IAsyncDisposable
         }
     }
 
-    private void Record(Seen operation)
+    private void Record(ObservedOperation operation)
     {
         lock (_gate)
         {

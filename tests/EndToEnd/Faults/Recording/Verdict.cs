@@ -8,7 +8,7 @@ namespace EndToEnd.Faults.Recording;
 /// </summary>
 internal static class Verdict
 {
-    public static void RequireLinearizable(IEnumerable<Seen> history)
+    public static void RequireLinearizable(IEnumerable<ObservedOperation> history)
     {
         foreach (var register in history.GroupBy(s => s.Key))
         {
@@ -21,7 +21,7 @@ internal static class Verdict
     }
 
     /// <summary>Converts the history of one register to the checker's operations.</summary>
-    public static IReadOnlyList<Operation> Operations(IReadOnlyList<Seen> register)
+    public static IReadOnlyList<Operation> Operations(IReadOnlyList<ObservedOperation> register)
     {
         var values = new Dictionary<long, long> { [0] = 0 };
         foreach (var observed in register.Where(s => s.Version is not null))
@@ -38,8 +38,8 @@ internal static class Verdict
     }
 
     private static Operation Operation(
-        Seen observed,
-        IReadOnlyList<Seen> register,
+        ObservedOperation observed,
+        IReadOnlyList<ObservedOperation> register,
         Dictionary<long, long> values,
         Dictionary<long, long> versions
     )

@@ -26,7 +26,7 @@ public sealed class ReleaseTests
         );
         Assert.Equal(
             (1, InstanceState.Healthy, StatusReason.Releasing),
-            (world.Run(Core0)!.SpecVersion, world.Status(Core0)!.State, world.Status(Core0)!.Note)
+            (world.Run(Core0)!.SpecVersion, world.Status(Core0)!.State, world.Status(Core0)!.ReasonCode)
         );
         Assert.DoesNotContain(world.Reports[^1].Statuses, status => status.State != "healthy");
 
@@ -56,7 +56,10 @@ public sealed class ReleaseTests
 
         world.RunFor(60_000);
         Assert.Equal((2, 1), (world.Starts.Count, world.Run(Core0)!.SpecVersion));
-        Assert.Equal((InstanceState.Healthy, StatusReason.GivenUp), (world.Status(Core0)!.State, world.Status(Core0)!.Note));
+        Assert.Equal(
+            (InstanceState.Healthy, StatusReason.GivenUp),
+            (world.Status(Core0)!.State, world.Status(Core0)!.ReasonCode)
+        );
         Assert.Contains("hook release failed: ", world.Status(Core0)!.Detail, StringComparison.Ordinal);
 
         world.Assign(Core0, (current, _) => current! with { Spec = Spec, SpecVersion = 3, RunVersion = 1, Release = 0 });

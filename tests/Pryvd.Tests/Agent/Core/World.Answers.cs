@@ -199,7 +199,7 @@ internal sealed partial class World
                 new LogIndex(++Applied)
             )
             {
-                ReportedNote = status.Note.Length > 0 ? Pryvd.Leader.ReportReader.NoteOf(status) : StatusReason.None,
+                ReportedNote = status.Note.Length > 0 ? Pryvd.Leader.ReportReader.ReasonOf(status) : StatusReason.None,
             };
 
             // Whatever the agent reports, a node of 0.4 must read the same note from the legacy wording.

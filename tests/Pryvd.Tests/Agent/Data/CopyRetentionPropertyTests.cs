@@ -237,13 +237,13 @@ public sealed class CopyRetentionPropertyTests
 
         private void StandbyRound()
         {
-            if (!HasHome || OtherNode() is not { } keeper)
+            if (!HasHome || OtherNode() is not { } standbyNode)
             {
                 return;
             }
 
-            _assignment = _assignment with { Standby = keeper };
-            var standby = new StandbyFolder(Paths(keeper).Standby(Instance));
+            _assignment = _assignment with { Standby = standbyNode };
+            var standby = new StandbyFolder(Paths(standbyNode).Standby(Instance));
             standby.Create();
             var tree = standby.Next;
             CopyHome(standby.TreeOf(tree));

@@ -84,6 +84,11 @@ public sealed class JobPreemptionTests
 
     private ClusterState With(Job job) => _world.State with { Jobs = _world.State.Jobs.Add(job.Id, job) };
 
-    private IEnumerable<Assignment> Due(ClusterState state, long momentMs) =>
-        AutomaticFailovers.Due(state, _ => TimeSpan.FromHours(1), _ => new StandbyCopy(momentMs, 0, ""), _world.Input.TimeMs);
+    private IEnumerable<Assignment> Due(ClusterState state, long snapshotTimeMs) =>
+        AutomaticFailovers.Due(
+            state,
+            _ => TimeSpan.FromHours(1),
+            _ => new StandbyCopy(snapshotTimeMs, 0, ""),
+            _world.Input.TimeMs
+        );
 }

@@ -18,7 +18,7 @@ public sealed class StandbyScheduleTests
         var db = records.Assigned("db", 0);
         DueRound[] due = [new(db, 30, false), new(db, 20, false), new(db, 0, false), new(db, 40, true)];
 
-        Assert.Equal(expected, StandbySchedule.Choose(due, running).Select(round => round.MomentMs));
+        Assert.Equal(expected, StandbySchedule.Choose(due, running).Select(round => round.SnapshotTimeMs));
     }
 
     [Theory]

@@ -19,7 +19,7 @@ public sealed class ComposeRulesTests
         for (var seed = 0; seed < Projects; seed++)
         {
             var project = new RandomProject(seed);
-            var imported = ComposeProject.Import("compose.yaml", project.Files["compose.yaml"], project.Surroundings);
+            var imported = ComposeProject.Import("compose.yaml", project.Files["compose.yaml"], project.ComposeContext);
             var why =
                 $"seed {seed}\n{string.Concat(project.Files.Select(file => $"--- {file.Key}\n{file.Value}"))}\n===\n{imported.Fault}{imported.Yaml}\n{string.Join('\n', imported.Notes)}";
             var spec = Spec(imported, why);

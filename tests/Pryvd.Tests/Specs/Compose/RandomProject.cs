@@ -144,7 +144,7 @@ internal sealed class RandomProject
         return all;
     }
 
-    public ComposeEnvironment Surroundings =>
+    public ComposeEnvironment ComposeContext =>
         new(
             _ => null,
             path => Files.GetValueOrDefault(StripDotSlash(path)),

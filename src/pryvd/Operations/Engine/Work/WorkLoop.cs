@@ -28,8 +28,8 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
 
     private readonly TakeOverRecovery _takeOver = new(context);
     private readonly RestartedProjectMonitor _returned = new(context);
-    private readonly CopyCatalog _catalog = CopyCatalog.Of(context.Session);
-    private readonly CopyRetention _retention = new(CopyCatalog.Of(context.Session));
+    private readonly CopyCatalog _catalog = CopyCatalog.Create(context.Session);
+    private readonly CopyRetention _retention = new(CopyCatalog.Create(context.Session));
     private readonly ConcurrentDictionary<string, string> _lastErrors = new(StringComparer.Ordinal);
     private WorkRunner? _runner;
     private DateTimeOffset _cleanedAt;

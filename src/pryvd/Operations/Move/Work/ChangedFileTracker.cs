@@ -172,7 +172,7 @@ internal sealed class ChangedFileTracker(IDriver? driver, string folder, string 
     public async Task CopyOnceAsync(Func<CancellationToken, Task> copy, TimeSpan retryTimeout, CancellationToken cancel)
     {
         ForgetChecks();
-        var listed = await source.AskAsync(
+        var listed = await source.RequestAsync(
             HomeCopy.Files,
             () => Stream.Null,
             () => File.Create(CurrentList),

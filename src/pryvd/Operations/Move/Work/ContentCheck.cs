@@ -62,7 +62,13 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
             return true;
         }
 
-        var end = await source.AskAsync(Stream, () => File.OpenRead(Request), () => File.Create(Answers), retryTimeout, cancel);
+        var end = await source.RequestAsync(
+            Stream,
+            () => File.OpenRead(Request),
+            () => File.Create(Answers),
+            retryTimeout,
+            cancel
+        );
         if (end is { ExitCode: not 0 })
         {
             throw new WorkException($"the files on {source.Name} could not be read to verify the copy: {end.LastWords}");

@@ -65,7 +65,7 @@ internal static class HomeStream
                 $"Job {request.Job.Id} does not move an instance from node {self.Name} to node {request.Caller}."
             );
         var home = self.Paths.Home(instance);
-        if (MountedHome.SourceProblem(home) is { } mounted)
+        if (MountedHome.FindSourceError(home) is { } mounted)
         {
             throw Errors.Conflict($"{instance} stays on node {self.Name}: {mounted}.");
         }

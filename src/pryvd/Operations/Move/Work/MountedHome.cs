@@ -15,7 +15,7 @@ internal static class MountedHome
     /// Returns an error message if the data folder is itself a mount point and cannot be moved, or null. Mounts inside the folder
     /// are allowed, and their contents are copied.
     /// </summary>
-    public static string? SourceProblem(string home) =>
+    public static string? FindSourceError(string home) =>
         FileStat.FromPath(home) is { IsMountPoint: true } ? Message(home, home) : null;
 
     private static string Message(string home, string point) =>

@@ -26,14 +26,14 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
         TimeSpan retryTimeout,
         CancellationToken cancel
     ) =>
-        await AskAsync(streamName, () => Stream.Null, open, retryTimeout, cancel)
+        await RequestAsync(streamName, () => Stream.Null, open, retryTimeout, cancel)
         ?? throw new WorkException($"the version of pryvd on {Name} does not know the stream '{streamName}'");
 
     /// <summary>
     /// Like <see cref="ReadAsync"/>, but also sends input to the remote process. Returns null if the source node's version does
     /// not support the stream.
     /// </summary>
-    public async Task<StreamEnd?> AskAsync(
+    public async Task<StreamEnd?> RequestAsync(
         string streamName,
         Func<Stream> input,
         Func<Stream> open,

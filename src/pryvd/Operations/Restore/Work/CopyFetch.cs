@@ -28,13 +28,13 @@ internal sealed class CopyFetch(AgentContext parts)
     /// <param name="offer">Checks the request and returns the folder to serve.</param>
     public static IReadOnlyList<StreamKind> StreamsOf(string prefix, Func<StreamRequest, HomeSourceCommands> offer) =>
         [
-            new(prefix + HomeCopy.Module, (ask, cancel) =>
-                Task.Run(() => offer(ask).Data(Rsync.Find(ask.Context.Self.Name), isLive: false), cancel)
+            new(prefix + HomeCopy.Module, (request, cancel) =>
+                Task.Run(() => offer(request).Data(Rsync.Find(request.Context.Self.Name), isLive: false), cancel)
             ),
-            new(prefix + HomeCopy.Size, (ask, cancel) => Task.Run(() => offer(ask).Size(), cancel)),
-            new(prefix + HomeCopy.Files, (ask, cancel) => Task.Run(() => offer(ask).Files(), cancel)),
-            new(prefix + ContentCheck.Stream, (ask, cancel) =>
-                Task.Run(() => offer(ask).Digests(GuardLauncher.OwnCommand), cancel)
+            new(prefix + HomeCopy.Size, (request, cancel) => Task.Run(() => offer(request).Size(), cancel)),
+            new(prefix + HomeCopy.Files, (request, cancel) => Task.Run(() => offer(request).Files(), cancel)),
+            new(prefix + ContentCheck.Stream, (request, cancel) =>
+                Task.Run(() => offer(request).Digests(GuardLauncher.OwnCommand), cancel)
             ),
         ];
 
@@ -103,20 +103,22 @@ internal sealed class CopyFetch(AgentContext parts)
         return $"from node {from.Name}";
     }
 
-    private static HomeSourceCommands Offer(StreamRequest ask)
+    private static HomeSourceCommands Offer(StreamRequest request)
     {
-        var self = ask.Context.Self;
+        var self = request.Context.Self;
         if (
-            RestoreJob.SourceOf(ask.Job) is not { } source
+            RestoreJob.SourceOf(request.Job) is not { } source
             || source.Node != self.Node
-            || JobRules.InstanceOf(ask.Job.Subjects[0]) is not { } instance
-            || ask.State.Running.Assignments.Find(instance)?.Node != ask.Caller
+            || JobRules.InstanceOf(request.Job.Subjects[0]) is not { } instance
+            || request.State.Running.Assignments.Find(instance)?.Node != request.Caller
         )
         {
-            throw Errors.Conflict($"Job {ask.Job.Id} does not restore a copy from node {self.Name} to node {ask.Caller}.");
+            throw Errors.Conflict(
+                $"Job {request.Job.Id} does not restore a copy from node {self.Name} to node {request.Caller}."
+            );
         }
 
-        var folder = Find(ask.Context, source, instance)
+        var folder = Find(request.Context, source, instance)
             ?? throw Errors.Conflict($"Node {self.Name} no longer has copy {source.Id}.");
         return new HomeSourceCommands(folder, $"{self.Paths.Data}/rsync-home.conf");
     }
@@ -128,7 +130,7 @@ internal sealed class CopyFetch(AgentContext parts)
     private static string? Find(AgentContext parts, CopySource source, InstanceId instance)
     {
         var found = CopyCatalog
-            .Of(parts.Session)
+            .Create(parts.Session)
             .Scan()
             .FirstOrDefault(copy => copy.Id == source.Id && copy.Instance?.First == instance.First && CopyPolicy.IsGood(copy));
         return found is null ? null : $"{parts.Self.Paths.Homes}/{found.DataFolder}";

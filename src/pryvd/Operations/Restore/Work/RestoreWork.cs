@@ -27,7 +27,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         }
 
         var folder = context.Self.Paths.Staging(assignment.Instance, request.Job.Id);
-        var order = new PreparedBackup(
+        var prepared = new PreparedBackup(
             "/",
             new BackupTaskSpec
             {
@@ -44,7 +44,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 assignment,
                 cancel
             ),
-            _ => await backupRunner.RunAsync(request, _ => Task.FromResult(order), cancel),
+            _ => await backupRunner.RunAsync(request, _ => Task.FromResult(prepared), cancel),
         };
         var error = await CheckAsync(assignment, folder, cancel)
             ?? (

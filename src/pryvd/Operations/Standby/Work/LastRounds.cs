@@ -107,24 +107,24 @@ internal static class LastRounds
         }
     }
 
-    private static async Task<BoundedCommand> ServeAsync(StreamRequest ask, CancellationToken cancel)
+    private static async Task<BoundedCommand> ServeAsync(StreamRequest request, CancellationToken cancel)
     {
-        var self = ask.Context.Self;
-        var assignment = InstanceId.TryParse(ask.Opening.Replica, out var instance)
-            ? ask.State.Running.Assignments.Find(instance)
+        var self = request.Context.Self;
+        var assignment = InstanceId.TryParse(request.Opening.Replica, out var instance)
+            ? request.State.Running.Assignments.Find(instance)
             : null;
-        if (assignment is null || assignment.Node != ask.Caller || assignment.Standby != self.Node)
+        if (assignment is null || assignment.Node != request.Caller || assignment.Standby != self.Node)
         {
-            throw Errors.Conflict($"Node {self.Name} has no standby for the instance that node {ask.Caller} requested.");
+            throw Errors.Conflict($"Node {self.Name} has no standby for the instance that node {request.Caller} requested.");
         }
 
         var deadline = Hosting.Deadline.In(StopTimeout);
-        while (StandbySchedule.StoppedAtMs(ask.Context.Session.Store.Read().State, assignment) is null && !deadline.IsExpired)
+        while (StandbySchedule.StoppedAtMs(request.Context.Session.Store.Read().State, assignment) is null && !deadline.IsExpired)
         {
             await Task.Delay(PollInterval, cancel);
         }
 
-        var error = await ask.Context.Standbys.RequestLastRound(instance).WaitAsync(cancel);
+        var error = await request.Context.Standbys.RequestLastRound(instance).WaitAsync(cancel);
         if (error.Length > 0)
         {
             throw Errors.Conflict(error);

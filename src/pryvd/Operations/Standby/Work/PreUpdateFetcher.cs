@@ -32,8 +32,8 @@ internal sealed class PreUpdateFetcher(AgentContext context)
             return fetch.CopyLocalAsync(job, local, assignment.Instance, cancel);
         }
 
-        var keeperId = assignment.Rollback.Copy?.Node ?? assignment.Standby;
-        return keeperId is { } id && context.Session.Store.Read().State.Nodes.Find(id) is { } standbyNode
+        var standbyNodeId = assignment.Rollback.Copy?.Node ?? assignment.Standby;
+        return standbyNodeId is { } id && context.Session.Store.Read().State.Nodes.Find(id) is { } standbyNode
             ? fetch.TransferAsync(job, standbyNode, Prefix, assignment.Instance, cancel)
             : throw new WorkException($"{assignment.Instance} has no standby");
     }

@@ -237,7 +237,9 @@ internal sealed class StandbyScheduler(AgentContext context)
             {
                 Lineage = complete?.Lineage ?? 0,
                 Term = complete?.Term ?? 0,
-                PreUpdate = preUpdate is { } kept ? new PreUpdateSnapshot(kept.Version, kept.MomentMs) : null,
+                PreUpdate = preUpdate is { } preUpdateCopy
+                    ? new PreUpdateSnapshot(preUpdateCopy.Version, preUpdateCopy.MomentMs)
+                    : null,
             }
         );
     }
@@ -305,7 +307,7 @@ internal sealed class StandbyScheduler(AgentContext context)
             StandbySchedule.VersionToKeep(state, assignment, context.Standbys.Find(assignment.Instance)?.PreUpdate) is { } version
         )
         {
-            folder.KeepPreUpdateCopy(version, hasRun: StandbySchedule.ReplacesKeptCopy(state, assignment));
+            folder.KeepPreUpdateCopy(version, hasRun: StandbySchedule.ReplacesPreUpdateCopy(state, assignment));
 
             // Request another refresh so that the standby and the pre-update snapshot use separate trees. Otherwise a failover
             // would consume the pre-update snapshot.

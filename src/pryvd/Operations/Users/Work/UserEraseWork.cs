@@ -103,7 +103,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         }
 
         var nowMs = context.Session.Time.NowMs;
-        var remaining = RemainingCopies.Find(CopyCatalog.Of(context.Session).Scan(), instances, renewed, State, nowMs);
+        var remaining = RemainingCopies.Find(CopyCatalog.Create(context.Session).Scan(), instances, renewed, State, nowMs);
         return Remember(
             request,
             [

@@ -8,13 +8,13 @@ namespace Pryvd.Commands;
 /// <summary>
 /// Applies the changes that commands make to <see cref="RollbackData"/>. The rules are in <see cref="DataRollbacks"/>.
 /// </summary>
-internal static class DataRollbackDrafts
+internal static class DataRollbackTransactions
 {
     /// <summary>
     /// Records that the instance's data was copied before the update, which allows the new version to start. Returns an error
     /// message, or null on success.
     /// </summary>
-    public static string? RecordCopy(StateTransaction draft, Decision decision, Component component, Assignment old)
+    public static string? RecordCopy(StateTransaction transaction, Decision decision, Component component, Assignment old)
     {
         if (!DataRollbacks.AwaitsCopy(component, old) || old.Standby?.Value != decision.NodeId || decision.CopyMomentMs <= 0)
         {
@@ -30,12 +30,12 @@ internal static class DataRollbackDrafts
         );
 
         // Reset the update deadline, so that the time spent copying the data does not count against the new version.
-        draft.Change(
+        transaction.Change(
             old,
             old with
             {
                 Rollback = new RollbackData(0, copy, 0),
-                VersionAssignedMs = draft.TimeMs,
+                VersionAssignedMs = transaction.TimeMs,
             },
             "instance.copy_kept"
         );
@@ -46,7 +46,7 @@ internal static class DataRollbackDrafts
     /// Records that the instance's data was restored for a rollback. The assignment's change index stays the same, because other
     /// decisions in the same job step refer to that index.
     /// </summary>
-    public static string? RecordReturn(StateTransaction draft, Component component, Assignment old)
+    public static string? RecordReturn(StateTransaction transaction, Component component, Assignment old)
     {
         if (old.Wanted)
         {
@@ -54,9 +54,9 @@ internal static class DataRollbackDrafts
         }
 
         var dataVersion = old.Rollback.Copy?.DataVersion ?? old.Rollback.ReturnTo;
-        var copy = old.Rollback.Copy is { } used ? used with { ReturnedMs = draft.TimeMs } : null;
-        var next = old with { Rollback = Settled(draft, component, old, new RollbackData(dataVersion, copy, 0)) };
-        Put(draft, old, next, "instance.data_returned");
+        var copy = old.Rollback.Copy is { } used ? used with { ReturnedMs = transaction.TimeMs } : null;
+        var next = old with { Rollback = Settled(transaction, component, old, new RollbackData(dataVersion, copy, 0)) };
+        Put(transaction, old, next, "instance.data_returned");
         return null;
     }
 
@@ -64,10 +64,10 @@ internal static class DataRollbackDrafts
     /// Returns the rollback state of an instance after a job has moved it. The state changes only for a failover, whose decision
     /// includes the standby's snapshot time.
     /// </summary>
-    public static RollbackData AfterMove(StateTransaction draft, Decision decision, Component component, Assignment old) =>
+    public static RollbackData AfterMove(StateTransaction transaction, Decision decision, Component component, Assignment old) =>
         decision.CopyMomentMs == 0
             ? old.Rollback
-            : Settled(draft, component, old, DataRollbacks.AfterFailover(component, old.Rollback, decision.CopyMomentMs));
+            : Settled(transaction, component, old, DataRollbacks.AfterFailover(component, old.Rollback, decision.CopyMomentMs));
 
     /// <summary>
     /// Schedules a data restore for every instance and orphaned home whose data was written by a version newer than the rollback
@@ -75,17 +75,17 @@ internal static class DataRollbackDrafts
     /// </summary>
     /// <param name="isAutomatic">Whether the planner decided on the rollback.</param>
     /// <returns>The time of the oldest pre-update copy that will be restored, or null if there is none.</returns>
-    public static long? RequireReturn(StateTransaction draft, ComponentVersion target, bool isAutomatic)
+    public static long? RequireReturn(StateTransaction transaction, ComponentVersion target, bool isAutomatic)
     {
-        var state = draft.State;
+        var state = transaction.State;
         var moments = new List<long?>();
         foreach (var assignment in state.Running.Assignments.ForComponent(target.Component).Where(item => item.HomeMade).ToList())
         {
             var data = Marked(assignment.Rollback, DataRollbacks.DataVersionOf(assignment), assignment.History.ReplacedMs);
             if (data != assignment.Rollback)
             {
-                Put(draft, assignment, assignment with { Rollback = data }, "instance.data_rollback");
-                moments.Add(data.Copy?.MomentMs);
+                Put(transaction, assignment, assignment with { Rollback = data }, "instance.data_rollback");
+                moments.Add(data.Copy?.SnapshotTimeMs);
             }
         }
 
@@ -94,7 +94,7 @@ internal static class DataRollbackDrafts
             var data = Marked(home.Rollback, home.Rollback.DataVersion, home.History.ReplacedMs);
             if (data != home.Rollback)
             {
-                draft.Put(Tables.OrphanedHomes, home with { Rollback = data });
+                transaction.Put(Tables.OrphanedHomes, home with { Rollback = data });
             }
         }
 
@@ -112,7 +112,7 @@ internal static class DataRollbackDrafts
 
             // A pre-update copy that was already restored belongs to an earlier update and is not reused. An automatic rollback
             // also never overwrites data that an operator replaced after the copy was made.
-            var isUsable = data.Copy is { ReturnedMs: 0 } copy && !(isAutomatic && replacedMs > copy.MomentMs);
+            var isUsable = data.Copy is { ReturnedMs: 0 } copy && !(isAutomatic && replacedMs > copy.SnapshotTimeMs);
             return data with { ReturnTo = target.Version, Copy = isUsable ? data.Copy : null };
         }
     }
@@ -120,10 +120,10 @@ internal static class DataRollbackDrafts
     /// <summary>
     /// Lets instances start on their current data, after an operator has rolled back the component without restoring its data.
     /// </summary>
-    public static void WaiveReturn(StateTransaction draft, Component component)
+    public static void WaiveReturn(StateTransaction transaction, Component component)
     {
         foreach (
-            var assignment in draft
+            var assignment in transaction
                 .State.Running.Assignments.ForComponent(component.Name)
                 .Where(item => item.Rollback.BlocksStart)
                 .ToList()
@@ -132,7 +132,7 @@ internal static class DataRollbackDrafts
             // An instance with an older version must still be updated before it starts.
             var dataVersion = assignment.SpecVersion == component.Version ? 0 : assignment.Rollback.DataVersion;
             var data = assignment.Rollback with { DataVersion = dataVersion, ReturnTo = 0 };
-            draft.Change(assignment, assignment with { Rollback = data }, "instance.data_rollback");
+            transaction.Change(assignment, assignment with { Rollback = data }, "instance.data_rollback");
         }
     }
 
@@ -140,14 +140,24 @@ internal static class DataRollbackDrafts
     /// Re-evaluates whether the instance may start if it is already on the current component version, because no later update
     /// will perform that check.
     /// </summary>
-    private static RollbackData Settled(StateTransaction draft, Component component, Assignment assignment, RollbackData data) =>
+    private static RollbackData Settled(
+        StateTransaction transaction,
+        Component component,
+        Assignment assignment,
+        RollbackData data
+    ) =>
         data is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version
-            ? DataRollbacks.AfterUpdate(draft.State, component, assignment with { Rollback = data })
+            ? DataRollbacks.AfterUpdate(transaction.State, component, assignment with { Rollback = data })
             : data;
 
-    private static void Put(StateTransaction draft, Assignment old, Assignment next, string eventKind)
+    private static void Put(StateTransaction transaction, Assignment old, Assignment next, string eventKind)
     {
-        draft.Put(next);
-        draft.Emit(eventKind, InstanceTransactionExtensions.Subject(old.Instance), draft.Show(old), draft.Show(next));
+        transaction.Put(next);
+        transaction.Emit(
+            eventKind,
+            InstanceTransactionExtensions.Subject(old.Instance),
+            transaction.Show(old),
+            transaction.Show(next)
+        );
     }
 }

@@ -11,9 +11,9 @@ namespace Pryvd.Leader;
 /// <summary>
 /// Transfers leadership to a healthy voter when the leader's disk is full or slow, because every write waits for that disk (M14).
 /// </summary>
-internal sealed class DiskTroubleHandover(NodeHost host, MemberSession session)
+internal sealed class DiskFaultHandover(NodeHost host, MemberSession session)
 {
-    private const int MaxSilentTicks = 100;
+    private const int MaxUnresponsiveTicks = 100;
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
     private long _triedAt;
@@ -42,7 +42,7 @@ internal sealed class DiskTroubleHandover(NodeHost host, MemberSession session)
             .Members.Where(member =>
                 member.Id != status.Self
                 && status.Configuration.Find(member.Id) is { Role: MemberRole.Voter }
-                && member is { EverHeard: true, State: ReplicationState.Replicate, SilentTicks: < MaxSilentTicks }
+                && member is { EverHeard: true, State: ReplicationState.Replicate, SilentTicks: < MaxUnresponsiveTicks }
             )
             .OrderByDescending(member => member.Match)
             .Select(member => state.Nodes.FindMember(member.Id))

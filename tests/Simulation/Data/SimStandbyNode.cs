@@ -8,7 +8,7 @@ using Pryvd.Operations;
 namespace Simulation.Data;
 
 /// <summary>The standby rounds of one machine. The loop and the transfer are imitated; the decisions are the daemon's.</summary>
-internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
+internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
 {
     private const int PollIntervalMs = 500;
     private const int MaxStageMs = 400;
@@ -16,13 +16,13 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
     private readonly Dictionary<InstanceId, long> _lastRoundMs = [];
     private readonly HashSet<InstanceId> _inRound = [];
 
-    public StandbyRegistry Book { get; private set; } = new();
+    public StandbyRegistry Registry { get; private set; } = new();
 
     public bool IsInRound => _inRound.Count > 0;
 
     public void Start()
     {
-        Book = new StandbyRegistry();
+        Registry = new StandbyRegistry();
         _lastRoundMs.Clear();
         _inRound.Clear();
         machine.Node.Later(PollIntervalMs, Poll);
@@ -36,8 +36,9 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
     {
         var folder = FolderOf(instance);
         var isFresh =
-            Book.Find(instance) is { } copy && run.Cluster.NowMs - copy.SnapshotTimeMs < TimeSpan.FromHours(1).TotalMilliseconds;
-        return isFresh && folder.Complete is { } whole ? DataFile.Read(folder.TreeOf(whole.Tree)).Write : null;
+            Registry.Find(instance) is { } copy
+            && run.Cluster.NowMs - copy.SnapshotTimeMs < TimeSpan.FromHours(1).TotalMilliseconds;
+        return isFresh && folder.Complete is { } complete ? DataFile.Read(folder.TreeOf(complete.Tree)).Write : null;
     }
 
     private StandbyFolder FolderOf(InstanceId instance) => new(machine.Paths.Standby(instance));
@@ -49,7 +50,7 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
         foreach (var assignment in state.Running.Assignments.All.Where(item => item.Standby == machine.Id))
         {
             var instance = assignment.Instance;
-            if (Book.Find(instance) is null)
+            if (Registry.Find(instance) is null)
             {
                 Report(instance, "");
             }
@@ -59,12 +60,12 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
                 continue;
             }
 
-            var lastRound = Book.TakeLastRoundRequest(instance);
+            var lastRound = Registry.TakeLastRoundRequest(instance);
             if (lastRound is not null || (IsDue(state, assignment) && StandbySchedule.MayCopy(state, assignment)))
             {
                 _inRound.Add(instance);
                 _lastRoundMs[instance] = run.Cluster.Scheduler.Now;
-                var round = new Round(state, assignment, Book.IsRoundRequested(instance), lastRound);
+                var round = new Round(state, assignment, Registry.IsRoundRequested(instance), lastRound);
                 machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Transfer(round));
             }
         }
@@ -81,17 +82,17 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
             }
             else
             {
-                Book.Remove(assignment.Instance);
+                Registry.Remove(assignment.Instance);
             }
         }
     }
 
     private bool IsDue(ClusterState state, Assignment assignment)
     {
-        var copy = Book.Find(assignment.Instance);
+        var copy = Registry.Find(assignment.Instance);
         return !_lastRoundMs.TryGetValue(assignment.Instance, out var last)
             || run.Cluster.Scheduler.Now - last >= DataOptions.StandbyIntervalMs
-            || Book.IsRoundRequested(assignment.Instance)
+            || Registry.IsRoundRequested(assignment.Instance)
             || StandbySchedule.IsAwaitedByUpdate(state, assignment, copy)
             || StandbySchedule.IsAwaitedByFailover(state, assignment, copy);
     }
@@ -122,40 +123,40 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
         File.WriteAllBytes(folder.FilesOf(tree), []);
         source.DiskTimeMs = run.Cluster.NowMs;
         var history = round.Assignment.History;
-        var whole = new CompleteCopy(tree, run.Cluster.NowMs, HeldMs: 1)
+        var complete = new CompleteCopy(tree, run.Cluster.NowMs, HeldMs: 1)
         {
             Lineage = history.Lineage,
             Term = history.StandbyTerm,
         };
-        machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Complete(round, whole));
+        machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Complete(round, complete));
     }
 
     private void ReleaseUnneededTrees(Round round, StandbyFolder folder)
     {
         var instance = round.Assignment.Instance;
-        var whole = folder.Complete;
-        if (whole is { Job: > 0 } && CopyPolicy.IsJobOver(round.State, whole.Job))
+        var complete = folder.Complete;
+        if (complete is { Job: > 0 } && CopyPolicy.IsJobOver(round.State, complete.Job))
         {
             folder.Release();
         }
 
         if (
-            folder.Kept is { } kept
-            && CopyPolicy.HasPreUpdateCopyExpired(round.State, instance, machine.Id, kept.MomentMs, run.Cluster.NowMs)
+            folder.Kept is { } preUpdate
+            && CopyPolicy.HasPreUpdateCopyExpired(round.State, instance, machine.Id, preUpdate.MomentMs, run.Cluster.NowMs)
         )
         {
             folder.ReleasePreUpdateCopy();
         }
     }
 
-    private void Complete(Round round, CompleteCopy whole)
+    private void Complete(Round round, CompleteCopy complete)
     {
         var instance = round.Assignment.Instance;
         var folder = FolderOf(instance);
         var before = folder.Complete is { } previous ? DataFile.Read(folder.TreeOf(previous.Tree)).Write : 0;
         try
         {
-            folder.MarkComplete(whole);
+            folder.MarkComplete(complete);
         }
         catch (IOException failure)
         {
@@ -164,43 +165,50 @@ internal sealed class StandbyKeeper(DataRun run, DataMachine machine)
         }
 
         run.CheckCommitted();
-        run.Checker.OnStandbyOverwritten(machine, instance, before, DataFile.Read(folder.TreeOf(whole.Tree)).Write);
-        if (round.IsAsked)
+        run.Checker.OnStandbyOverwritten(machine, instance, before, DataFile.Read(folder.TreeOf(complete.Tree)).Write);
+        if (round.IsRequested)
         {
-            Book.CompleteRound(instance);
+            Registry.CompleteRound(instance);
         }
 
-        if (StandbySchedule.VersionToKeep(round.State, round.Assignment, Book.Find(instance)?.PreUpdate) is { } version)
+        if (StandbySchedule.VersionToKeep(round.State, round.Assignment, Registry.Find(instance)?.PreUpdate) is { } version)
         {
-            folder.KeepPreUpdateCopy(version, StandbySchedule.ReplacesKeptCopy(round.State, round.Assignment));
-            Book.RequestRounds(instance, rounds: 1);
+            folder.KeepPreUpdateCopy(version, StandbySchedule.ReplacesPreUpdateCopy(round.State, round.Assignment));
+            Registry.RequestRounds(instance, rounds: 1);
         }
 
         End(round, "");
     }
 
-    private void End(Round round, string problem)
+    private void End(Round round, string error)
     {
         _inRound.Remove(round.Assignment.Instance);
-        Report(round.Assignment.Instance, problem);
-        round.LastRound?.TrySetResult(problem);
+        Report(round.Assignment.Instance, error);
+        round.LastRound?.TrySetResult(error);
     }
 
-    private void Report(InstanceId instance, string problem)
+    private void Report(InstanceId instance, string error)
     {
-        var whole = FolderOf(instance).Complete;
-        Book.Put(
+        var complete = FolderOf(instance).Complete;
+        Registry.Put(
             instance,
-            new StandbyCopy(whole?.MomentMs ?? 0, whole?.HeldMs ?? 0, problem)
+            new StandbyCopy(complete?.MomentMs ?? 0, complete?.HeldMs ?? 0, error)
             {
-                PreUpdate = FolderOf(instance).Kept is { } kept ? new PreUpdateSnapshot(kept.Version, kept.MomentMs) : null,
-                Lineage = whole?.Lineage ?? 0,
-                Term = whole?.Term ?? 0,
+                PreUpdate = FolderOf(instance).Kept is { } preUpdate
+                    ? new PreUpdateSnapshot(preUpdate.Version, preUpdate.MomentMs)
+                    : null,
+                Lineage = complete?.Lineage ?? 0,
+                Term = complete?.Term ?? 0,
             }
         );
     }
 
     /// <param name="State">The state when the round began.</param>
     /// <param name="LastRound">The request of a machine that shuts down; null for a regular round.</param>
-    private sealed record Round(ClusterState State, Assignment Assignment, bool IsAsked, TaskCompletionSource<string>? LastRound);
+    private sealed record Round(
+        ClusterState State,
+        Assignment Assignment,
+        bool IsRequested,
+        TaskCompletionSource<string>? LastRound
+    );
 }

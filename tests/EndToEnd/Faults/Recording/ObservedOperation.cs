@@ -8,4 +8,4 @@ namespace EndToEnd.Faults.Recording;
 /// <param name="Start">When the request was sent.</param>
 /// <param name="End">When the response arrived, or <see cref="long.MaxValue"/> if there was none.</param>
 /// <param name="Client">The client and the node, for failure messages.</param>
-public sealed record Seen(int Key, bool IsWrite, long Value, long? Version, long Start, long End, string Client);
+public sealed record ObservedOperation(int Key, bool IsWrite, long Value, long? Version, long Start, long End, string Client);
