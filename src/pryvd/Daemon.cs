@@ -6,7 +6,6 @@ using Pryv.Consensus.Log;
 using Pryvd.Agent;
 using Pryvd.Agent.Monitoring;
 using Pryvd.Api;
-using Pryvd.Guard;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Identity;

@@ -1,7 +1,6 @@
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Copies;
 
 namespace Pryvd.Planning;
 

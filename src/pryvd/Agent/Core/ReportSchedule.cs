@@ -1,5 +1,4 @@
 using System.Text;
-using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Model.Components;
 
