@@ -45,7 +45,7 @@ public sealed partial record BackupTaskSpec
     /// <summary>Where a point-in-time snapshot of the folder may be created. Empty if nothing writes to the folder.</summary>
     public string Beside { get; init; } = "";
 
-    /// <summary>Path of the file that stores <see cref="Moments.LastBackupRecord"/>.</summary>
+    /// <summary>Path of the file that stores <see cref="Snapshots.LastBackupRecord"/>.</summary>
     public string Before { get; init; } = "";
 
     /// <summary>Whether <see cref="Paths"/> may be modified while they are backed up in place.</summary>

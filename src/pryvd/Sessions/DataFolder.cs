@@ -6,7 +6,7 @@ public sealed record DataFolder(string Path, string IdentityPath)
     public string LogPath => System.IO.Path.Combine(Path, "log");
 
     /// <summary>
-    /// Path of the marker file that an observer stores instead of a Raft log; see <see cref="Pulling.ObserverMarker"/>.
+    /// Path of the marker file that an observer stores instead of a Raft log; see <see cref="Observer.ObserverMarker"/>.
     /// </summary>
     public string ObserverPath => System.IO.Path.Combine(Path, "observer");
 
