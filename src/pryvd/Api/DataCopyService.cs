@@ -101,7 +101,9 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
 
         if (!CopyPolicy.IsGood(copy))
         {
-            throw Errors.Conflict($"Copy {copy.Id} cannot be restored: it is incomplete, or has no marker of this instance.");
+            throw Errors.Conflict(
+                $"Copy {copy.Id} cannot be restored: it is incomplete, or is not marked as belonging to this instance."
+            );
         }
 
         if (state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < CommandVersions.Fifth) is { } old)

@@ -58,7 +58,7 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
             DecideDataRequest.DecisionOneofCase.Adopt
                 when !request.Adopt.StartsWith('/') && !request.Adopt.StartsWith(LostHome.Homes, StringComparison.Ordinal) =>
                 throw Errors.Invalid(
-                    $"The folder must be on the node that has the home. Give an absolute path, or a path in that node's data folder, as in {LostHome.Homes}core/0.moved-17."
+                    $"The folder must be on the instance's node. Specify an absolute path, or a path in that node's data folder, such as {LostHome.Homes}core/0.moved-17."
                 ),
             DecideDataRequest.DecisionOneofCase.Adopt => RequestParser.ParseInstance(request.Instance),
             DecideDataRequest.DecisionOneofCase.Forget when request.Forget => RequestParser.ParseInstance(request.Instance),

@@ -23,7 +23,7 @@ internal static class DataProtectionAlerts
         select new Notice(
             AlertCode.WritesLost,
             $"instance/{instance}",
-            $"{loss.Value.Text}. 'pryvd data list {instance.Component}' shows the copies that may still have them."
+            $"{loss.Value.Text}. 'pryvd data list {instance.Component}' shows the data copies that may still contain these writes."
         );
 
     private static IEnumerable<Notice> UnreachableRepository(ClusterState state)

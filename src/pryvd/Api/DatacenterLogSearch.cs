@@ -32,7 +32,7 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
             throw new RpcException(
                 new Status(
                     StatusCode.FailedPrecondition,
-                    $"No node of datacenter {datacenter} collects logs, so there is nothing to search. 'pryvd node tag {session.NodeName} duty.logs=yes' makes this one collect them from now on; 'pryvd logs INSTANCE' shows what an instance wrote."
+                    $"No node of datacenter {datacenter} collects logs, so there is nothing to search. 'pryvd node tag {session.NodeName} duty.logs=yes' makes this node collect logs from now on; 'pryvd logs INSTANCE' shows the output of an instance."
                 )
             );
         }
@@ -93,7 +93,7 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
         catch (RpcException failure) when (!cancel.IsCancellationRequested)
         {
             found.Notices.Add(
-                $"Lines may be missing: {collector.Name}, which has collected some, did not answer ({ConnectionFailure.Reason(failure)})."
+                $"Lines may be missing: log collector {collector.Name} did not respond ({ConnectionFailure.Reason(failure)})."
             );
         }
 

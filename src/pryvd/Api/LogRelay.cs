@@ -128,7 +128,7 @@ internal sealed class LogRelay(
     private async IAsyncEnumerable<LogLines> ReadRemoteAsync(Assignment assignment, [EnumeratorCancellation] CancellationToken ct)
     {
         var node = session.Store.Read().State.Nodes.Find(assignment.Node)
-            ?? throw Errors.NotFound($"The node of {assignment.Instance} is not known here (yet); try again.");
+            ?? throw Errors.NotFound($"This node does not know the node of {assignment.Instance} yet; try again.");
         using var call = session.Channels.Client(node.Id.Value, node.Address).ReadLogs(_next, cancellationToken: ct);
         await call.ResponseHeadersAsync;
         await SendHeadersAsync();

@@ -102,7 +102,7 @@ internal static class MachineNotices
             NodeWarningKind.StandbyOutdated => new Notice(
                 AlertCode.StandbyOutdated,
                 $"instance/{warning.Subject}",
-                $"The standby of {warning.Subject} on {node} is older than it should be; 'pryvd component explain {warning.Subject}' shows why."
+                $"The standby of {warning.Subject} on {node} is out of date; 'pryvd component explain {warning.Subject}' shows why."
             ),
             NodeWarningKind.StandbyMissing => new Notice(
                 AlertCode.StandbyMissing,

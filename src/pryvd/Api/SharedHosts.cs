@@ -23,5 +23,5 @@ internal static class SharedHosts
             .Order(StringComparer.Ordinal)
             .ToList()
         where names.Count > 1
-        select $"{string.Join(" and ", names)} have the same host name {host}, so each gets a part of its requests.";
+        select $"{string.Join(" and ", names)} use the same host name {host}, so requests are split between them.";
 }

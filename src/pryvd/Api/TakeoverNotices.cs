@@ -44,7 +44,7 @@ internal static class TakeoverNotices
             .FirstOrDefault();
         var waits = $"{primary.Instance.First} has taken no writes for {Age.Format(nowMs - since)}: it waits for {awaited}";
         return successor is null
-            ? $"{waits}, because no other copy is healthy."
+            ? $"{waits}, because no other replica is healthy."
             : $"{waits}, which may have writes that {successor.Instance} lacks. "
                 + (
                     Succession.FindNodeCondition(state, primary) is { } condition

@@ -18,7 +18,7 @@ internal static class UpgradeNotices
         ),
         (
             CommandVersions.Third,
-            "tracking of which copies of an instance have all acknowledged writes, so that only those take over"
+            "tracking of which replicas contain all acknowledged writes, so that only those replicas can take over"
         ),
         (
             CommandVersions.Fourth,

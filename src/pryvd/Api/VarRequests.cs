@@ -49,7 +49,7 @@ internal static class VarRequests
         var writes = request.Vars.Select(item => Write(request, item)).ToList();
         return writes.GroupBy(write => (write.Scope, write.Key)).FirstOrDefault(same => same.Skip(1).Any()) is { } duplicate
             ? throw Errors.Invalid(
-                $"{duplicate.Key.Key} in scope {duplicate.Key.Scope} is set twice in one request; give only one value."
+                $"{duplicate.Key.Key} in scope {duplicate.Key.Scope} is set twice in one request; specify only one value."
             )
             : writes;
     }

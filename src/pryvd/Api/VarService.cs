@@ -118,7 +118,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         if (request.MostCharacters < 0)
         {
             throw Errors.Invalid(
-                $"most_characters is {request.MostCharacters}; give a number from 1 on, or none for whole values."
+                $"most_characters is {request.MostCharacters}; specify a positive number, or omit it to get complete values."
             );
         }
 

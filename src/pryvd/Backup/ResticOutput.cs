@@ -44,7 +44,7 @@ internal static partial class ResticOutput
     private static readonly (string Said, Func<string, string> Meaning)[] KnownErrors =
     [
         ("wrong password", location =>
-            $"The key does not open the backups at {location}. Use the key that 'pryvd backup setup' printed."
+            $"The key does not match the backups at {location}. Use the key that 'pryvd backup setup' printed."
         ),
         (Locked, location =>
             $"Another process is using {location}. Try again later; 'restic unlock' removes the lock of a process that no longer runs."
@@ -109,7 +109,7 @@ internal static partial class ResticOutput
 
     /// <summary>Returns the message for an unreachable repository, whose backups may still be intact.</summary>
     public static string Unreachable(string location, string reason) =>
-        $"{location} cannot be reached: {BackupSettings.MaskPasswords(reason)}. Its backups may be intact: check that it is running and reachable from this machine, and try again.";
+        $"{location} cannot be reached: {BackupSettings.MaskPasswords(reason)}. The backups may be intact: check that the server is running and reachable from this machine, and try again.";
 
     /// <summary>Returns the message for a repository that timed out.</summary>
     public static string ExplainTimeout(string errors, string location, TimeSpan timeout) =>

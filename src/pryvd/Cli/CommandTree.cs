@@ -154,7 +154,7 @@ internal static class CommandTree
         );
 
     private static Verb Routes(GlobalOptions globals) =>
-        Noun("route", "Which healthy instance answers for a host name", RouteList.Create(globals), RouteWatch.Create(globals));
+        Noun("route", "Routes from host names to healthy instances", RouteList.Create(globals), RouteWatch.Create(globals));
 
     private static Verb Events(GlobalOptions globals) =>
         Noun("event", "What changed, when, by whom and why", EventList.Create(globals), EventWatch.Create(globals));
@@ -162,7 +162,7 @@ internal static class CommandTree
     private static Verb Notifications(GlobalOptions globals) =>
         Noun(
             "notify",
-            "Who is notified of alerts",
+            "Receivers of alert notifications",
             NotifyList.Create(globals),
             NotifyTest.Create(globals),
             NotifySilence.Create(globals)
@@ -294,7 +294,7 @@ internal static class CommandTree
     private static Verb Rafts(GlobalOptions globals) =>
         Noun(
             "raft",
-            "The consensus group beneath the cluster",
+            "The cluster's Raft consensus group",
             RaftPeers.Create(globals),
             RaftTransfer.Create(globals),
             RaftRemove.Create(globals),

@@ -57,7 +57,7 @@ internal static class ExecutableCheck
         if (Sys.Access(executable, Executable) != 0)
         {
             return FindMountError(executable)
-                ?? "permission denied. Is it executable, and may the user search the folders above it?";
+                ?? "permission denied. Is the file executable, and can the user enter its parent folders?";
         }
 
         var head = Head(executable);

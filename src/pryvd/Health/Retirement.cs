@@ -39,7 +39,7 @@ public static class Retirement
 
         if (votes)
         {
-            return "it is a voter, and no other node has replaced it. Add a node, or decommission this one";
+            return "it is a voter, and no other node has replaced it. Add a node, or decommission the dead node";
         }
 
         var homes = state

@@ -81,7 +81,7 @@ internal sealed class ConfigFile
         _parser.Consume<DocumentEnd>();
         if (_parser.Current is not StreamEnd)
         {
-            Report(_parser.Current!, "a second document begins here; only one is read.");
+            Report(_parser.Current!, "a second YAML document begins here; only one is allowed.");
         }
     }
 
@@ -121,7 +121,7 @@ internal sealed class ConfigFile
 
         if (_settings.Any(setting => setting.Key == known.Key))
         {
-            Report(key, $"'{known.Key}' is set for the second time; keep one.");
+            Report(key, $"'{known.Key}' is set twice; remove the duplicate.");
             return null;
         }
 

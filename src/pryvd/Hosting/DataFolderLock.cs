@@ -19,7 +19,7 @@ public sealed class DataFolderLock : IDisposable
             return LockFile.TryAcquire(Path.Combine(dataFolder, "LOCK"), out var holder) is { } lockFile
                 ? new DataFolderLock(lockFile)
                 : throw new StartupException(
-                    $"The data folder {dataFolder} is in use by another pryvd (pid {holder}). Stop it, or give this one its own --data-dir."
+                    $"The data folder {dataFolder} is in use by another pryvd (pid {holder}). Stop that process, or use a different --data-dir."
                 );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -11,6 +11,6 @@ internal static class ResyncAdvice
     {
         var observer = Path.Combine(folder, "observer");
         return $"stop pryvd, move {(File.Exists(observer) ? observer : Path.Combine(folder, "log"))}, {folder}/CURRENT and {folder}/state-*.db* to another folder, leave everything else in place "
-            + "(homes/ has the data of instances), and start pryvd: it rejoins and gets its state from its peers.";
+            + "(homes/ contains the instance data), and start pryvd. The node rejoins and fetches its state from its peers.";
     }
 }

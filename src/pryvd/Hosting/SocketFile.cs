@@ -39,7 +39,7 @@ public sealed class SocketFile : IDisposable
             return LockFile.TryAcquire(path + ".lock", out var holder) is { } lockFile
                 ? new SocketFile(path, group, lockFile)
                 : throw new StartupException(
-                    $"The socket {path} is served by another pryvd (pid {holder}). Stop it, or give this one its own --socket."
+                    $"The socket {path} is in use by another pryvd (pid {holder}). Stop that process, or use a different --socket."
                 );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

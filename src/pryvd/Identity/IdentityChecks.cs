@@ -19,7 +19,7 @@ internal static class IdentityChecks
         if (!check.IsMember)
         {
             throw new IdentityException(
-                $"In {folder}, node.crt does not fit ca.crt and cluster.json. {check.Reason} Restore all from one backup, or join again with a new token."
+                $"In {folder}, node.crt does not match ca.crt and cluster.json. {check.Reason} Restore all three files from the same backup, or join again with a new token."
             );
         }
     }

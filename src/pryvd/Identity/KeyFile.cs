@@ -67,8 +67,8 @@ internal static class KeyFile
 
         return (stat.Mode & GroupOrOthers) == 0
             ? null
-            : $"{path} is open to others (mode {Convert.ToString((int)stat.Mode, 8)}): the key may be known to them. "
-                + $"If you are sure that it is not: chmod 600 {path}";
+            : $"{path} is accessible to other users (mode {Convert.ToString((int)stat.Mode, 8)}), who may have read the key. "
+                + $"If you are sure that they have not, run: chmod 600 {path}";
     }
 
     private static byte[] ReadAll(string path, Microsoft.Win32.SafeHandles.SafeFileHandle file)

@@ -41,7 +41,7 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
 
         return CertificateProfile.Allows(certificate, use)
             ? null
-            : Reject(PeerVerdict.WrongUse, certificate, null, "is not meant for this end of a connection between nodes");
+            : Reject(PeerVerdict.WrongUse, certificate, null, "does not have the required key usage (TLS client or server)");
     }
 
     private PeerCheck? CheckName(X509Certificate2 certificate, string? expectedNode) =>

@@ -28,7 +28,7 @@ public static class PinnedAuthority
                 PeerVerdict.UntrustedAuthority,
                 null,
                 CertificateProfile.SerialOf(certificate),
-                "The peer's authority is not the one that the token names; the token is for another cluster, or the connection is being intercepted."
+                "The peer's CA does not match the token; the token is for another cluster, or the connection is being intercepted."
             )
             : CheckExpiry(
                 certificate,

@@ -109,5 +109,5 @@ public static class PublicKeySealer
     }
 
     private static SealException BadKey(Exception? cause) =>
-        new(SealFault.BadKey, "The key to seal for is not a P-256 public key (SubjectPublicKeyInfo).", cause);
+        new(SealFault.BadKey, "The recipient's key is not a P-256 public key (SubjectPublicKeyInfo).", cause);
 }

@@ -38,7 +38,7 @@ internal static class ReportReader
             || report.RunId.Length > Names.MaxName
         )
         {
-            return $"a report has at most {MaxItems} statuses, claims and homes and {TagSet.MaxTags} tags; this one has {report.Statuses.Count}, {report.Claims.Count}, {report.Homes.Count} and {report.Tags.Count}";
+            return $"a report may contain at most {MaxItems} statuses, lease claims and data folders, and {TagSet.MaxTags} tags; this report contains {report.Statuses.Count}, {report.Claims.Count}, {report.Homes.Count} and {report.Tags.Count}";
         }
 
         return TagSet.From(report.Tags).Validate();

@@ -57,7 +57,7 @@ internal static class RecoverFlow
             if (answer.Epoch > session.LogIdentity.Epoch.Value)
             {
                 throw Errors.Conflict(
-                    $"Node {answer.Node} is already in epoch {answer.Epoch}: the cluster was recovered there. Let this node rejoin: {session.Context.HowToRejoin}"
+                    $"Node {answer.Node} is already in epoch {answer.Epoch}, so the cluster has already been recovered. Let this node rejoin: {session.Context.HowToRejoin}"
                 );
             }
 

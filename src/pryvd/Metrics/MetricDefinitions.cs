@@ -38,7 +38,7 @@ internal static class MetricDefinitions
         InCluster("pryvd_is_leader", "Whether the node is the leader.", s => s.Leads ? 1 : 0),
         InCluster(
             "pryvd_state_age_seconds",
-            "Time since the node last had all committed entries. A growing value means that it is lagging.",
+            "Time since the node last had all committed entries. A growing value means that the node is lagging.",
             s => s.Age?.TotalSeconds
         ),
         InCluster("pryvd_raft_term", "Current Raft term. Increases by one or more with each election.", s => s.Term.Value),
@@ -103,7 +103,7 @@ internal static class MetricDefinitions
         ),
         Gauge(
             "pryvd_standby_timestamp_seconds",
-            "Snapshot time of each standby on the node, by instance. 0 until there is a complete copy.",
+            "Snapshot time of each standby on the node, by instance. 0 until the standby is complete.",
             ["instance"],
             s =>
                 s.Host.Workloads.ReadStandbys()
@@ -176,7 +176,7 @@ internal static class MetricDefinitions
                     .GroupBy(run => (run.Component, Result: run.Run.Failure.Length > 0 ? "failed" : "done"))
                     .Select(runs => new MetricSample(runs.Max(run => run.Run.EndMs) / 1_000, runs.Key.Component, runs.Key.Result))
         ),
-        Gauge("pryvd_run_seconds", "How long the last run took.", ["component"], s =>
+        Gauge("pryvd_run_seconds", "Duration of the last scheduled run.", ["component"], s =>
             Runs(s)
                 .GroupBy(run => run.Component)
                 .Select(runs => runs.MaxBy(run => run.Run.EndMs))
@@ -184,7 +184,7 @@ internal static class MetricDefinitions
         ),
         Gauge(
             "pryvd_notices",
-            "Alerts by kind: everything that pryvd status reports and that does not resolve automatically.",
+            "Number of alerts by kind. Counts the problems shown by pryvd status that do not resolve automatically.",
             ["kind"],
             s =>
                 CountByState<NoticeKind>(

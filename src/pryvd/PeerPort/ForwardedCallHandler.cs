@@ -126,7 +126,7 @@ internal sealed class ForwardedCallHandler : ILinkHandler
     private static ForwardReply ReplyOf(Exception failure) =>
         failure switch
         {
-            NotLeaderException => ReplyOf(StatusCode.Unavailable, "This node is not the leader, or no longer."),
+            NotLeaderException => ReplyOf(StatusCode.Unavailable, "This node is not, or is no longer, the leader."),
             RpcException refused => ReplyOf(refused.StatusCode, refused.Status.Detail),
             StoreException fault => ReplyOf(StatusCode.Unavailable, fault.Message),
             OperationCanceledException => ReplyOf(StatusCode.Unavailable, "The leader cancelled the call."),

@@ -261,7 +261,7 @@ internal static class Buckets
     private static string DescribeCopy(PlanInput input, InstanceId instance) =>
         input.State.Nodes.Active.FirstOrDefault(node => input.View.Find(node.Id)?.Homes.Instances.Contains(instance) == true)
             is { } holder
-            ? $"; node {holder.Name} has a copy of it in its data folder, in homes/{instance}"
+            ? $"; node {holder.Name} has a copy of the instance's data in its data folder, in homes/{instance}"
             : "";
 
     private static bool IsNodeLost(PlanInput input, Assignment assignment) =>
@@ -307,7 +307,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.WaitForHome,
-                $"node {node.Name} is draining; a job moves it with its data as soon as another node can take it"
+                $"node {node.Name} is draining; a job moves the instance with its data as soon as another node can accept it"
             ),
             NodeState.Draining or NodeState.Ready when component.Spec.Schedule is not null => ScheduledRuns.Classify(
                 input,
@@ -369,7 +369,8 @@ internal static class Buckets
         var failover = $"'pryvd component failover {assignment.Instance}'";
         return CopyPolicy.MayStartFromStandby(input.State, assignment, copy, input.TimeMs) switch
         {
-            StandbyVerdict.Incomplete => $"node {standbyNode} has no complete standby of it, so it waits until its node is back",
+            StandbyVerdict.Incomplete =>
+                $"node {standbyNode} has no complete standby, so the instance waits until its own node is back",
             StandbyVerdict.Replaced =>
                 $"its standby on node {standbyNode} predates the last replacement of its data. {failover} would restore that older data",
             StandbyVerdict.TooOld when assignment.Spec.Home == HomePolicy.Standby =>

@@ -52,7 +52,7 @@ public static class PlanValidator
         input.Running.Components.GetValueOrDefault(step.Component) switch
         {
             not { Deleting: false, Stopped: false, Update.IsPaused: false } =>
-                $"{step.Component} cannot take an update step: it is paused, stopped or being deleted",
+                $"the update of {step.Component} cannot proceed: the component is paused, stopped or being deleted",
             { Update.Stage: UpdateStage.None } => $"{step.Component} has no update in progress",
             { Version: var version } when version != step.Version =>
                 $"{step.Component} has version {version}, not {step.Version}",
@@ -60,7 +60,7 @@ public static class PlanValidator
                 $"{step.Component} is already being rolled back",
             _ when step.Action == UpdateAction.RollBack
                     && input.Running.Versions.Find(step.Component, step.RollbackVersion) is null =>
-                $"version {step.RollbackVersion} of {step.Component} is not kept",
+                $"version {step.RollbackVersion} of {step.Component} is no longer stored",
             _ => null,
         };
 
@@ -107,7 +107,7 @@ public static class PlanValidator
         }
 
         return decision.Reason.Length == 0
-            ? "it has no reason"
+            ? "the decision has no reason text"
             : decision.Action switch
             {
                 DecisionAction.Place => ValidatePlace(input, decision, component, assignment),
@@ -172,7 +172,7 @@ public static class PlanValidator
                 .Any(other => other.Instance != decision.Instance && other.Node == decision.Node)
         )
         {
-            return "another copy of it is there";
+            return "the target node already hosts another replica of the instance";
         }
 
         if (
@@ -180,7 +180,7 @@ public static class PlanValidator
             && input.Running.Assignments.On(decision.Node).Any(other => other.Instance.Component == component.Name)
         )
         {
-            return "the node has an instance of it";
+            return "the target node already hosts an instance of the component";
         }
 
         if (assignment is null)
@@ -199,7 +199,7 @@ public static class PlanValidator
     {
         if (decision.Node == assignment.Node)
         {
-            return "its home is there";
+            return "the target node stores the instance's own data";
         }
 
         if (decision.Node == assignment.Standby)
@@ -209,7 +209,7 @@ public static class PlanValidator
 
         if (assignment.Standby is not null && CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
-            return "its home is away, and the standby may be all that is left";
+            return "the instance's data is unavailable, and the standby may be the only remaining copy";
         }
 
         if (

@@ -271,7 +271,7 @@ public static class SpecFiles
         missing =
             pinned.Length == 0
                 ? $"the {(isImage ? "image" : "artifact")} '{Clip.To(path, 128)}' was not provided; put it next to the component file"
-                : $"no component of the cluster currently has '{Clip.To(path, 128)}' with this sha256; omit sha256 to use {(isImage ? "the current image" : "the file next to the component file")}";
+                : $"no component in the cluster currently uses '{Clip.To(path, 128)}' with this sha256; omit sha256 to use {(isImage ? "the current image" : "the file next to the component file")}";
         return isProvided;
     }
 

@@ -45,7 +45,7 @@ internal sealed partial record HttpToken(string Name, bool MayOperate, byte[] Ha
         {
             var lines = twice.Select(line => $"line {line.Number} ({line.Token.Name})");
             throw new StartupException(
-                $"{path} has the same token in {string.Join(" and ", lines)}. Each line needs its own; 'openssl rand -hex 20' generates one."
+                $"{path} contains the same token in {string.Join(" and ", lines)}. Each line needs a unique token; generate one with 'openssl rand -hex 20'."
             );
         }
     }

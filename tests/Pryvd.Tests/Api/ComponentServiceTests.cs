@@ -75,7 +75,7 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         );
 
         Assert.Contains(
-            "shared-a and shared-b have the same host name shared.example, so each gets a part of its requests.",
+            "shared-a and shared-b use the same host name shared.example, so requests are split between them.",
             plan.Notes
         );
         await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "shared-a" }, TestCalls.WithDeadline);

@@ -300,7 +300,7 @@ public sealed class BackupCatalogTests : IDisposable
     {
         await PrepareAsync();
         var wrong = await Assert.ThrowsAsync<ResticException>(() => new BackupCatalog(Open(key: "wrong")).ListAsync(default));
-        Assert.Contains("The key does not open the backups", wrong.Message, StringComparison.Ordinal);
+        Assert.Contains("The key does not match the backups", wrong.Message, StringComparison.Ordinal);
 
         var missing = await Assert.ThrowsAsync<ResticException>(() =>
             new BackupCatalog(BackupLocations.Open(_folder.In("nowhere"), Key("right"), 0)).ListAsync(default)

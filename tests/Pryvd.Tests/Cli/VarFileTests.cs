@@ -54,8 +54,8 @@ public sealed class VarFileTests
     [InlineData("cluster:\n  a: {b: !secret x}", "!secret must precede the whole value")]
     [InlineData("cluster:\n  a: {b: 1, b: 2}", "line 2, column 13: 'b' appears twice.")]
     [InlineData("cluster:\n  a: .inf", "line 2, column 6: '.inf' cannot be represented in JSON")]
-    [InlineData("cluster: 5", "line 1, column 10: cluster must hold keys with values.")]
-    [InlineData("- a", "line 1, column 1: the file must hold scopes")]
+    [InlineData("cluster: 5", "line 1, column 10: cluster must contain keys with values.")]
+    [InlineData("- a", "line 1, column 1: the file must contain scopes")]
     [InlineData("cluster: {}\n---\ncluster: {}", "there is a second document")]
     [InlineData("? [a]\n: 1", "a scope or key must be a word.")]
     public void An_error_is_reported_with_line_and_column(string yaml, string expected)

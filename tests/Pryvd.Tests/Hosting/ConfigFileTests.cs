@@ -35,7 +35,7 @@ public sealed class ConfigFileTests
     [InlineData("data-dir: /x\n", "f:1:1: unknown key 'data-dir'. Did you mean 'data_dir'?")]
     [InlineData("\nnmae: x\n", "f:2:1: unknown key 'nmae'. Did you mean 'name'?")]
     [InlineData("zzzzzzzz: x\n", "f:1:1: unknown key 'zzzzzzzz'.")]
-    [InlineData("name: a\nname: b\n", "f:2:1: 'name' is set for the second time; keep one.")]
+    [InlineData("name: a\nname: b\n", "f:2:1: 'name' is set twice; remove the duplicate.")]
     [InlineData("name: [a, b]\n", "f:1:7: 'name' needs one value.")]
     [InlineData("name: {a: b}\n", "f:1:7: 'name' needs one value.")]
     [InlineData("peers: n1\n", "f:1:8: 'peers' needs a list (one '- value' per line).")]
@@ -45,7 +45,7 @@ public sealed class ConfigFileTests
     [InlineData("[a]: b\n", "f:1:1: a key must be a word.")]
     [InlineData("- a\n", "f:1:1: the file must hold settings, one 'key: value' per line.")]
     [InlineData("name: &a x\ngroup: *a\n", "f:2:8: 'group' needs one value.")]
-    [InlineData("name: x\n---\nname: y\n", "f:2:1: a second document begins here; only one is read.")]
+    [InlineData("name: x\n---\nname: y\n", "f:2:1: a second YAML document begins here; only one is allowed.")]
     public void An_error_is_reported_with_line_and_column(string text, string expected) =>
         Assert.Equal(expected, Assert.Single(ConfigFile.Read("f", text).Problems).ToString());
 

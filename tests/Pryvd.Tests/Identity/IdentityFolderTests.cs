@@ -126,7 +126,7 @@ public sealed class IdentityFolderTests : IDisposable
         using var other = new TestCluster();
         File.WriteAllText(PathOf("ca.crt"), other.Authority.Certificate.ExportCertificatePem());
 
-        Assert.Contains("does not fit ca.crt", Assert.Throws<IdentityException>(folder.Load).Message);
+        Assert.Contains("does not match ca.crt", Assert.Throws<IdentityException>(folder.Load).Message);
     }
 
     [Theory]

@@ -470,7 +470,7 @@ public sealed class SpecFilesTests
     [InlineData("component: a\ncommand: [x]\nspread: [rack, rack]", 3, 16, "'rack' is listed twice")]
     [InlineData("component: a\ncommand: [x]\nreplicas: 9", 3, 11, "a whole number from 1 to 5")]
     [InlineData("component: a\ncommand: [x]\nhome: anywhere\nreplicas: 2", 4, 1, "there is no data; remove home")]
-    [InlineData("component: a\ncommand: [x]\nexclusive: false\nreplicas: 2", 4, 1, "only one copy may accept writes")]
+    [InlineData("component: a\ncommand: [x]\nexclusive: false\nreplicas: 2", 4, 1, "only one replica may accept writes")]
     [InlineData("component: a\ncommand: [x]\nspread: [node]", 3, 10, "remove 'node'")]
     [InlineData("component: a\ncommand: [x]\nhome: weit", 3, 7, "must be wait or anywhere")]
     [InlineData(

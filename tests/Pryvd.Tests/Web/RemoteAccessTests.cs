@@ -116,7 +116,7 @@ public sealed class RemoteAccessTests : IDisposable
     public void A_token_in_two_lines_is_refused_and_both_are_named()
     {
         WriteFile("tokens", $"ann operate {Token}\n\nprometheus read {Operator}\nbob read {Token}\n");
-        Assert.Contains("has the same token in line 1 (ann) and line 4 (bob)", StartupError(), StringComparison.Ordinal);
+        Assert.Contains("contains the same token in line 1 (ann) and line 4 (bob)", StartupError(), StringComparison.Ordinal);
         Assert.DoesNotContain(Token, StartupError(), StringComparison.Ordinal);
     }
 

@@ -52,7 +52,7 @@ public sealed partial class AgentCore
         {
             Log(
                 true,
-                $"{runtime.Instance}: the assignment of {StampOf(assignment)} is rejected, because the newer one of {accepted.Stamp} was already accepted."
+                $"{runtime.Instance}: the assignment ({StampOf(assignment)}) is rejected, because a newer assignment ({accepted.Stamp}) was already accepted."
             );
             return;
         }

@@ -100,7 +100,7 @@ internal sealed partial class HomeFolders
         if (!assignment.Spec.KeepsData)
         {
             throw new IOException(
-                $"{assignment.Instance} keeps no data: its component has 'home: anywhere', and each start elsewhere begins with an empty folder."
+                $"{assignment.Instance} stores no persistent data: its component sets 'home: anywhere', so each start on another node begins with an empty folder."
             );
         }
 

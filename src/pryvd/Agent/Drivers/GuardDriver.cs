@@ -230,7 +230,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (GuardLostException e)
         {
-            throw new DriverException("The guard was lost, and the command ended with it.", e);
+            throw new DriverException("The connection to the guard was lost, which ended the command.", e);
         }
     }
 

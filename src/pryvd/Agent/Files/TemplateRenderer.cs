@@ -68,7 +68,7 @@ internal static partial class TemplateRenderer
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new ConfigurationException($"it takes longer than {timeout.TotalSeconds} s") { IsSlow = true };
+            throw new ConfigurationException($"rendering took longer than {timeout.TotalSeconds} s") { IsSlow = true };
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {

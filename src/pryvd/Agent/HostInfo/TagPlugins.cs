@@ -100,7 +100,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
         {
             Warn(
                 folder,
-                $"The folder {folder} of tag plugins can be written by others, so nothing in it is run; change that with chmod go-w."
+                $"The tag plugin folder {folder} is writable by other users, so its plugins are not run; fix that with chmod go-w."
             );
             return [];
         }
@@ -112,7 +112,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
             .ToList();
         if (executables.Count > MaxPlugins)
         {
-            Warn(folder, $"The folder {folder} holds {executables.Count} tag plugins; the first {MaxPlugins} are run.");
+            Warn(folder, $"The folder {folder} contains {executables.Count} tag plugins; only the first {MaxPlugins} are run.");
         }
 
         return [.. executables.Take(MaxPlugins)];

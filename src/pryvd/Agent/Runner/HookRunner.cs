@@ -144,7 +144,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         (driver is null ? [] : await driver.ListAsync(cancel))
             .LastOrDefault(run => run.Instance == instance && run.End is null)
             ?.Run
-        ?? throw new IOException($"{instance} is not running, and its hooks run in its container");
+        ?? throw new IOException($"{instance} is not running, but its hooks need its running container");
 
     private static string DescribeFailure(string hook, BoundedCommand command, CommandOutcome outcome, bool readsOutput)
     {

@@ -55,7 +55,7 @@ internal sealed class RemovedNodeCleaner(CopyCatalog catalog, string countFile)
                 .ToList();
             return remaining.Count == 0
                 ? ""
-                : $"Cannot delete {string.Join(", ", remaining)} in {catalog.Paths.Homes}. The log of the daemon has the reason.";
+                : $"Cannot delete {string.Join(", ", remaining)} in {catalog.Paths.Homes}. See the daemon's log for the reason.";
         }
 
         return here.Count == 0

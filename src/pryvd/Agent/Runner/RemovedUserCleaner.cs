@@ -303,7 +303,7 @@ internal sealed class RemovedUserCleaner(
         if (homeUsers.IsNameReused(user))
         {
             logger.LogWarning(
-                "The data that {Instance} has under the name {User} belongs to a previous owner of the name and is being deleted; anything that {User} has written there since is lost, unless a newer copy has it",
+                "The data that {Instance} stores under the name {User} belongs to a removed user with the same name and is being deleted; anything that {User} has written there since is lost, unless a newer copy contains it",
                 assignment.Instance,
                 user.Name,
                 user.Name
@@ -327,7 +327,7 @@ internal sealed class RemovedUserCleaner(
     {
         if (!assignment.Spec.Hooks.ContainsKey(HookNames.Users))
         {
-            return $"its data is so old that the cluster does not remember who has left since. Add the hook users to the file of {assignment.Instance.Component} so that they can be found, or restore a newer backup";
+            return $"its data is so old that the cluster no longer records which users were removed since. Add the 'users' hook to the file of {assignment.Instance.Component} so that these users can be found, or restore a newer backup";
         }
 
         return await new UserLister(hooks).ReadAsync(

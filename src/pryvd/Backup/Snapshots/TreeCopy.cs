@@ -185,7 +185,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 if (++tree._entries > tree._maxEntries)
                 {
                     throw new IOException(
-                        $"it has more than {tree._maxEntries} files, and this machine has too little memory for a copy of so many"
+                        $"it has more than {tree._maxEntries} files, and this machine has too little memory to track that many"
                     );
                 }
 

@@ -54,7 +54,7 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
         {
             throw CliException.Failed(
                 $"Backups cannot be stored in {folder}, because no folder can be created in {existing}: {failure.Message.TrimEnd('.')}. Nothing was changed.",
-                "check the name, and that its disk is mounted and writable for you"
+                "check the path, and that the disk is mounted and writable for you"
             );
         }
     }

@@ -122,7 +122,7 @@ internal sealed class BackupLocationOptions
         )
         {
             throw CliException.Usage(
-                $"The backups are in a folder of the nodes, {location}, and this command runs on another machine.",
+                $"The backups are in {location}, a folder on the nodes, but this command is running on another machine.",
                 $"run the command on a node, such as {host}{hint}"
             );
         }

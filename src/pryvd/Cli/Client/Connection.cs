@@ -29,7 +29,7 @@ internal sealed class Connection : IDisposable
         if (System.Text.Encoding.UTF8.GetByteCount(socket) is 0 or > MaxSocketPath || socket.Contains('\0'))
         {
             throw CliException.Usage(
-                $"The path of the socket must have 1 to {MaxSocketPath} bytes.",
+                $"The socket path must be 1 to {MaxSocketPath} bytes long.",
                 "specify a shorter path with --socket"
             );
         }

@@ -99,7 +99,7 @@ internal sealed class DashboardProxy : IAsyncDisposable
         {
             http.Response.StatusCode = StatusCodes.Status403Forbidden;
             await http.Response.WriteAsync(
-                "Open the address that 'pryvd ui' printed: it has the key to this page.\n",
+                "Open the address that 'pryvd ui' printed: it contains the access key for this page.\n",
                 http.RequestAborted
             );
         }

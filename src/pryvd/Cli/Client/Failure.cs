@@ -98,7 +98,7 @@ internal static class Failure
                 "upgrade all nodes, then run the command again"
             ),
             StatusCode.Unimplemented => CliException.Failed(
-                "The daemon does not know this command; it is older than this program.",
+                "The daemon does not support this command, because it is older than this CLI.",
                 "restart the daemon with this version"
             ),
             StatusCode.PermissionDenied => CliException.Failed(e.Status.Detail),

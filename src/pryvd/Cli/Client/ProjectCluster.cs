@@ -69,8 +69,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
             ? plan
             : throw new CliException(
                 ExitCode.Conflict,
-                $"The cluster has a component {component} already.",
-                "give the new one another name in its file"
+                $"The cluster already has a component {component}.",
+                "choose another name in the component file"
             );
     }
 

@@ -41,7 +41,7 @@ internal static class Since
             if (result.Tokens is [{ Value: var text }] && !IsTime(text))
             {
                 result.AddError(
-                    $"'{Clip.To(text, 80)}' is not a valid time for {name}: give a duration, such as 10m, or a time, such as '2026-12-21 14:00', 14:00 or yesterday."
+                    $"'{Clip.To(text, 80)}' is not a valid time for {name}; expected a duration (10m) or a time ('2026-12-21 14:00', 14:00, yesterday)."
                 );
             }
         });

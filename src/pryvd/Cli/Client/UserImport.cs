@@ -131,7 +131,7 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
             throw new CliException(
                 ExitCode.Conflict,
                 string.Join('\n', _conflicts.Take(MaxListed)) + (_conflicts.Count > MaxListed ? "\nand more" : ""),
-                "'pryvd user move' moves a user with the data"
+                "'pryvd user move' moves a user together with the user's data"
             );
         }
     }

@@ -40,7 +40,7 @@ internal static class SshLogin
         throw end.IsCancellationRequested
             ? CliException.Failed($"ssh has not reached {host} in time.", "allow more time with --timeout")
             : CliException.Failed(
-                $"ssh cannot reach {host}, or may not forward to a socket there; see its error above.",
+                $"ssh cannot reach {host}, or is not allowed to forward a socket to that host; see the ssh error above.",
                 $"see whether 'ssh {host} pryvd status' works"
             );
     }

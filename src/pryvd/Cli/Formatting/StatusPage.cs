@@ -61,7 +61,7 @@ internal sealed class StatusPage(Terminal terminal)
             }
 
             Line("  Start the missing members again. Only if a majority is lost for good: 'pryvd raft recover' on the");
-            Line("  survivor with the newest log (each first shows its last entry and asks for confirmation).");
+            Line("  surviving node with the newest log (the command shows the node's last log entry and asks for confirmation).");
         }
         else if (status.State != "new" && status.Leader == "")
         {
@@ -150,7 +150,7 @@ internal sealed class StatusPage(Terminal terminal)
         }
 
         table.Print(terminal);
-        Line("* leader; only the leader knows HEARD and BEHIND");
+        Line("* leader; the HEARD and BEHIND columns are available only on the leader");
     }
 
     private static string LastContact(Member member) =>

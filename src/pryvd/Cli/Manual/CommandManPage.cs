@@ -16,7 +16,7 @@ internal static class CommandManPage
             .Heading("DESCRIPTION")
             .Paragraph(
                 "Every machine runs the same program. The cluster stores its members, variables and events in a replicated log, so that a node that is "
-                    + "restarted, replaced or wiped gets everything back from its peers. The command line talks to the daemon of its own machine over a local socket, "
+                    + "restarted, replaced or wiped recovers this state from its peers. The command line talks to the daemon of its own machine over a local socket, "
                     + "which root and the members of the group pryvd may use."
             )
             .Heading("COMMANDS");

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Parsing;
 internal static class Flags
 {
     public static Option<bool> Stale() =>
-        new("--stale") { Description = "Read this node's own copy, without a leader; the answer shows its age" };
+        new("--stale") { Description = "Read this node's local state, without a leader; the output shows the age of the data" };
 
     public static Option<bool> Yes() => new("--yes", "-y") { Description = "Do not ask for confirmation" };
 

@@ -141,7 +141,7 @@ internal static class Synonyms
         ),
         ("compose|stack|convert", "'pryvd component import compose.yaml' converts a compose file to component files"),
         ("up|down", "'pryvd component apply FILE' starts the components in a file, 'pryvd component delete core' removes one"),
-        ("operator", "'pryvd raft peers' shows who votes, 'pryvd snapshot save' keeps a copy of the cluster's state"),
+        ("operator", "'pryvd raft peers' lists the voters, 'pryvd snapshot save' saves a snapshot of the cluster's state"),
         (
             "snapshots",
             "a snapshot is the file that 'pryvd snapshot save FILE' wrote; 'pryvd backup list' shows the backups of instances and of the cluster"
@@ -152,7 +152,7 @@ internal static class Synonyms
             "the settings of a node are in /etc/pryvd/pryvd.yaml; 'pryvd check-config FILE' checks them"
         ),
         ("login|logout|auth", "there is no login: access to the daemon's socket grants full control"),
-        ("update|upgrade", "install the new package on one node after the other; the daemon restarts by itself"),
+        ("update|upgrade", "install the new package on one node at a time; the daemon restarts automatically"),
         ("secret|secrets", "secrets are variables: 'pryvd var set --secret KEY=@FILE'"),
         ("env|printenv|set|unset", "variables of the cluster are under 'pryvd var'"),
         ("members|peers|server", "'pryvd node list' shows all nodes, 'pryvd raft peers' shows the voting nodes"),

@@ -46,7 +46,7 @@ internal sealed class VarFileReader(string yaml)
         }
         else if (!(_parser.TryConsume<Scalar>(out var scalar) && YamlScalar.IsNull(scalar)))
         {
-            throw ErrorAt(scalar?.Start ?? _parser.Current!.Start, "the file must hold scopes, each with keys and values.");
+            throw ErrorAt(scalar?.Start ?? _parser.Current!.Start, "the file must contain scopes, each with keys and values.");
         }
 
         _parser.Consume<DocumentEnd>();
@@ -70,7 +70,7 @@ internal sealed class VarFileReader(string yaml)
 
         if (!_parser.Accept<MappingStart>(out _))
         {
-            throw ErrorAt(nothing?.Start ?? _parser.Current!.Start, $"{scope.Value} must hold keys with values.");
+            throw ErrorAt(nothing?.Start ?? _parser.Current!.Start, $"{scope.Value} must contain keys with values.");
         }
 
         ReadMap(key => ReadVar(scope.Value, key));

@@ -32,7 +32,7 @@ internal static class BackupForget
         var yes = Flags.Yes();
         return new Verb(
             "forget",
-            "Delete backups permanently: of a user, of an instance or component, or those from before a time",
+            "Delete backups permanently, selected by user, instance, component or age",
             "pryvd backup forget --user ana",
             "pryvd backup forget core/1 --before 90d",
             "pryvd backup forget --before 2026-05-01"

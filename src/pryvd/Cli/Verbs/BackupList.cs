@@ -20,7 +20,7 @@ internal static class BackupList
         var (user, location) = (new BackupUser(), new BackupLocationOptions());
         return new Verb(
             "list",
-            "List the backups, the newest first; with --place also when the cluster is gone",
+            "List backups, newest first; with --place this works without a cluster",
             "pryvd backup list core/1",
             "pryvd backup list --user ana",
             "pryvd backup list --place /mnt/backups --key-file key"

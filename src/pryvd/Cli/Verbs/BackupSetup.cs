@@ -349,7 +349,7 @@ internal static class BackupSetup
                 .. lines,
                 when,
                 retention.Length > 0
-                    ? $"Each instance's backups are kept by the policy '{retention}'. Deleted users stay in them until they expire: 'pryvd user erase' shows the date."
+                    ? $"Each instance's backups are retained according to the policy '{retention}'. The data of deleted users remains in backups until the backups expire: 'pryvd user erase' shows the date."
                     : "All backups are kept forever, including the data of deleted users. --keep sets a retention policy, and 'pryvd backup forget' deletes individual backups.",
             ]
         );

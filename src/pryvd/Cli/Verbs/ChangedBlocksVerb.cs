@@ -29,7 +29,7 @@ internal static class ChangedBlocksVerb
         return verb.WithAction(globals, async call =>
         {
             var home = call.Terminal.Environment(HotSource.Variable)
-                ?? throw CliException.Usage($"{HotSource.Variable} names no folder.");
+                ?? throw CliException.Usage($"{HotSource.Variable} must be set to a folder.");
             var output = JoinedPipe.Output(
                 call.Terminal.Pipe ?? throw CliException.Usage("The output is binary and cannot be written to a terminal.")
             );

@@ -14,17 +14,17 @@ internal static class ComponentAdopt
         var from = new Option<string>("--from")
         {
             Description =
-                "Folder on the same disk as the instance's home, into which it is moved; with NODE: a folder on another node, which then hosts the instance. homes/... is relative to the node's data folder",
+                "Folder to move into the instance's home; both must be on the same disk. With NODE:, the folder is on another node, which then hosts the instance. homes/... is relative to the node's data folder",
             HelpName = "[NODE:]FOLDER",
             Required = true,
         };
         var asOf = Since.TimeOption(
             "--as-of",
-            "When the folder's data was current, if its marker is missing and users were removed from the instance: users removed after that time are deleted from it before it serves"
+            "Time at which the folder's data was current. Needed if the marker file is missing and users were removed from the instance: users removed after that time are deleted from the data before the instance serves requests"
         );
         return new Verb(
             "adopt",
-            "Make a folder the data of an instance that lost its own",
+            "Use a folder as the data of an instance whose data is lost",
             "pryvd component adopt core/1 --from /srv/core-1.backup",
             "pryvd component adopt core/1 --from n3:/srv/core-1"
         )

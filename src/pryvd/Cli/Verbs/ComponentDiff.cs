@@ -12,7 +12,7 @@ internal static class ComponentDiff
     public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
-        var from = Versions.Option("--from", "The older version [default: the one that a rollback goes back to]");
+        var from = Versions.Option("--from", "The older version [default: the version that a rollback would restore]");
         var to = Versions.Option("--to", "The newer version [default: the current one]");
         var stale = Flags.Stale();
         return new Verb(

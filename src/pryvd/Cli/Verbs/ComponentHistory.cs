@@ -19,7 +19,7 @@ internal static class ComponentHistory
         var stale = Flags.Stale();
         return new Verb(
             "history",
-            "Show the versions of a component, the newest first: who made them, what changed, and what became of them",
+            "Show the versions of a component, newest first, with their author, changes and outcome",
             "pryvd component history core"
         )
         {

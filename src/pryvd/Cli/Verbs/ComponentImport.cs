@@ -159,7 +159,7 @@ internal static class ComponentImport
 
         throw CliException.Usage(
             "Only compose files, or only units of systemd, can be given together.",
-            "import the others on their own"
+            "import the other files separately"
         );
     }
 

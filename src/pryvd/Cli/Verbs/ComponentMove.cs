@@ -32,7 +32,7 @@ internal static class ComponentMove
         var detach = JobStart.Detach();
         return new Verb(
             "move",
-            "Move an instance to another node together with its data. It runs while most is copied, and a failure leaves it where it was",
+            "Move an instance and its data to another node. The instance keeps running while most of the data is copied, and stays on its old node if the move fails",
             "pryvd component move core/1 --to n3",
             "pryvd component move core/1 --limit 50MiB/s --detach"
         )

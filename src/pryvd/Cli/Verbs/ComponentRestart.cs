@@ -20,12 +20,12 @@ internal static class ComponentRestart
         };
         var detach = new Option<bool>("--detach")
         {
-            Description = "Do not wait until a single instance, part or --all-at-once restart is healthy",
+            Description = "Do not wait for health after restarting a single instance or part, or with --all-at-once",
         };
         var yes = Flags.Yes();
         return new Verb(
             Change,
-            "Restart a component, one instance after the other, each when the one before is healthy [at most 5m for each, or --timeout]; or one instance or part of it",
+            "Restart a component, an instance or a part. Instances restart one at a time, and each must become healthy before the next restarts [at most 5m each, or --timeout]",
             "pryvd component restart core",
             "pryvd component restart core/0",
             "pryvd component restart wiki/worker",

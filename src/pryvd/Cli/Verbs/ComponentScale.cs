@@ -28,7 +28,7 @@ internal static class ComponentScale
         var yes = Flags.Yes();
         return new Verb(
             "scale",
-            "Set how many instances a component has; the next apply sets what its file says",
+            "Set the number of instances of a component; the next apply resets it to the number in the file",
             "pryvd component scale core=3",
             "pryvd component scale wiki/worker=3"
         )

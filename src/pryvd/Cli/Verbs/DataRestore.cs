@@ -13,7 +13,8 @@ internal static class DataRestore
         var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
         var machineOff = new Option<bool>("--machine-off")
         {
-            Description = "For the standby of an instance whose node does not answer: that machine is switched off for certain",
+            Description =
+                "When restoring the standby of an instance whose node is unresponsive: confirm that the node's machine is switched off",
         };
         var (cause, detach, yes) = (NodeOperation.Cause(), JobStart.Detach(), Flags.Yes());
         var verb = new Verb(

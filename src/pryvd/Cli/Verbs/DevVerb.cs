@@ -25,7 +25,7 @@ internal static class DevVerb
                 && !(int.TryParse(result.Tokens[0].Value, out var count) && count is >= 1 and <= DevCluster.MaxNodes)
             )
             {
-                result.AddError($"--nodes takes 1 to {DevCluster.MaxNodes}.");
+                result.AddError($"--nodes must be from 1 to {DevCluster.MaxNodes}.");
             }
         });
         var folder = new Option<string?>("--data-dir")
@@ -34,10 +34,10 @@ internal static class DevVerb
             HelpName = "PATH",
         };
         var noExamples = new Option<bool>("--no-examples") { Description = "Do not apply the example components" };
-        var reset = new Option<bool>("--reset") { Description = "Delete the data of the previous run first" };
+        var reset = new Option<bool>("--reset") { Description = "Delete the data of the previous development cluster first" };
         return new Verb(
             "dev",
-            "Run a whole cluster on this machine until Ctrl-C; the next run reuses its data",
+            "Run a whole cluster on this machine until Ctrl-C; the data is reused at the next start",
             "pryvd dev",
             "pryvd dev --nodes 5 --data-dir ./dev"
         )

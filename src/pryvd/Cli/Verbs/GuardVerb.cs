@@ -26,7 +26,7 @@ internal static class GuardVerb
         };
         var end = new Option<bool>("--end")
         {
-            Description = "Stop everything that the guard of the data folder runs, then the guard itself",
+            Description = "Stop all processes that this data folder's guard runs, then stop the guard",
         };
         return new Verb(
             "guard",

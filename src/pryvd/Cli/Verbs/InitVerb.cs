@@ -20,7 +20,7 @@ internal static class InitVerb
         var vars = Flags.Vars();
         return new Verb(
             "init",
-            "Make this node the first of a new cluster",
+            "Create a new cluster with this node as its first member",
             "pryvd init --cluster prod",
             "pryvd init --cluster prod --group eu --var rack=r1"
         )

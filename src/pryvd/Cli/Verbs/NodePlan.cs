@@ -31,7 +31,7 @@ internal static class NodePlan
                     ["reason"] = move.Reason,
                 }),
             };
-            call.Output.Print(json, table, "no node that is short of resources has a movable instance.");
+            call.Output.Print(json, table, "there are no movable instances on nodes that are short of resources.");
             if (!call.Output.IsJson)
             {
                 Report.Note(

@@ -31,7 +31,7 @@ internal static class NodeTag
         {
             if (result.GetResult(set) is not { Tokens.Count: > 0 } && result.GetResult(remove) is not { Tokens.Count: > 0 })
             {
-                result.AddError("Give tags to set (KEY=VALUE) or to remove (--remove KEY).");
+                result.AddError("Specify tags to set (KEY=VALUE) or to remove (--remove KEY).");
             }
         });
         return verb.WithAction(globals, async call =>

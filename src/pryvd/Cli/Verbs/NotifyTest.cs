@@ -29,7 +29,7 @@ internal static class NotifyTest
                 throw new CliException(
                     ExitCode.Failed,
                     $"The message to {receiver} was not delivered: {Visible.Sanitize(reply.Answer)}",
-                    $"it was sent from the leader, {reply.Node}; another leader would send from its own machine"
+                    $"the message was sent by the current leader, {reply.Node}; after a leader change, messages are sent from the new leader's machine"
                 );
             }
 

@@ -88,7 +88,7 @@ internal static class SnapshotRestore
     private static string[] Lines(RestoredState restored) =>
         [
             $"Cluster {restored.Cluster} continues from index {restored.Index} in epoch {restored.Epoch}, with {restored.Node} as its only node.",
-            "Start the daemon ('systemctl start pryvd'), then let the others join again with new tokens:",
+            "Start the daemon ('systemctl start pryvd'), then rejoin the other nodes with new tokens:",
             restored.LostNodes.Count == 0 ? "  (there were no other nodes)" : "  " + string.Join(", ", restored.LostNodes),
         ];
 }

@@ -39,7 +39,7 @@ internal static class UserAdd
         };
         return new Verb(
             "add",
-            "Give new users a home: an instance that keeps their data",
+            "Assign new users to an instance that stores their data",
             "pryvd user add ana@example.com",
             "pryvd user add ana --component core --to core/2",
             "pryvd user add ana --in geneva",

@@ -15,7 +15,7 @@ internal static class UserErase
         var (name, component, cause, yes) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause(), Flags.Yes());
         return new Verb(
             "erase",
-            "Delete all data of a user, in instances and in backups, and report what was deleted, what remains in copies of whole instances, and until when. Safe to run again",
+            "Delete all data of a user from instances and backups. Reports what was deleted, and how long the data remains in copies of whole instances. Safe to run again",
             "pryvd user erase ana",
             "pryvd user erase ana --yes -o json"
         )

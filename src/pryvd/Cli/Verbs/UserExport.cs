@@ -55,7 +55,7 @@ internal static class UserExport
             if (home.Node.Length == 0)
             {
                 throw CliException.Failed(
-                    $"{home.User.Instance}, which has the data, is not assigned to a node.",
+                    $"{home.User.Instance}, which stores the user's data, is not assigned to a node.",
                     $"'pryvd component explain {home.User.Instance}' shows why"
                 );
             }

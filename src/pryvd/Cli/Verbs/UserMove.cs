@@ -21,7 +21,11 @@ internal static class UserMove
             Description = "The target instance [default: the healthy instance with the fewest users]",
             HelpName = "INSTANCE",
         };
-        var keep = Flags.Duration("--keep", "How long the previous instance keeps its copy [default: 10m]", isOptional: true);
+        var keep = Flags.Duration(
+            "--keep",
+            "How long the previous instance retains the user's data [default: 10m]",
+            isOptional: true
+        );
         var frozen = Flags.Duration(
             "--max-frozen",
             "Maximum time for which the user cannot write; if it is exceeded, the move is rolled back [default: 1m]"
@@ -30,7 +34,7 @@ internal static class UserMove
         var detach = new Option<bool>("--detach") { Description = "Do not wait until the user has moved" };
         return new Verb(
             "move",
-            "Move a user's data to another instance while the user keeps working. Until the user has the new home, a failure or 'job cancel' changes nothing",
+            "Move a user's data to another instance while the user keeps working. Until the user is assigned to the new instance, a failure or 'job cancel' changes nothing",
             "pryvd user move ana --to core/2",
             "pryvd user move ana --keep 1h --detach"
         )

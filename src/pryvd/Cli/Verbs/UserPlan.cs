@@ -11,7 +11,7 @@ internal static class UserPlan
     public static Verb Create(GlobalOptions globals) =>
         new Verb(
             "plan",
-            "Show from which instances users would be moved automatically because their node is short of resources, and why",
+            "Show planned automatic moves of users away from nodes that are short of resources, with the reasons",
             "pryvd user plan"
         ).WithAction(globals, async call =>
         {

@@ -12,7 +12,7 @@ internal static class UserReplicate
         var name = UserArguments.Name();
         var to = new Option<string>("--to")
         {
-            Description = "The instance that keeps the copy",
+            Description = "The instance that stores the read-only copy",
             HelpName = "INSTANCE",
             Required = true,
         };
@@ -21,7 +21,7 @@ internal static class UserReplicate
             Description = "Which part of the data, as the component names it [default: all]",
             HelpName = "PART",
         };
-        var end = new Option<bool>("--end") { Description = "Delete the copy" };
+        var end = new Option<bool>("--end") { Description = "Delete the read-only copy" };
         return new Verb(
             "replicate",
             "Keep a read-only copy of a user's data in another instance; it is updated within seconds",

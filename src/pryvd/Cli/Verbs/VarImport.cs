@@ -17,7 +17,7 @@ internal static class VarImport
             Description =
                 "YAML: scope, then key, then value, as 'var export' prints it; - for standard input. A secret is tagged !secret",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Only say what would be set" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Only show what would be set" };
         return new Verb(
             "import",
             $"Set all variables of a file: atomically for up to {VarFile.MaxVarsInRequest}, otherwise in several steps",

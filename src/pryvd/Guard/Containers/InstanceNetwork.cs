@@ -137,7 +137,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             return IsFromComposeProject(component, other, requested.Range)
                 ? other
                 : throw new EngineException(
-                    $"The parts have fixed addresses in {requested.Range}, and the network {NameOf(other)} of this container engine, which is not theirs, has {RangeOf(other).Subnet}. Remove that network if nothing needs it ('docker network rm {NameOf(other)}'), or give the parts another 'address', or none."
+                    $"The parts have fixed addresses in {requested.Range}, but the unrelated container network {NameOf(other)} already uses {RangeOf(other).Subnet}. Remove that network if it is unused ('docker network rm {NameOf(other)}'), or change or remove the parts' 'address'."
                 );
         }
     }

@@ -48,7 +48,7 @@ internal sealed class SpawnAction : IDisposable
     {
         if (error != 0)
         {
-            throw new GuardException($"A start could not be prepared: {Marshal.GetPInvokeErrorMessage(error)}.");
+            throw new GuardException($"Could not prepare to start the process: {Marshal.GetPInvokeErrorMessage(error)}.");
         }
     }
 

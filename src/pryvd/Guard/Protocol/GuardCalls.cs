@@ -135,7 +135,7 @@ internal sealed class GuardCalls(
                 };
             default:
                 throw new GuardException(
-                    $"The guard (release {release}) does not know this request. Start a new guard when its leased instances may stop."
+                    $"The guard (release {release}) does not support this request. Restart the guard at a time when instances that hold a lease can be stopped."
                 );
         }
     }

@@ -20,7 +20,7 @@ internal sealed record UnitState(string Active, string Sub, string Result, bool 
     {
         [200] = "its working directory cannot be entered (200/CHDIR)",
         [203] =
-            "permission denied, or the interpreter that it names is missing, or it is not an executable for this machine (203/EXEC)",
+            "permission denied, or the script's interpreter is missing, or the file is not an executable for this machine (203/EXEC)",
         [216] = "its group cannot be set (216/GROUP)",
         [217] = "its user cannot be set (217/USER)",
         [219] = "its control group cannot be created (219/CGROUP)",

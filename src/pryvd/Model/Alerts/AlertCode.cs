@@ -117,7 +117,7 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
     public static readonly AlertCode FrequentCrashes = Register(
         "frequent_crashes",
         NoticeKind.Instance,
-        "An instance has crashed five times in 15 minutes, too slowly for a crash loop."
+        "An instance has crashed five times in 15 minutes, but not fast enough to count as a crash loop."
     );
 
     public static readonly AlertCode ConfigFileOutdated = Register(
@@ -129,7 +129,7 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
     public static readonly AlertCode FailoverBlocked = Register(
         "failover_blocked",
         NoticeKind.Instance,
-        "No replica takes over, because a missing one may have newer writes."
+        "Failover is blocked because an unreachable replica may have newer writes."
     );
 
     public static readonly AlertCode UpdateStopped = Register(
@@ -255,7 +255,7 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
     public static readonly AlertCode OldDisk = Register(
         "old_disk",
         NoticeKind.Machine,
-        "A node came back with an older copy of its disk."
+        "A node restarted from an older image of its disk."
     );
 
     public static readonly AlertCode DataLeftBehind = Register(
@@ -267,7 +267,7 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
     public static readonly AlertCode MountBlocksCleanup = Register(
         "mount_blocks_cleanup",
         NoticeKind.Machine,
-        "A file system is mounted in a copy of data that is due to be retired or deleted."
+        "A file system is mounted inside a data folder that is due to be retired or deleted."
     );
 
     public static readonly AlertCode DiscoveryFailed = Register(

@@ -71,7 +71,13 @@ public static class ContainerSettings
             "NAME:ADDRESS",
             "Additional host entries: NAME:ADDRESS, or NAME:host-gateway for the node."
         ),
-        new("dns", ContainerSettingKind.List, "^[0-9A-Fa-f.:]+$", "an IP address", "Name servers (default: those of the node)."),
+        new(
+            "dns",
+            ContainerSettingKind.List,
+            "^[0-9A-Fa-f.:]+$",
+            "an IP address",
+            "Name servers (default: the node's name servers)."
+        ),
         new(
             Machine,
             ContainerSettingKind.List,

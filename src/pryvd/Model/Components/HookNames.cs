@@ -23,7 +23,10 @@ public static class HookNames
     /// <summary>All hooks with their descriptions.</summary>
     public static readonly IReadOnlyList<(string Name, string Meaning)> All =
     [
-        (Freeze, "Rejects or blocks writes until thaw: those of PRYVD_USER, or all if it is not set."),
+        (
+            Freeze,
+            "Rejects or blocks writes until the 'thaw' hook runs: the writes of PRYVD_USER, or all writes if that variable is not set."
+        ),
         (Thaw, "Resumes writes. This hook always runs, even if the operation or the 'freeze' hook failed."),
         (Export, "Writes the data of PRYVD_USER to standard output."),
         (Import, "Reads the output of the 'export' hook from standard input and replaces the data of PRYVD_USER with it."),
@@ -31,10 +34,10 @@ public static class HookNames
             Verify,
             "Prints a checksum or summary of the data of PRYVD_USER. The source and target instances must print the same output."
         ),
-        (Delete, "Deletes the data of PRYVD_USER here, if there is any."),
+        (Delete, "Deletes any data of PRYVD_USER from this instance."),
         (
             Users,
-            "Prints the instance's users, one per line, so that the cluster knows where they are. It may print a partial list and continue after PRYVD_SINCE the next time."
+            "Prints the instance's users, one per line, so that the cluster can locate them. The hook may print a partial list and continue after PRYVD_SINCE on the next call."
         ),
         (Follow, "Starts replicating from the primary."),
         (Promote, "Promotes this replica to primary."),

@@ -11,7 +11,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 $"hooks.{HookNames.Release}",
-                "a component with replicas or a schedule cannot have the hook release; move the hook to another component that uses this one"
+                "a component with replicas or a schedule cannot have a 'release' hook; move the hook to another component that uses this component"
             );
         }
 

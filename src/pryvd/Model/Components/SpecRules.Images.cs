@@ -64,7 +64,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 $"hooks.{HookNames.Backup}",
-                $"a container cannot see the folder for the backup copy; pause its writes with the hooks {HookNames.Freeze} and {HookNames.Thaw} instead"
+                $"a container cannot access the backup folder; pause the container's writes with the '{HookNames.Freeze}' and '{HookNames.Thaw}' hooks instead"
             );
         }
 

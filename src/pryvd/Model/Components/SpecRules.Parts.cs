@@ -110,7 +110,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "count",
-                $"another part is already called {copy}, the name that one of these processes would get; rename it"
+                $"the name {copy} is needed for an additional process of this part, but another part already uses it; rename the other part"
             );
         }
 
@@ -134,7 +134,10 @@ public static partial class SpecRules
 
         if (part.Network.Length > 0 && part.Image is null)
         {
-            yield return new SpecError("network", "a process uses the network of its node; remove network");
+            yield return new SpecError(
+                "network",
+                "a part that is not a container always uses the node's network; remove 'network'"
+            );
         }
         else if (
             part.Network is not ("" or PartNetwork.Node or PartNetwork.None)
@@ -268,7 +271,7 @@ public static partial class SpecRules
 
         if (!hasOwnNetwork && port.Inside is not null)
         {
-            return $"{part.Name} listens on the node itself, on the port that it is assigned; put that number under node, and remove port";
+            return $"{part.Name} listens directly on the node, on its assigned port; put the port number under 'node', and remove 'port'";
         }
 
         if (port.Inside is { } inside && IsOutOfRange(inside, 1, SpecLimits.MaxPort))

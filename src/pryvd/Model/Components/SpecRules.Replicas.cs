@@ -30,7 +30,7 @@ public static partial class SpecRules
         {
             yield return new SpecError(
                 "replicas",
-                "only one copy may accept writes, but 'exclusive: false' allows two at once; remove exclusive"
+                "only one replica may accept writes, but 'exclusive: false' allows two at once; remove 'exclusive'"
             );
         }
 

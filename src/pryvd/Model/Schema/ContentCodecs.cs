@@ -11,7 +11,7 @@ internal static class ContentCodecs
     private static readonly SchemaKey Sha256 = new(
         "sha256",
         new StringSchema("64 hexadecimal digits"),
-        "Hash of the content, as written by 'pryvd component export'. If a component in the cluster has the same content, that copy is used."
+        "Hash of the content, as written by 'pryvd component export'. If the cluster already stores content with this hash, the stored content is used."
     );
 
     private static readonly ValueSchema Path = new StringSchema("a path relative to the component file");

@@ -261,7 +261,7 @@ internal static class PolicyCodecs
             Codecs.Time,
             u => u.DeadlineMs,
             (u, ms) => u with { DeadlineMs = ms },
-            "an instance that is not healthy this long after it got the new version has failed",
+            "time within which an updated instance must become healthy, or the update fails",
             stored: "deadline_ms",
             always: 2
         )
@@ -278,7 +278,7 @@ internal static class PolicyCodecs
             new OptionalCodec<CheckSpec>(CheckCodecs.Verify),
             u => u.Verify,
             (u, verify) => u with { Verify = verify },
-            "runs once on a canary that is healthy; the others get the new version when it passes",
+            "check that runs once on a healthy canary; the other instances are updated when the check passes",
             since: 2
         )
         .AddStored("rollback_data", Codecs.Flag, u => u.RollsBackData, (u, data) => u with { RollsBackData = data }, since: 4);

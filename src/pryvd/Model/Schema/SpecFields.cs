@@ -171,7 +171,7 @@ internal static class SpecFields
                 ContentCodecs.DataSchema,
                 ContentCodecs.WithData,
                 ContentCodecs.Data,
-                "with `image`: paths in the container that are stored in the instance's home; for a [part](#parts): its folders there, by name",
+                "with `image`: container paths that are stored in the instance's data folder; for a [part](#parts): its named subfolders of the data folder",
                 "`/data`"
             )
             .Add(
@@ -340,7 +340,7 @@ internal static class SpecFields
                 PolicyCodecs.Stop,
                 s => s.Stop,
                 (s, stop) => s with { Stop = stop },
-                "`signal` (SIGTERM, or the one that the image names) is sent to all processes of the instance, in a container to the main one. Processes that still run after `grace` (10s) are killed, and none earlier, even if a start script such as `npm start` exits first",
+                "`signal` (SIGTERM, or the image's stop signal) is sent to all processes of the instance, or to the main process of a container. Processes that still run after `grace` (10s) are killed. No process is killed earlier, even if a start script such as `npm start` exits first",
                 AsStated,
                 always: 1,
                 isHotReloadable: true

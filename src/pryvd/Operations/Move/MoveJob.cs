@@ -113,7 +113,7 @@ public static class MoveJob
         }
         else if (assignment.Spec.OnEachNode)
         {
-            error = $"{assignment.Instance.Component} has an instance on each node, and this one stays with {from.Name}";
+            error = $"{assignment.Instance.Component} runs one instance on each node, so this instance must stay on {from.Name}";
         }
         else if (assignment is { Wanted: true, Spec.Schedule: not null })
         {

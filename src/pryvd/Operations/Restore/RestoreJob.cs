@@ -441,7 +441,7 @@ public static class RestoreJob
         return input.IsRemoved(assignment.Node)
             ? new StepResult(
                 StepOutcome.Fail,
-                $"node {NodeOf(input, assignment)}, which had {instance}, was removed from the cluster; 'pryvd backup restore {instance.First}' starts again on another node"
+                $"node {NodeOf(input, assignment)}, which hosted {instance}, was removed from the cluster; run 'pryvd backup restore {instance.First}' to restore on another node"
             )
             : step(assignment);
     }

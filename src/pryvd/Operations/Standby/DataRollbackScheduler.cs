@@ -57,13 +57,13 @@ public static class DataRollbackScheduler
     {
         if (CopyOf(state, assignment, reported) is not { } copy)
         {
-            return "there is no copy from before the update, or the data has been replaced since";
+            return "there is no pre-update snapshot, or the data was replaced after the snapshot was taken";
         }
 
         var node = state.Nodes.Find(copy.Node);
         return node is { IsRemoved: false, IsUnresponsive: false }
             ? null
-            : $"node {node?.Name ?? copy.Node.Value}, which has the copy, is down";
+            : $"node {node?.Name ?? copy.Node.Value}, which stores the pre-update snapshot, is down";
     }
 
     /// <summary>

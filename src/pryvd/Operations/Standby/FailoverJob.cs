@@ -95,7 +95,7 @@ public static class FailoverJob
 
         if (standbyNode is null or { IsRemoved: true } or { IsUnresponsive: true })
         {
-            return $"node {standbyNode?.Name ?? assignment.Standby.Value.Value}, which has the standby of {assignment.Instance}, does not answer either";
+            return $"node {standbyNode?.Name ?? assignment.Standby.Value.Value}, which stores the standby of {assignment.Instance}, does not answer either";
         }
 
         return copy is { IsComplete: true }
@@ -170,7 +170,7 @@ public static class FailoverJob
 
         if (standbyNode.State == NodeState.Dead)
         {
-            return StepResult.RollBack($"node {standbyNode.Name}, which keeps the standby of {assignment.Instance}, is dead");
+            return StepResult.RollBack($"node {standbyNode.Name}, which stores the standby of {assignment.Instance}, is dead");
         }
 
         if (assignment.History.Lineage != job.Get(Lineage))

@@ -28,7 +28,7 @@ internal static class SwitchoverRequest
 
         var primary = copies.Find(copy => copy.Role == InstanceRole.Primary)
             ?? throw Errors.Conflict(
-                $"{instance} has only one copy. 'replicas: 2' in the file of {instance.Component} adds another one that can take over."
+                $"{instance} has only one replica. Set 'replicas: 2' in the component file of {instance.Component} to add a replica that can take over."
             );
         var to =
             request.To.Length == 0

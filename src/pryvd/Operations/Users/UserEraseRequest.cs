@@ -45,7 +45,7 @@ internal static class UserEraseRequest
         return
             state.Running.Components.GetValueOrDefault(component) is { } found && !found.Spec.Hooks.ContainsKey(HookNames.Delete)
             ? throw Errors.Conflict(
-                $"{component} has no hook {HookNames.Delete}, so the cluster cannot delete the data of one user there. Delete it in the component, and then run 'pryvd user remove {name.Text}'."
+                $"{component} has no '{HookNames.Delete}' hook, so the cluster cannot delete a single user's data. Delete the data in the component yourself, and then run 'pryvd user remove {name.Text}'."
             )
             : UserEraseJob.Create(state, component, name, instances);
     }

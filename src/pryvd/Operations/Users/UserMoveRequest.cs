@@ -100,7 +100,7 @@ internal static class UserMoveRequest
     /// <summary>Describes the hooks that the component lacks, or returns an empty string if it has all of them.</summary>
     public static string DescribeMissingHooks(Assignment assignment) =>
         UserMoveJob.Hooks.Where(hook => !assignment.Spec.Hooks.ContainsKey(hook)).ToList() is { Count: > 0 } missing
-            ? $"its component has no hook {string.Join(", ", missing)}. The chapter 'Moving users' of docs/data.md says what each does."
+            ? $"its component is missing these hooks: {string.Join(", ", missing)}. The chapter 'Moving users' of docs/data.md describes each hook."
             : "";
 
     private static TimeSpan Time(bool hasValue, long valueMs, long defaultMs)

@@ -39,7 +39,7 @@ internal static class LinkDialer
             return tls.ApplicationProtocols!.Contains(stream.NegotiatedApplicationProtocol)
                 ? (stream, SourceOf(socket))
                 : throw new AuthenticationException(
-                    $"it does not support {tls.ApplicationProtocols[0]}; it may run another version"
+                    $"the peer does not support {tls.ApplicationProtocols[0]}; it may be running a different version"
                 );
         }
         catch (Exception failure)

@@ -4,7 +4,7 @@ namespace Pryvd.Specs.Compose;
 internal static class ComposeAdvice
 {
     private const string Engine =
-        "containers run with the engine's defaults; a program that needs more can run without an image, with 'driver: systemd'";
+        "containers run with the engine's defaults; a program that needs other settings can run without an image, using 'driver: systemd'";
     private const string Network = "a container uses the network of its node; nothing to do";
     private const string Nothing = "has no effect in pryvd; nothing to do";
     private const string MissingService =
@@ -43,7 +43,7 @@ internal static class ComposeAdvice
         ("models provider", "define it as a separate component, and pass its address in environment"),
         (
             "post_start pre_start pre_stop",
-            "has no equivalent; do it in the image's start script, or in a part with 'run: once' that this one waits for"
+            "has no equivalent; run the command in the image's start script, or in a 'run: once' part that this part waits for"
         ),
         (
             "volumes_from",

@@ -104,7 +104,7 @@ internal sealed class PartSettings(
         {
             service.Keys.AddNote(
                 setting.Name,
-                "network sysctls belong to the node, because the container uses its network; set them on the node, in /etc/sysctl.d"
+                "network sysctls cannot be set for a container that uses the node's network; set them on the node, in /etc/sysctl.d"
             );
         }
 

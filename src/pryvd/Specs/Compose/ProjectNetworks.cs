@@ -114,16 +114,16 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             else if (definition.Text("driver") is "macvlan" or "ipvlan")
             {
                 reason =
-                    "gives containers addresses in the machine's network; in pryvd their published ports are open at the addresses of the node";
+                    "assigns containers addresses in the machine's network; in pryvd their published ports are open on the node's addresses";
             }
             else if (definition.IsTrue("enable_ipv6"))
             {
-                reason = "has IPv6, but the network of the parts does not; they are reached at the addresses of the node";
+                reason = "uses IPv6, but the parts' network does not; the parts are reachable at the node's addresses";
             }
             else if (definition.Child("driver_opts").Text("com.docker.network.driver.mtu") is { } mtu)
             {
                 reason =
-                    $"has an MTU of {Model.Clip.To(mtu, 16)}, but the network of the parts uses the engine's MTU; set it there ('mtu' in /etc/docker/daemon.json)";
+                    $"has an MTU of {Model.Clip.To(mtu, 16)}, but the parts' network uses the engine's MTU; set the MTU in the engine ('mtu' in /etc/docker/daemon.json)";
             }
 
             if (reason.Length > 0)

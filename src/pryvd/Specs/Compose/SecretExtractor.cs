@@ -102,7 +102,7 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
             _known[key] = (
                 value,
                 command is null
-                    ? $"'pryvd var set --secret --string {key}=@FILE', with a file that has only the value"
+                    ? $"'pryvd var set --secret --string {key}=@FILE', with a file that contains only the value"
                     : $"'{command} | pryvd var set --secret --string {key}=-'"
             );
             _keys[(baseName, value)] = key;

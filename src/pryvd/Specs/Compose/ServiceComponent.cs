@@ -131,7 +131,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             _component.Comment($"needs the address of {names}, but no setting here specifies it");
             service.Keys.AddNote(
                 service.DependsOn.Count > 0 ? "depends_on" : "command",
-                $"no setting gives the address of {names}, and service names do not resolve in pryvd; set the addresses in the program's own configuration, or add the names to /etc/hosts on the nodes"
+                $"no setting specifies the address of {names}, and service names do not resolve in pryvd; set the addresses in the program's own configuration, or add the names to /etc/hosts on the nodes"
             );
         }
 
@@ -183,7 +183,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             service.Keys.AddNote(
                 service.Key.At,
                 "restart",
-                "compose would not restart it when it exits, but pryvd does, because it looks like a server; use 'run: once' to leave it stopped"
+                "compose would not restart this service when it exits, but pryvd does, because the service looks like a server; use 'run: once' to leave it stopped"
             );
         }
     }

@@ -172,7 +172,7 @@ internal sealed class ServicePart(
             service.Keys.AddNote(
                 service.Key.At,
                 "scale",
-                $"'{service.Name}' has {replicas} containers in compose, but gets one in pryvd; a part can have 1 to {SpecLimits.PartCount}"
+                $"'{service.Name}' has {replicas} containers in compose, but only one in pryvd; a part can have 1 to {SpecLimits.PartCount} containers"
             );
         }
 

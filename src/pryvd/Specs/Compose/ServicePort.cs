@@ -104,7 +104,7 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
             service.AddNote(
                 at,
                 "ports",
-                $"'{own}' is {numbers.Count} ports, but a component can have at most {SpecLimits.Ports}; they were left out. List only the ports that clients use, or give the component the network of the node"
+                $"'{own}' covers {numbers.Count} ports, but a component can have at most {SpecLimits.Ports}; the ports were left out. List only the ports that clients use, or run the component on the node's network"
             );
             return [];
         }

@@ -230,7 +230,7 @@ internal sealed partial class UnitComponent(
         {
             unit.AddNote(
                 needed.First(setting => unit.Tokens(setting).Contains(others[0])),
-                $"does not wait for {string.Join(", ", others)}; it is restarted if it fails without them, and 'constraints' can keep it on nodes that have them"
+                $"does not wait for {string.Join(", ", others)}; the instance is restarted if it fails without these services, and 'constraints' can restrict it to nodes that run them"
             );
         }
 

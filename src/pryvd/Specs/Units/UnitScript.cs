@@ -24,7 +24,10 @@ internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables va
         {
             if (main.Count > 1)
             {
-                unit.AddNote(Start, "a service can have only one, so systemd rejects this unit; the component uses the last one");
+                unit.AddNote(
+                    Start,
+                    "may appear only once in a service, so systemd rejects this unit; the component uses the last command"
+                );
             }
 
             return main[^1].ToArguments(variables);

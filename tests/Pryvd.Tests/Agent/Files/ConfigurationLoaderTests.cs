@@ -208,7 +208,7 @@ public sealed class ConfigurationLoaderTests : IDisposable
         );
         _ = await TemplateRenderer.RunAsync("the first of a process may take longer", [], CancellationToken.None);
         var loader = CreateLoader(Run(Templated("a", "{{ var.key }}{% for i in (1..9) %}{{ i }}{% endfor %}")), slow);
-        Assert.Contains("it takes longer than 2 s", (await Configure(loader)).Error, StringComparison.Ordinal);
+        Assert.Contains("rendering took longer than 2 s", (await Configure(loader)).Error, StringComparison.Ordinal);
         Assert.Equal((true, true), (loader.MayRetry, loader.IsUpToDate(CurrentTemplateData())));
     }
 

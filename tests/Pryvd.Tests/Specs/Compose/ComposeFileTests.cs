@@ -304,12 +304,12 @@ public sealed class ComposeFileTests
         "API_KEY",
         "'sed -n s/^API_KEY=//p secret.env | pryvd var set --secret --string API_KEY=-'"
     )]
-    [InlineData("env_file: secret.env", "STORE_PASSWORD", "a file that has only the value")]
+    [InlineData("env_file: secret.env", "STORE_PASSWORD", "a file that contains only the value")]
     [InlineData("stop_signal: SIGFOO", "web", "would refuse this component: 'SIGFOO' is not a valid stop signal")]
     [InlineData("volumes: [data:relative]", "web", "would refuse this component: 'relative' is not a valid, unique folder")]
     [InlineData("mem_limit: much", "mem_limit", "'much' is not a size")]
     [InlineData("ports: [web]", "ports", "'web' is not a valid port")]
-    [InlineData("depends_on: [db]", "depends_on", "no setting gives the address of db")]
+    [InlineData("depends_on: [db]", "depends_on", "no setting specifies the address of db")]
     [InlineData("secrets: [password]", "secrets", "pryvd var set --secret NAME=@FILE")]
     [InlineData("configs: [site]", "configs", "under 'files'")]
     [InlineData("extends: { file: other.yaml, service: web }", "extends", "a service that was not found")]

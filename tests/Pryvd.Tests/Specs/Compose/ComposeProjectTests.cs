@@ -292,7 +292,7 @@ public sealed class ComposeProjectTests
     [InlineData("volumes: ['./full:/data']", "volumes", "the data in ./full is not copied automatically")]
     [InlineData("volumes: ['./gone.conf:/etc/gone.conf:ro']", "volumes", "./gone.conf was not imported")]
     [InlineData("build: .", "build", "docker compose build")]
-    [InlineData("scale: 300", "scale", "has 300 containers in compose, but gets one in pryvd")]
+    [InlineData("scale: 300", "scale", "has 300 containers in compose, but only one in pryvd")]
     [InlineData("depends_on: { other: { condition: service_healthy } }", "depends_on", "waits only until 'other' is running")]
     [InlineData("networks: [closed]", "networks", "'internal: true'")]
     [InlineData("volumes: [remote:/films]", "volumes", "the engine mounts remote for each container")]

@@ -20,5 +20,5 @@ internal static class MountedHome
 
     private static string Message(string home, string point) =>
         $"a file system is mounted at {point}, so {home} cannot be renamed. Stop the component, unmount the disk, copy its "
-        + $"content into {point} if the instance needs it, and try again. A mount at the folder of all homes is not affected";
+        + $"content into {point} if the instance needs it, and try again. Mounting a disk at the top-level homes folder is supported";
 }

@@ -27,7 +27,7 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
         CancellationToken cancel
     ) =>
         await RequestAsync(streamName, () => Stream.Null, open, retryTimeout, cancel)
-        ?? throw new WorkException($"the version of pryvd on {Name} does not know the stream '{streamName}'");
+        ?? throw new WorkException($"the version of pryvd on {Name} does not support the stream '{streamName}'");
 
     /// <summary>
     /// Like <see cref="ReadAsync"/>, but also sends input to the remote process. Returns null if the source node's version does

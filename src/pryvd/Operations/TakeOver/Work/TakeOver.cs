@@ -153,7 +153,9 @@ internal sealed class TakeOver(
         }
         else
         {
-            progress($"no daemon runs on this node; when one starts, it removes {journal.Component} from the cluster");
+            progress(
+                $"no daemon is running on this node; {journal.Component} will be removed from the cluster when the daemon starts"
+            );
         }
     }
 

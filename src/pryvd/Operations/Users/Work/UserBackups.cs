@@ -75,7 +75,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
             if (job.Kind != UserRestoreJob.Verification.Name && BelongsToEarlierUser(job, move))
             {
                 throw new WorkException(
-                    $"it is the data of an earlier user who was also called {move.User}. To restore that user, first remove the current {move.User}"
+                    $"the backup belongs to an earlier user who was also called {move.User}. To restore that user, first remove the current {move.User}"
                 );
             }
 

@@ -113,7 +113,7 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         TextOf(stdout) is var cursor && UserMove.IsValidCursor(cursor)
             ? cursor
             : throw new WorkException(
-                $"hook import printed more than a mark: one line of at most {MaxCursorLength} characters, which the next export gets as PRYVD_SINCE"
+                $"the 'import' hook printed an invalid cursor; expected one line of at most {MaxCursorLength} characters, which is passed to the next export as PRYVD_SINCE"
             );
 
     private static string TextOf(MemoryStream stream) =>

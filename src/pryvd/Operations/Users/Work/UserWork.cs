@@ -23,7 +23,7 @@ internal sealed class UserWork(AgentContext context)
         var arguments = request.Work.Command.Split(' ');
         var side = InstanceId.TryParse(arguments[^1], out var instance)
             ? instance
-            : throw new WorkException($"'{request.Work.Command}' names no instance");
+            : throw new WorkException($"'{request.Work.Command}' does not contain a valid instance id");
         await _hooks.RunAsync(MoveOf(request.Job), side, arguments[0], () => true, cancel);
         return "";
     }
