@@ -26,6 +26,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
 
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StandbyNodeTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(1);
 
@@ -37,6 +38,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
 
     private readonly NodeId _self = new(session.NodeId);
     private bool _isStartCounted;
+    private long? _standbyWaitStarted;
 
     private DiskTrust Trust => session.Context.Trust;
 
@@ -109,7 +111,22 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             return;
         }
 
+        if (isLed && answers.Contains(null) && ShouldWaitForStandbyNodes())
+        {
+            return;
+        }
+
         await JudgeHomesAsync(StandbyMoments(answers), isLed, cancel);
+    }
+
+    /// <summary>
+    /// A standby node that has not answered may store newer data. After a restart of the whole cluster it often comes up a few
+    /// seconds after the quorum. The wait ends when the leader marks that node as unresponsive, or after a timeout.
+    /// </summary>
+    private bool ShouldWaitForStandbyNodes()
+    {
+        _standbyWaitStarted ??= Stopwatch.GetTimestamp();
+        return Stopwatch.GetElapsedTime(_standbyWaitStarted.Value) < StandbyNodeTimeout;
     }
 
     private async Task CatchUpAsync(LogIndex commit, CancellationToken cancel)
@@ -151,6 +168,7 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
             session.Context.CountStart();
         }
 
+        _standbyWaitStarted = null;
         Trust.Verify();
     }
 

@@ -5,6 +5,8 @@ namespace Pryvd.Model.Components;
 /// </summary>
 public static class CleanShutdown
 {
+    private const uint FinalSyncCommandVersion = 5;
+
     /// <summary>
     /// Returns the cluster time at which a machine shutdown stopped the instance, or null if no shutdown stopped the instance.
     /// </summary>
@@ -22,5 +24,12 @@ public static class CleanShutdown
     /// failover.
     /// </summary>
     public static bool LacksLastWrites(ClusterState state, Assignment assignment, StandbyCopy? copy) =>
-        StoppedAtMs(state, assignment) is { } stoppedAtMs && (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
+        SupportsFinalSync(state, assignment.Node)
+        && SupportsFinalSync(state, assignment.Standby)
+        && StoppedAtMs(state, assignment) is { } stoppedAtMs
+        && (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
+
+    /// <summary>Until 0.6: a node of 0.4 takes no part in a final sync, so its instances fail over without one.</summary>
+    private static bool SupportsFinalSync(ClusterState state, NodeId? id) =>
+        id is null || state.Nodes.Find(id.Value) is not { CommandVersion: < FinalSyncCommandVersion };
 }

@@ -204,7 +204,8 @@ public static partial class CopyPolicy
             return other.IsComplete && !copy.AwaitsHealth && !IsFailing(state, AssignmentOfCopy(state, other)!);
         }
 
-        return IsGood(other) && other.TimeMs >= copy.TimeMs;
+        // A copy of unknown age may be the newest one.
+        return IsGood(other) && copy.TimeMs > 0 && other.TimeMs >= copy.TimeMs;
     }
 
     private static bool IsInUse(ClusterState state, DataCopy copy, Assignment? assignment)

@@ -135,6 +135,9 @@ public sealed class CopyCatalogTests : IDisposable
         Assert.Equal(ofRetired, CopyPolicy.CheckDelete(state, newer, [home, newer, older]));
         Assert.Equal(DeleteVerdict.Allowed, CopyPolicy.CheckDelete(state, older, [newer, older]));
         Assert.Equal(DeleteVerdict.LastGoodCopy, CopyPolicy.CheckDelete(state, newer, [newer, older]));
+
+        var ofUnknownAge = newer with { TimeMs = 0 };
+        Assert.Equal(DeleteVerdict.LastGoodCopy, CopyPolicy.CheckDelete(state, ofUnknownAge, [ofUnknownAge, older]));
     }
 
     private static (CopyRole, string, long) Summary(DataCopy copy) => (copy.Role, copy.Tree, copy.TimeMs);
