@@ -112,7 +112,7 @@ public sealed class StolenObserverTests(OneNode cluster) : IClassFixture<OneNode
                 TestCalls.WithDeadline
             )
         );
-        Assert.Contains("operate is yes or no", refused.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("operate must be yes or no", refused.Status.Detail, StringComparison.Ordinal);
     }
 
     /// <summary>Decrypts a secret the way the node does for its instances.</summary>

@@ -23,7 +23,7 @@ public sealed class StatusPageTests
                 n1       voter     ready   10.0.0.1:7411   ?           ?        a
             *   n2       voter     ready   10.0.0.2:7411   -           0        a
                 n3       learner   ready   10.0.0.3:7411   40 ms ago   20       -
-            * leader; only the leader knows HEARD and BEHIND
+            * leader; the HEARD and BEHIND columns are available only on the leader
 
             timing    heartbeat 50 ms, election 300 to 600 ms
             measured  round trip p99 2 ms, flush p99 30 ms

@@ -48,7 +48,7 @@ public sealed class VarFileTests
     [InlineData("cluster:\n  a: 1\n  a: 2", "line 3, column 3: 'a' appears twice in cluster.")]
     [InlineData("moon:\n  a: 1", "line 1, column 1: 'moon' is not a valid scope")]
     [InlineData("cluster:\n  a: !secret \"***\"", "line 2, column 3: 'a' is a masked secret")]
-    [InlineData("cluster:\n  a: &x 1\n  b: *x", "line 3, column 6: '*x' is an alias")]
+    [InlineData("cluster:\n  a: &x 1\n  b: *x", "line 3, column 6: '*x' is a YAML alias")]
     [InlineData("cluster:\n  a: [1, 2", "this is not YAML")]
     [InlineData("cluster:\n  a: !binary x", "line 2, column 6: the tag !binary is unknown")]
     [InlineData("cluster:\n  a: {b: !secret x}", "!secret must precede the whole value")]

@@ -67,7 +67,7 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
         await _node.Vars.SetVarsAsync(TestCalls.Set("cluster", "pryvd.users.moves_per_hour", "1"), TestCalls.WithDeadline);
         await rebalancer.RunAsync(State);
         var job = Assert.Single(State.Jobs.Values);
-        Assert.Equal("relief: node n2 is short of resources: its score is 10 of 100; node n3 has 80", job.Cause);
+        Assert.Equal("relief: node n2 is short of resources: its score is 10 of 100; node n3 has a score of 80", job.Cause);
         Assert.Equal(
             (new InstanceId("core", 0), new InstanceId("core", 1)),
             (UserMoveJob.Read(job)!.From, UserMoveJob.Read(job)!.To)
@@ -111,7 +111,7 @@ public sealed class UserRebalancePlannerTests : IAsyncLifetime
         await RebalanceInstancesAsync();
         var job = Assert.Single(State.Jobs.Values);
         Assert.Equal(
-            ("move", "relief: node n2 is short of resources: its score is 10 of 100; node n3 has 80"),
+            ("move", "relief: node n2 is short of resources: its score is 10 of 100; node n3 has a score of 80"),
             (job.Kind, job.Cause)
         );
         Assert.Equal((new InstanceId("core", 0), "n3"), (MoveJob.InstanceOf(job), job.Values["to"]));

@@ -27,7 +27,7 @@ public sealed class InstanceRebalancerTests
     {
         var move = Move()!;
         Assert.Equal(("batch/0", "n1", "n3"), ($"{move.Instance}", move.From.Name, move.To?.Name));
-        Assert.Equal("node n1 is short of resources: its score is 10 of 100; node n3 has 80", move.Reason);
+        Assert.Equal("node n1 is short of resources: its score is 10 of 100; node n3 has a score of 80", move.Reason);
     }
 
     [Fact]
