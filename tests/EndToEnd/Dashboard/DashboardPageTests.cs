@@ -71,7 +71,8 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
             await page.FocusAsync("nav a");
             await page.Keyboard.PressAsync("Tab");
             await page.Keyboard.PressAsync("Enter");
-            await ShowsAsync(page, "1 component");
+            await Until.Holds("the components are shown", async () => await ReadAsync(page, "location.hash") == "#components");
+            await ShowsAsync(page, "talker");
         });
 
     /// <summary>n2 serves the page, but the metrics are on n1.</summary>
