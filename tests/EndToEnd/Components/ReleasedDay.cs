@@ -173,7 +173,9 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> log)
                         )
                         .Replace("{id}", id, StringComparison.Ordinal)
                 );
-            var result = await PryvdProgram.RunAsync([.. arguments, "--socket", apiNode.Socket], program: program);
+
+            // The option comes first, because 'exec' passes everything after the instance on to its command.
+            var result = await PryvdProgram.RunAsync(["--socket", apiNode.Socket, .. arguments], program: program);
             id = line.EndsWith("-o json", StringComparison.Ordinal) && result.ExitCode == 0 ? IdIn(result.Out) : id;
             if (result.ExitCode != code)
             {
