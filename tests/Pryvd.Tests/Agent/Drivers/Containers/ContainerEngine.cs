@@ -131,6 +131,7 @@ public abstract class ContainerEngine : IDisposable
 
         Stop();
         _service!.Dispose();
+        WaitForCleanupCommands();
         foreach (
             var mount in File.ReadLines("/proc/self/mounts")
                 .Select(line => line.Split(' ')[1])
@@ -175,6 +176,37 @@ public abstract class ContainerEngine : IDisposable
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
         return output.Trim();
+    }
+
+    private static bool HasArgument(string processFolder, string argument)
+    {
+        try
+        {
+            return File.ReadAllText(Path.Combine(processFolder, "cmdline")).Split('\0').Contains(argument);
+        }
+        catch (IOException)
+        {
+            // The process has exited.
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Podman's container monitor outlives the service and runs a cleanup command some seconds after a container has exited. That
+    /// command would recreate files while the folder is being deleted.
+    /// </summary>
+    private void WaitForCleanupCommands()
+    {
+        var started = Stopwatch.GetTimestamp();
+        while (
+            Directory
+                .EnumerateDirectories("/proc")
+                .Any(folder => char.IsAsciiDigit(folder[^1]) && HasArgument(folder, Images))
+        )
+        {
+            Assert.True(Stopwatch.GetElapsedTime(started) < StartTimeout, "processes of the container engine do not exit");
+            Thread.Sleep(50);
+        }
     }
 
     private ProcessStartInfo InNamespace(ProcessStartInfo start)
