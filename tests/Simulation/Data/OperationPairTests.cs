@@ -99,7 +99,7 @@ public sealed class OperationPairTests(ITestOutputHelper output)
     }
 
     /// <summary>An instance that has a backup, a standby, a previous version and a copy from before the update.</summary>
-    private static DataRun Begin(DataOperation first)
+    internal static DataRun Begin(DataOperation first)
     {
         var run = new DataRun(seed: 1, Options);
         try

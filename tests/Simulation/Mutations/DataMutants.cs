@@ -3,8 +3,8 @@ namespace Simulation.Mutations;
 /// <summary>Bugs that break the data rules.</summary>
 public static class DataMutants
 {
-    /// <summary>The rule that each bug of <see cref="All"/> breaks. The simulator does not find a bug in rule 3 yet.</summary>
-    public static readonly IReadOnlyList<int> Rules = [1, 2, 4, 5, 6];
+    /// <summary>The rule that each bug of <see cref="All"/> breaks.</summary>
+    public static readonly IReadOnlyList<int> Rules = [1, 2, 3, 4, 5, 6];
 
     public static readonly IReadOnlyList<Mutant> All =
     [
@@ -19,6 +19,12 @@ public static class DataMutants
             "pryvd/Model/Copies/CopyPolicy.LastCopies.cs",
             "IsHomeUnavailable(state, assignment) && !hasOtherStandby",
             "false"
+        ),
+        new(
+            "replacing the data does not start a new lineage",
+            "pryvd/Commands/DecideCommand.Giving.cs",
+            "Lineage = transaction.Index.Value",
+            "Lineage = old.History.Lineage"
         ),
         new(
             "the copy before an update is made while the old version still runs",

@@ -9,9 +9,6 @@ public sealed class DataMutationTests(ITestOutputHelper output)
 {
     private const int Seeds = 1_000;
 
-    /// <summary>Rules up to this one are broken by faults of machines. The others are broken where two operations meet.</summary>
-    private const int LastRuleOfFaults = 2;
-
     [MutationFact]
     public void The_check_of_each_data_rule_finds_its_planted_bug()
     {
@@ -20,7 +17,12 @@ public sealed class DataMutationTests(ITestOutputHelper output)
         foreach (var mutant in MutationFactAttribute.Selected(DataMutants.All))
         {
             var rule = DataMutants.Rules[DataMutants.All.ToList().IndexOf(mutant)];
-            var test = rule <= LastRuleOfFaults ? nameof(MixedOperationTests) : nameof(OperationPairTests);
+            var test = rule switch
+            {
+                1 or 2 => nameof(MixedOperationTests),
+                3 => nameof(ReplacedDataTests),
+                _ => nameof(OperationPairTests),
+            };
             var finding = copy.Run(mutant, test, Seeds)
                 .Split('\n')
                 .FirstOrDefault(line => line.Contains(DataChecker.Heading(rule), StringComparison.Ordinal));
