@@ -9,7 +9,7 @@ MACHINES = out/machines
 NUMBERS ?= $(abspath $(MACHINES))/numbers
 RUNTIME ?= $(if $(filter Darwin,$(shell uname -s)),osx,linux)-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
 
-.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks reproducible test test-rest sim sim-long e2e e2e-net e2e-update e2e-https e2e-many e2e-upgrade e2e-users e2e-trees e2e-standby e2e-messages e2e-backups e2e-databases e2e-docker e2e-parts e2e-places e2e-pryv observers chaos fuzz bench clean needs
+.PHONY: build format lint dev dev-parts install publish client picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -86,7 +86,7 @@ packages-test: packages
 
 # Tests on booted machines with systemd as PID 1: installation, adding nodes, upgrade, power loss, purge, and the commands in the
 # manual. Requires root and installs its dependencies.
-# make e2e-machines ONLY=Upgrading
+# make e2e ONLY=machines CLASS=Upgrading
 e2e-machines: packages $(if $(MADE),,build)
 	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
 	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_machines$(addprefix .,$(ONLY))
@@ -117,95 +117,33 @@ test: build
 test-rest: needs build
 	bash tests/run.sh $(CONFIGURATION) rest
 
+# Runs every test that needs no outside archive: all planted bugs, the long tests and the booted machines. Requires root on Debian
+# and takes several hours.
+test-all:
+	TEST_SECONDS= TEST_PART=1/1 SIM_MUTATIONS=1 .ci/run
+	$(MAKE) --no-print-directory e2e-disks observers MADE=1
+
 # make sim            simulates $(SEEDS) clusters
 # make sim SEED=42    replays one seed with a readable trace
 sim: build
 	SIM_SEEDS=$(SEEDS) SIM_SEED=$(SEED) $(TEST) tests/Simulation $(if $(SEED),--logger "console;verbosity=detailed")
 
+# make e2e              runs the tests with real daemons, except the long ones
+# make e2e ONLY=NAME    runs one suite or test class; docs/hacking.md lists the suites
+ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
+else ifneq ($(filter machines disks,$(ONLY)),)
+e2e:
+	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
+else
+e2e: build needs
+	CONFIGURATION=$(CONFIGURATION) OUT=$(OUT) tests/e2e.sh $(ONLY)
+endif
 
-# Tests components on nodes that are partitioned, killed, stopped or unresponsive, in network namespaces. Requires root. make e2e
-# runs a short subset. Timings are printed as MEASURED lines.
-e2e-net: build needs
-	bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "Category=Net" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
-
-# Updates a component on three nodes while nginx forwards 200 requests per second. The duration is printed as a MEASURED line.
-e2e-update: build needs
-	bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "FullyQualifiedName~UpdateUnderLoadTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
-
-# Tests the HTTPS example in network namespaces: certificates from a test CA while nodes fail under 100 requests per second, a
-# moving instance, and ten kinds of application, each with its own client. Requires root. Timings are printed as MEASURED lines.
-e2e-https: build needs
-	apt-get install -y -q --no-install-recommends lego pebble etcd-server etcd-client docker-registry skopeo git python3-radicale python3-websockets
-	bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "FullyQualifiedName~HttpsTests|FullyQualifiedName~DoorTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
-
-# Starts, updates and deletes 1,000 instances on one node while three other instances hold leases and serve requests. Timings are
-# printed as MEASURED lines.
-# make e2e-many MANY=300
-e2e-many: build
-	MANY=$(or $(MANY),1000) bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "FullyQualifiedName~ManyInstancesTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
-
-# Upgrades three nodes from the previous release under load, killing nodes and downgrading one; the seed determines the order.
-# Then runs every command of that release against a mixed-version cluster.
-# make e2e-upgrade SEEDS=20
-e2e-upgrade: build
-	tests/releases.sh $(OUT)/releases
-	bash -o pipefail -c 'PRYVD_RELEASES=$(abspath $(OUT))/releases UPGRADE_SEED=$(or $(SEED),1) UPGRADE_SEEDS=$(if $(filter command line,$(origin SEEDS)),$(SEEDS),1) \
-	  $(TEST) tests/EndToEnd --filter "FullyQualifiedName~Components.UpgradeTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|UPGRADED|Total|Error Message)"'
-
-# Moves a user of the example core while a client writes. The source, the target and the leader lose power at each step.
-e2e-users: build
-	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~UserMoveTests" --logger "console;verbosity=detailed"
-
-# Modifies a home at random while it is copied to another node or for a backup. Runs 200 seeds, or one with SEED.
-e2e-trees: build needs
-	TREE_SEED=$(or $(SEED),1) TREE_SEEDS=$(if $(SEED),1,200) $(TEST) tests/Pryvd.Tests --filter "FullyQualifiedName~ChangingTreeTests|FullyQualifiedName~TreeCopyTests" --logger "console;verbosity=normal"
-
-# Kills the source, target, leader or guard at each step of a standby refresh, under writes; 28 seeds cover every combination.
-# Without SEED it also tests recovery from lost machines and updates that are rolled back with their data.
-# make e2e-standby SEEDS=300, or SEED=17 for one seed
-e2e-standby: build needs
-	STANDBY_SEED=$(or $(SEED),0) STANDBY_SEEDS=$(if $(SEED),1,$(SEEDS)) $(TEST) tests/EndToEnd --filter "FullyQualifiedName~StandbyFaultTests$(if $(SEED),,|FullyQualifiedName~Components.StandbyTests)" --logger "console;verbosity=detailed"
-
-# Tests that three daemons deliver notifications while leaders are killed and the receiver is down. Takes about five minutes.
-e2e-messages: build
-	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~MessageTests" --logger "console;verbosity=detailed"
-
-# Tests backups of instances, users, containers, replicas and a whole installation.
-e2e-backups: build needs
-	$(TEST) tests/EndToEnd --filter "requirement=S5" --logger "console;verbosity=detailed"
-
-# Runs the container tests on docker; CI runs them on podman. Requires root. Debian's docker packages are unpacked into
-# $(OUT)/docker, not installed.
-e2e-docker: build needs
-	tests/docker.sh $(OUT)/docker
-	PRYVD_DOCKER=$(abspath $(OUT))/docker $(TEST) tests/Pryvd.Tests --filter "Category=Containers" --logger "console;verbosity=normal"
-	PRYVD_DOCKER=$(abspath $(OUT))/docker unshare --net sh -c 'ip link set lo up && $(TEST) tests/EndToEnd --filter "FullyQualifiedName~Components.ContainerTests|FullyQualifiedName~Components.PartsTests" --logger "console;verbosity=normal"'
-
-# Imports a compose project as one instance and moves it while a client writes. Also takes over a running project.
-e2e-parts: build needs
-	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~Components.PartsTests|FullyQualifiedName~Components.TakeOverTests|FullyQualifiedName~Components.ProjectChangesTests" --logger "console;verbosity=detailed"
-
-# Tests data residency with two datacenters: no move puts a user's data on a disk of the other datacenter, and erasing the user
-# deletes the data.
-e2e-places: build needs
-	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~PlaceTests" --logger "console;verbosity=detailed"
-
-# Tests replicated PostgreSQL and Redis: a node fails under writes, and a backup is restored.
-e2e-databases: build needs
-	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~Components.ReplicaTests" --logger "console;verbosity=detailed"
-
-# Installs Pryv.io on three machines from examples/pryv.io. Adds a core, changes the configuration and moves a user while clients
-# write, then restores a lost machine.
-# Pryv.io is not part of this project. examples/pryv.io/README.md describes how to build the archive.
-# make e2e-pryv PRYV_CORE=core.tar.gz
-e2e-pryv: pryv-core build needs
-	PRYV_CORE=$(abspath $(PRYV_CORE)) bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "FullyQualifiedName~PryvTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
-
-.PHONY: pryv-core
-pryv-core:
-	@test -f "$(PRYV_CORE)" || { echo "No Pryv.io archive at '$(PRYV_CORE)'. Build it as described in examples/pryv.io/README.md, then run: make e2e-pryv PRYV_CORE=core.tar.gz" >&2; exit 1; }
+# 'make e2e-NAME' is the same as 'make e2e ONLY=NAME'.
+e2e-%:
+	@$(MAKE) --no-print-directory e2e ONLY=$*
 
 # Runs 30 real daemons, 27 of them observers. Needs about 4 GB of memory.
 observers: build

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs the tests with real daemons, except those of 'make test'. Called by run.sh, which exports 'run', $results and
 # $configuration.
-# The daemons use fixed addresses and spend much time waiting. If root can create network namespaces, two test classes therefore
+# The daemons use fixed addresses and spend much time waiting. If root can create network namespaces, two groups of tests therefore
 # run in parallel, each in its own namespace. They use the published program, which starts faster. The package and machine tests
-# then run too. TEST_PART=1/2 selects every second class.
+# then run too. TEST_SECONDS limits the total duration of the groups; schedule.py describes which are selected.
 set -uo pipefail
 failed=0
 if [ "${PRYVD_REQUIRE_ALL:-}" != 1 ] || [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null || ! unshare --net true; then
@@ -17,9 +17,23 @@ make --no-print-directory packages || failed=1
 wait $tree || failed=1
 export PRYVD_PROGRAM=$PWD/out/machines/new/publish/pryvd
 
-apart() { unshare --net bash -c 'ip link set lo up; run EndToEnd "$1" "FullyQualifiedName~$1."' - "$1"; }
-export -f apart
-dotnet test --nologo "tests/EndToEnd/bin/$configuration/net10.0/EndToEnd.dll" --list-tests --filter "Category!=Observers30&Category!=Systemd&Length!=Long&FullyQualifiedName!~StoryTests" |
-  sed -nE 's/^ +(EndToEnd[A-Za-z.]*)\..*/\1/p' | sort -ru | awk -v part="${TEST_PART:-1/1}" 'split(part, p, "/") && NR % p[2] == p[1] % p[2]' | xargs -P 2 -I{} bash -c 'apart {}' || failed=1
+groups=$(python3 tests/schedule.py "tests/EndToEnd/bin/$configuration/net10.0/EndToEnd.dll" ${TEST_SECONDS:+"$TEST_SECONDS"}) || exit 1
+
+# The long upgrade tests need all earlier releases, and the short one only the previous release.
+release=0.4
+if grep -q 'UpgradeTests-Long ' <<<"$groups"; then release=; fi
+tests/releases.sh out/releases $release
+case $? in
+  0) ;;
+  2) echo "The upgrade tests are skipped."; groups=$(grep -vE '^Upgrade |UpgradeTests-Long ' <<<"$groups") ;;
+  *) failed=1 ;;
+esac
+
+echo "Tests with real daemons: $(cut -d' ' -f1 <<<"$groups" | xargs)"
+run_isolated() {
+  unshare --net bash -c 'ip link set lo up; run_exactly EndToEnd "$1" "$2"' - "$1" "$2"
+}
+export -f run_isolated
+xargs -P 2 -L 1 bash -c 'run_isolated "$@"' - <<<"$groups" || failed=1
 make --no-print-directory -k packages-test e2e-machines MADE=1 NUMBERS="$results" || failed=1
 exit $failed

@@ -1,12 +1,18 @@
 #!/usr/bin/env bash
-# releases.sh FOLDER: builds earlier releases from their commits into FOLDER/VERSION, unless they exist. make e2e-upgrade upgrades
-# from them.
+# releases.sh FOLDER [VERSION]: builds all earlier releases, or only VERSION, from their commits into FOLDER/VERSION, unless they
+# exist. The upgrade tests start from them. Exits with 2 if the clone lacks a commit.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mkdir -p "$1"
 into=$(realpath "$1")
 while read -r version commit; do
-  [ -e "$into/$version/pryvd" ] && continue
+  if [ "$version" != "${2:-$version}" ] || [ -e "$into/$version/pryvd" ]; then
+    continue
+  fi
+  if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+    echo "Release $version cannot be built, because this clone lacks commit $commit. Run 'git fetch --unshallow'." >&2
+    exit 2
+  fi
   sources=$(mktemp -d)
   git archive "$commit" | tar -x -C "$sources"
   # Build in a separate directory, so that no file of this tree affects the build.

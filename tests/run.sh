@@ -11,13 +11,17 @@ mkdir -p "$results"
 failed=0
 export configuration results
 
-# run PROJECT NAME FILTER: runs the project's tests that match FILTER and saves the results as NAME.trx. Tests that have their own
-# make target are excluded.
-run() {
-  dotnet test --nologo "tests/$1/bin/$configuration/net10.0/$1.dll" --filter "Category!=Observers30&Category!=Systemd&Length!=Long&($3)" \
+# run_exactly PROJECT NAME FILTER: runs the project's tests that match FILTER and saves the results as NAME.trx.
+run_exactly() {
+  dotnet test --nologo "tests/$1/bin/$configuration/net10.0/$1.dll" --filter "$3" \
     --logger "trx;LogFileName=$2.trx" --results-directory "$results"
 }
-export -f run
+
+# run PROJECT NAME FILTER: the same, without the long tests and those that need a special machine.
+run() {
+  run_exactly "$1" "$2" "Category!=Observers30&Category!=Systemd&Length!=Long&($3)"
+}
+export -f run_exactly run
 
 slow="Length=Slow|Category=Fuzz|Category=Mutation|Category=Containers"
 if [ "$part" = quick ]; then

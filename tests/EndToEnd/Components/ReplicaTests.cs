@@ -16,6 +16,21 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
+    /// <summary>Runs in every CI run beside other tests, so it uses a longer dead timeout and does not limit the time.</summary>
+    [DatabaseFact]
+    [Trait("requirement", "H3")]
+    public async Task H3_a_failover_of_PostgreSQL_keeps_all_acknowledged_writes()
+    {
+        await Nodes.FormThreeAsync();
+        await PrepareAsync();
+        (await Nodes[0].Cli("var", "set", "pryvd.dead_timeout_ms=10000")).Ok();
+        var database = new Postgres();
+        (await Nodes[0].Cli("component", "apply", Example(database.Example), "--yes", "--detach")).Ok();
+        await WaitUntilHealthyAsync(database);
+        await FailOverAsync(database);
+        await Nodes.SameDigestAsync();
+    }
+
     [DatabaseFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "H3")]
@@ -37,7 +52,12 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
 
         foreach (var database in databases)
         {
-            await FailOverAsync(database);
+            var took = await FailOverAsync(database);
+            Measured(
+                $"{database.Component}: node of the primary killed to the next acknowledged write, dead timeout {DeadTimeout.TotalSeconds} s",
+                took
+            );
+            Assert.True(took <= DeadTimeout + Margin, $"{database.Component} took writes again after {took.TotalMilliseconds:F0} ms");
             await SwitchOverAsync(database, isDrained: false);
             await SwitchOverAsync(database, isDrained: true);
         }
@@ -201,7 +221,8 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         base.Dispose();
     }
 
-    private async Task FailOverAsync(IDatabase database)
+    /// <returns>The time from the kill to the next acknowledged write.</returns>
+    private async Task<TimeSpan> FailOverAsync(IDatabase database)
     {
         var previous = (await CopiesAsync(database)).Single(copy => copy.Role == "primary");
         var victim = Nodes.Nodes.Single(node => node.Name == previous.Node);
@@ -217,14 +238,16 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
             () => Task.FromResult(writer.Acknowledged.Count > 9),
             Timeout
         );
+
+        // Only a follower that the leader has recorded as in sync takes over automatically.
+        await Until.Holds(
+            $"the followers of {database.Component} are in sync",
+            async () => (await CopiesAsync(database)).All(copy => copy.Role == "primary" || copy.IsInSync),
+            Timeout
+        );
         var killedAt = Stopwatch.GetTimestamp();
         NodeProcesses.KillAll(victim);
         var took = Stopwatch.GetElapsedTime(killedAt, await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout));
-        Measured(
-            $"{database.Component}: node of the primary killed to the next acknowledged write, dead timeout {DeadTimeout.TotalSeconds} s",
-            took
-        );
-        Assert.True(took <= DeadTimeout + Margin, $"{database.Component} took writes again after {took.TotalMilliseconds:F0} ms");
         await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Timeout);
         await writer.StopAsync();
 
@@ -248,6 +271,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
             async () => (await ReadAsync(database, previous)).SetEquals(stored),
             Timeout
         );
+        return took;
     }
 
     /// <summary>
@@ -326,7 +350,8 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
             instance.GetProperty("role").GetString() ?? "",
             instance.GetProperty("state").GetString()!,
             instance.GetProperty("address").GetString() ?? "",
-            instance.GetProperty("ports").EnumerateObject().Select(port => port.Value.GetInt32()).FirstOrDefault()
+            instance.GetProperty("ports").EnumerateObject().Select(port => port.Value.GetInt32()).FirstOrDefault(),
+            instance.TryGetProperty("in_sync", out var inSync) && inSync.ValueKind == JsonValueKind.True
         );
 
     /// <summary>Returns the path of an example in the checkout that the tests were built from.</summary>
@@ -343,5 +368,5 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         throw new DirectoryNotFoundException("no Pryvd.sln above the tests");
     }
 
-    private sealed record Copy(string Id, string Node, string Role, string State, string Address, int Port);
+    private sealed record Copy(string Id, string Node, string Role, string State, string Address, int Port, bool IsInSync);
 }

@@ -1,0 +1,127 @@
+"""schedule.py ASSEMBLY [SECONDS]: selects tests with real daemons and prints one line 'NAME FILTER' for each group, longest first.
+
+Without SECONDS all groups are selected. Otherwise groups are taken in this order until their durations add up to SECONDS:
+1. an upgrade from the previous release and a database failover
+2. classes whose own file changed, the most recent change first
+3. classes that cover a changed folder, according to EndToEnd/schedule.txt
+4. all other groups, including the long tests
+Within 3 and 4 the order depends on the day of the last commit, so that every group gets its turn.
+
+TEST_BASE names the commit that changes are compared with. The default is the point where the branch left origin/main. On main
+itself, the commits of the last twelve hours count as the change.
+"""
+
+import hashlib
+import os
+import pathlib
+import re
+import subprocess
+import sys
+from dataclasses import dataclass
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+RECENT_SECONDS = 12 * 3600
+DEFAULT_SECONDS = 90
+LONG_SECONDS = 300
+
+# These tests need 4 GB of memory, systemd as process 1 or an archive of Pryv.io, or 'make test' runs them.
+ELIGIBLE = "Category!=Observers30&Category!=Systemd&Category!=Pryv&FullyQualifiedName!~StoryTests"
+
+
+@dataclass(frozen=True)
+class Group:
+    name: str
+    filter: str
+    seconds: int
+    file: str = ""
+    folders: tuple = ()
+
+
+UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.4", 100)
+DATABASE_FAILOVER = "EndToEnd.Components.ReplicaTests"
+
+
+def git(*arguments):
+    """Returns the output, or an empty string if the command fails, for example outside a repository."""
+    result = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False)
+    return result.stdout.strip() if result.returncode == 0 else ""
+
+
+def changed_files():
+    """Returns the time of the last change of each changed file."""
+    base = os.environ.get("TEST_BASE") or git("merge-base", "HEAD", "origin/main")
+    if base and base != git("rev-parse", "HEAD"):
+        commits = f"{base}..HEAD"
+    else:
+        commits = f"--since=@{int(git('log', '-1', '--format=%ct') or RECENT_SECONDS) - RECENT_SECONDS}"
+    times = {}
+    time = 0
+    for line in git("log", commits, "--name-only", "--format=@%ct").splitlines():
+        if line.startswith("@"):
+            time = int(line[1:])
+        elif line:
+            times.setdefault(line, time)
+    return times
+
+
+def read_table():
+    table = {}
+    for line in (ROOT / "tests/EndToEnd/schedule.txt").read_text().splitlines():
+        if not line or line.startswith("#"):
+            continue
+        name, seconds, *names = line.split()
+        folders = tuple(os.path.normpath(f"src/pryvd/{folder}") + "/" for folder in names)
+        for folder in folders:
+            if not (ROOT / folder).is_dir():
+                sys.exit(f"tests/EndToEnd/schedule.txt names {folder} for {name}, but that folder does not exist.")
+        table[name] = (int(seconds), folders)
+    return table
+
+
+def list_classes(assembly, condition):
+    command = ["dotnet", "test", "--nologo", assembly, "--list-tests", "--filter", f"{ELIGIBLE}&{condition}"]
+    listing = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+    return sorted(set(re.findall(r"^ +(EndToEnd(?:\.\w+)+)\.\w+", listing, re.MULTILINE)))
+
+
+def list_groups(assembly):
+    table = read_table()
+    groups = []
+    for name in list_classes(assembly, "Length!=Long"):
+        seconds, folders = table.get(name.split(".")[-1], (DEFAULT_SECONDS, ()))
+        file = "tests/" + name.replace(".", "/") + ".cs"
+        groups.append(Group(name, f"{ELIGIBLE}&Length!=Long&FullyQualifiedName~{name}.", seconds, file, folders))
+    if not groups:
+        sys.exit(f"{assembly} contains no tests. Run 'make build' first.")
+    for name in list_classes(assembly, "Length=Long"):
+        groups.append(Group(f"{name}-Long", f"{ELIGIBLE}&Length=Long&FullyQualifiedName~{name}.", LONG_SECONDS))
+    return groups
+
+
+def select(groups, budget):
+    changed = changed_files()
+    day = git("log", "-1", "--format=%cs")
+
+    def priority(group):
+        rotation = hashlib.sha256(f"{day} {group.name}".encode()).hexdigest()
+        if group.file in changed:
+            return (0, -changed[group.file], rotation)
+        is_affected = any(file.startswith(group.folders) for file in changed)
+        return (1 if is_affected else 2, 0, rotation)
+
+    selected = [UPGRADE] + [group for group in groups if group.name == DATABASE_FAILOVER]
+    for group in sorted(groups, key=priority):
+        if group not in selected and sum(other.seconds for other in selected) + group.seconds <= budget:
+            selected.append(group)
+    return selected
+
+
+def main():
+    groups = list_groups(sys.argv[1])
+    selected = select(groups, int(sys.argv[2])) if len(sys.argv) > 2 else groups
+    for group in sorted(selected, key=lambda group: -group.seconds):
+        print(group.name, group.filter)
+
+
+if __name__ == "__main__":
+    main()
