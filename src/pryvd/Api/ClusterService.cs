@@ -130,7 +130,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     }
 
     public override Task<StatusReply> GetStatus(StatusRequest request, ServerCallContext context) =>
-        Task.FromResult(NodeStatus.Create(host));
+        Task.FromResult(NodeStatus.Create(host, request.AllAlerts));
 
     public override Task<NewRequestIdReply> NewRequestId(NewRequestIdRequest request, ServerCallContext context) =>
         Task.FromResult(new NewRequestIdReply { RequestId = RequestIds.New(host.RequireSession().Store.Applied).ToString() });

@@ -87,7 +87,7 @@ internal sealed class ComponentService(
         var page = rest.Take(limit + 1).ToList();
         var restarts = await _restarts.ReadAsync(info, context);
         var shown = ReplySize.TakeFitting(
-            page.Take(limit).Select(item => RestartCounts.Add(ComponentMessages.ToProto(view.State, item), restarts)),
+            page.Take(limit).Select(item => RestartCounts.Add(view.State, ComponentMessages.ToProto(view.State, item), restarts)),
             item => item.CalculateSize()
         );
         var isLast = shown.Count == page.Count;
@@ -106,7 +106,7 @@ internal sealed class ComponentService(
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var component = view.State.Running.Components.GetValueOrDefault(name) ?? throw NotFound(name);
         var restarts = await _restarts.ReadAsync(info, context);
-        var shown = RestartCounts.Add(ComponentMessages.ToProto(view.State, component), restarts);
+        var shown = RestartCounts.Add(view.State, ComponentMessages.ToProto(view.State, component), restarts);
         await (request.Parts ? _parts.AddAsync(view.State, shown, info.Stale, context.CancellationToken) : Task.CompletedTask);
         return new GetComponentReply
         {

@@ -1,5 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
 using Pryvd.Operations;
 
 namespace Pryvd.Api;
@@ -7,24 +9,49 @@ namespace Pryvd.Api;
 /// <summary>Builds alerts about lost writes, and about data protection that is configured but not working.</summary>
 internal static class DataProtectionAlerts
 {
-    /// <summary>How long the status reports a failover that lost writes.</summary>
+    private const int MaxListedNames = 5;
+
+    /// <summary>
+    /// How long a failover job raises its alert. The leader records the alert as an incident, which stays until it is
+    /// acknowledged. Only a cluster with nodes of 0.4 cannot record incidents.
+    /// </summary>
     private static readonly TimeSpan DataLossRetention = TimeSpan.FromDays(1);
 
-    public static IEnumerable<Notice> From(ClusterState state, long nowMs) =>
-        LostWrites(state, nowMs).Concat(UnreachableRepository(state));
+    /// <summary>The leader chooses a standby node shortly after an instance has started.</summary>
+    private static readonly TimeSpan PlacementGrace = TimeSpan.FromSeconds(30);
 
-    private static IEnumerable<Notice> LostWrites(ClusterState state, long nowMs) =>
-        from job in state.Jobs.Values
-        where !job.IsOpen && nowMs - state.PastMs(job.ChangedMs) < DataLossRetention.TotalMilliseconds
-        let loss = FailoverJob.DescribeLoss(job)
-        where loss is not null
-        let instance = loss.Value.Instance
-        where state.Running.Components.ContainsKey(instance.Component)
-        select new Notice(
-            AlertCode.WritesLost,
-            $"instance/{instance}",
-            $"{loss.Value.Text}. 'pryvd data list {instance.Component}' shows the data copies that may still contain these writes."
-        );
+    private static readonly TimeSpan CatchUpGrace = TimeSpan.FromMinutes(5);
+
+    /// <summary>How long after the setup of backups an untested restore becomes a warning.</summary>
+    private static readonly TimeSpan RestoreTestGrace = TimeSpan.FromDays(7);
+
+    public static IEnumerable<Notice> From(ClusterState state, long nowMs, NodeDowntime downtime) =>
+        LostWrites(state, nowMs, downtime)
+            .Concat(UnreachableRepository(state))
+            .Concat(UntestedRestores(state, nowMs))
+            .Concat(MissingStandbys(state, nowMs))
+            .Concat(MissingReplicas(state, nowMs));
+
+    private static IEnumerable<Notice> LostWrites(ClusterState state, long nowMs, NodeDowntime downtime)
+    {
+        foreach (var job in state.Jobs.Values)
+        {
+            if (
+                nowMs - state.PastMs(job.ChangedMs) >= DataLossRetention.TotalMilliseconds
+                || FailoverJob.LossOf(job) is not { } loss
+                || !state.Running.Components.ContainsKey(loss.Instance.Component)
+            )
+            {
+                continue;
+            }
+
+            var from = job.Get(Job.From);
+            var downMs = state.Nodes.Find(from) is { } node ? downtime.SinceMs(node, loss.AtMs) : 0;
+            var after = downMs > 0 ? $" after {Age.Format(loss.AtMs - downMs)}" : "";
+            var text = $"{loss.Instance} failed over to {loss.To}{after}. {loss.Writes}; they may still be on {from}.";
+            yield return new Notice(AlertCode.WritesLost, $"instance/{loss.Instance}", text) { SinceMs = loss.AtMs };
+        }
+    }
 
     private static IEnumerable<Notice> UnreachableRepository(ClusterState state)
     {
@@ -37,4 +64,76 @@ internal static class DataProtectionAlerts
             yield return new Notice(AlertCode.BackupNodeDown, "cluster/repository", text);
         }
     }
+
+    /// <summary>One tested instance is enough for a component, because all its instances are backed up in the same way.</summary>
+    private static IEnumerable<Notice> UntestedRestores(ClusterState state, long nowMs)
+    {
+        var settings = BackupSettings.From(state.Vars);
+        if (settings.To.Length == 0)
+        {
+            yield break;
+        }
+
+        var setupMs = state.PastMs(settings.RepositorySetMs);
+        var untested = BackupJob
+            .Scheduled(state)
+            .Where(instance => state.Backups.GetValueOrDefault($"{instance}") > setupMs)
+            .GroupBy(instance => instance.Component)
+            .Where(instances => instances.All(instance => TestedRestores.LastMs(state, instance) <= setupMs))
+            .Select(instances => instances.First())
+            .ToList();
+        if (untested.Count == 0)
+        {
+            yield break;
+        }
+
+        var names = string.Join(", ", untested.Take(MaxListedNames).Select(instance => instance.Component));
+        var more = untested.Count > MaxListedNames ? $" and {untested.Count - MaxListedNames} more" : "";
+        yield return new Notice(AlertCode.RestoreUntested, "cluster/restores", $"No restore of {names}{more} was ever tested.")
+        {
+            Severity = nowMs - setupMs < RestoreTestGrace.TotalMilliseconds ? AlertSeverity.Info : AlertSeverity.Warning,
+            SinceMs = setupMs,
+            Command = $"pryvd backup verify {untested[0]}",
+            Components = [.. untested.Select(instance => instance.Component)],
+        };
+    }
+
+    /// <summary>Reports standbys that have no working node. A standby node reports failed copies itself.</summary>
+    private static IEnumerable<Notice> MissingStandbys(ClusterState state, long nowMs) =>
+        from assignment in state.Running.Assignments.All
+        where assignment is { Wanted: true, HomeMade: true } && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0
+        let standbyNode = assignment.Standby is { } id ? state.Nodes.Find(id) : null
+        where standbyNode is null or { IsRemoved: true } or { State: NodeState.Dead }
+        where state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
+        where state.Running.StatusOf(assignment) is { } status && HasLasted(state, status.SinceMs, PlacementGrace, nowMs)
+        let reason = standbyNode is { IsRemoved: false }
+            ? $"{standbyNode.Name}, which stores it, is dead"
+            : "no other node can store it"
+        select new Notice(
+            AlertCode.StandbyMissing,
+            $"instance/{assignment.Instance}",
+            $"{assignment.Instance} has no standby, because {reason}."
+        );
+
+    private static IEnumerable<Notice> MissingReplicas(ClusterState state, long nowMs) =>
+        from assignment in state.Running.Assignments.All
+        where assignment is { Wanted: true, Role: InstanceRole.Follower }
+        let problem = ReplicaProblem(state, assignment, nowMs)
+        where problem is not null
+        select new Notice(AlertCode.ReplicaMissing, $"instance/{assignment.Instance}", $"The replica {assignment.Instance} {problem}.");
+
+    private static string? ReplicaProblem(ClusterState state, Assignment follower, long nowMs)
+    {
+        if (state.Nodes.Find(follower.Node) is { State: NodeState.Dead } node)
+        {
+            return $"is on {node.Name}, which is dead";
+        }
+
+        return follower is { InSync: false, SyncMs: > 0 } && HasLasted(state, follower.SyncMs, CatchUpGrace, nowMs)
+            ? "has fallen behind its primary and has not caught up"
+            : null;
+    }
+
+    private static bool HasLasted(ClusterState state, long sinceMs, TimeSpan duration, long nowMs) =>
+        nowMs - state.PastMs(sinceMs) >= duration.TotalMilliseconds;
 }

@@ -14,7 +14,7 @@ internal static class MachineNotices
     /// </summary>
     private static readonly TimeSpan CertificateWarningPeriod = TimeSpan.FromDays(5);
 
-    /// <summary>How long the status reports that a node came back with an outdated disk.</summary>
+    /// <summary>How long an outdated disk raises its alert. The recorded incident stays until it is acknowledged.</summary>
     private static readonly TimeSpan OldDiskNoticePeriod = TimeSpan.FromDays(2);
 
     /// <summary>Maximum number of names listed in one notice.</summary>
@@ -71,10 +71,13 @@ internal static class MachineNotices
             $"node/{node.Name}",
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{node.Name} came back {Age.Format(nowMs - state.PastMs(disk.SinceMs))} ago with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. "
+                $"{node.Name} came back with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. "
             )
                 + $"The cluster has no newer data of {string.Join(", ", instances.Take(MaxListedNames))}{(instances.Count > MaxListedNames ? $" and {instances.Count - MaxListedNames} more" : "")}, so {(instances.Count == 1 ? "it continues" : "they continue")} with the old data. If you have newer data, stop the component and copy the data into homes/{instances[0]} on that node."
-        );
+        )
+        {
+            SinceMs = disk.SinceMs,
+        };
 
     private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) =>
         state
@@ -113,6 +116,12 @@ internal static class MachineNotices
                 AlertCode.FrequentCrashes,
                 $"instance/{warning.Subject}",
                 $"{warning.Subject} keeps crashing on {node} and is restarted each time. 'pryvd component explain {warning.Subject}' shows how it exited, and 'pryvd logs {warning.Subject}' shows its output."
+            ),
+            NodeWarningKind.InternalError => new Notice(
+                AlertCode.InternalError,
+                $"fault/{node}",
+                $"An internal error in pryvd on {node} blocks {warning.Subject}. Please report this with the output of "
+                    + "'journalctl -u pryvd' on that node."
             ),
             NodeWarningKind.DataLeftBehind => DataLeftBehindAlert(node, warning),
             NodeWarningKind.MountBlocksCleanup => new Notice(

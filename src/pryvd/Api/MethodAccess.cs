@@ -32,6 +32,7 @@ internal static class MethodAccess
 
     private static readonly string[] WriteVerbs =
     [
+        "Acknowledge",
         "Add",
         "Apply",
         "Approve",

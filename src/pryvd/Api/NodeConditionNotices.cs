@@ -11,11 +11,14 @@ internal static class NodeConditionNotices
 {
     /// <param name="own">This node's current fault, or null.</param>
     public static IEnumerable<Notice> Collect(ClusterState state, NodeId self, NodeCondition? own) =>
-        (
-            own is null ? [] : (Notice[])[new Notice(AlertCode.DiskProblem, $"node/{state.Nodes.Find(self)?.Name}", own.Text)]
-        ).Concat(
-            state
-                .Nodes.Active.Where(node => node.Id != self && node.Condition is not null)
-                .Select(node => new Notice(AlertCode.DiskProblem, $"node/{node.Name}", node.Condition!.Text))
-        );
+        state
+            .Nodes.Active.Where(node => node.Id != self && node.Condition is not null)
+            .Select(node => Create(node.Name, node.Condition!))
+            .Concat(own is null ? [] : [Create(state.Nodes.Find(self)?.Name ?? "", own)]);
+
+    private static Notice Create(string node, NodeCondition condition) =>
+        new(AlertCode.DiskProblem, $"node/{node}", condition.Text)
+        {
+            Severity = condition.Kind == NodeConditionKind.DiskFull ? AlertSeverity.Critical : AlertSeverity.Warning,
+        };
 }

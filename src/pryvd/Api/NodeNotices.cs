@@ -17,21 +17,18 @@ internal static class NodeNotices
     /// <param name="reply">The node's status, complete except for the notices.</param>
     public static IEnumerable<Notice> Collect(ClusterSession session, StatusReply reply)
     {
-        var (cluster, nowMs) = (session.Store.Read().State, session.Time.NowMs);
+        var view = session.Store.Read();
+        var (cluster, nowMs) = (view.State, session.Time.NowMs);
+        var leaderLostMs = session.LeaderSilence is { } silence ? nowMs - (long)silence.TotalMilliseconds : 0;
         return QuorumNotices(reply)
+            .Select(notice => notice with { SinceMs = leaderLostMs })
             .Concat(VoterNotices(session, cluster))
             .Concat(LocalNotices(reply))
-            .Concat(SourceNotices(cluster))
-            .Concat(JobNotices(cluster))
-            .Concat(BackupNotices(cluster))
-            .Concat(DeliveryNotices(cluster))
-            .Concat(SilenceNotices(cluster, nowMs))
-            .Concat(MachineNotices.Collect(cluster, nowMs))
-            .Concat(DataProtectionAlerts.From(cluster, nowMs))
-            .Concat(StandbyNotices.Collect(cluster))
-            .Concat(TakeoverNotices.Collect(cluster, nowMs))
-            .Concat(UpgradeNotices.Collect(cluster))
-            .Concat(RunningNotices.Collect(cluster, nowMs))
+            .Concat(
+                // This node's own internal errors are added below, with their reasons.
+                FromState(cluster, nowMs, new NodeDowntime(cluster, view.NodeHistory))
+                    .Where(notice => notice.Subject != $"fault/{reply.Node}")
+            )
             .Concat(DiskTrustAlerts.Create(session.Context.Trust, cluster, new NodeId(session.NodeId), reply.Quorum))
             .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, new NodeId(session.NodeId)))
             .Concat(
@@ -42,7 +39,7 @@ internal static class NodeNotices
             .Concat(
                 session.Faults.Active.Select(fault => new Notice(
                     AlertCode.InternalError,
-                    $"fault/{fault.Work}",
+                    $"fault/{reply.Node}",
                     $"An internal error in pryvd on {reply.Node} blocks {fault.Work}: {Sentence.WithPeriod(fault.Reason)} pryvd keeps retrying, and other work continues. Please report this with the output of 'journalctl -u pryvd'."
                 ))
             )
@@ -54,6 +51,21 @@ internal static class NodeNotices
                 ))
             );
     }
+
+    /// <summary>Returns the alerts that follow from the replicated state, and are therefore the same on all nodes.</summary>
+    public static IEnumerable<Notice> FromState(ClusterState cluster, long nowMs, NodeDowntime downtime) =>
+        SourceNotices(cluster)
+            .Concat(JobNotices(cluster))
+            .Concat(BackupNotices(cluster))
+            .Concat(DeliveryNotices(cluster))
+            .Concat(SilenceNotices(cluster, nowMs))
+            .Concat(MachineNotices.Collect(cluster, nowMs))
+            .Concat(DataProtectionAlerts.From(cluster, nowMs, downtime))
+            .Concat(StandbyNotices.Collect(cluster))
+            .Concat(TakeoverNotices.Collect(cluster, nowMs))
+            .Concat(UpgradeNotices.Collect(cluster))
+            .Concat(RunningNotices.Collect(cluster, nowMs, downtime))
+            .Concat(DegradedServiceAlerts.Collect(cluster, nowMs, downtime));
 
     private static string NameOf(ClusterState cluster, string node) => cluster.Nodes.Find(new NodeId(node))?.Name ?? node;
 
@@ -167,6 +179,7 @@ internal static class NodeNotices
         )
         {
             IsTransient = !waits,
+            SinceMs = waits ? job.ChangedMs : job.StartedMs,
         };
 
     private static IEnumerable<Notice> DeliveryNotices(ClusterState cluster) =>

@@ -15,6 +15,8 @@ namespace Pryvd.Api;
 /// <summary>Builds the status reply from local knowledge, without waiting for other nodes.</summary>
 internal static class NodeStatus
 {
+    private const int MaxEnded = 10;
+
     private static readonly TimeSpan MaxLeaderSilence = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -25,35 +27,41 @@ internal static class NodeStatus
 
     private static readonly int[] ElectionSteps = [500, 1_000, 2_000, 5_000, 10_000, (int)SettingRule.ElectionMs.Maximum];
 
-    public static StatusReply Create(NodeHost host)
+    /// <param name="allAlerts">True to list many more alerts of each kind, and all incidents that have ended.</param>
+    public static StatusReply Create(NodeHost host, bool allAlerts = false)
     {
         var reply = BaseStatus(host);
-        var notices = NoticeList.Limit(Notices(host, reply));
+        var active = Notices(host, reply);
+        var notices = allAlerts ? [.. active.Take(Incident.MaxCount)] : NoticeList.Limit(active);
         reply.Notices.AddRange(notices.Select(notice => notice.Text));
         reply.Outages.AddRange(notices.Where(notice => notice.IsOutage).Select(notice => notice.Text));
-        reply.Needs.AddRange(
-            notices.Select(notice => new Need
-            {
-                Code = notice.Code.Name,
-                Kind = notice.Kind.Word(),
-                Subject = notice.Subject,
-                Text = notice.Text,
-                Outage = notice.IsOutage,
-                Passing = notice.IsTransient,
-            })
-        );
+        reply.Needs.AddRange(notices.Select(AlertMessages.ToProto));
+        if (host is { Phase: NodePhase.Running, Session: { } session })
+        {
+            var ended = Incidents.Ended(session.Store.Read().State, active);
+            var shown = allAlerts ? ended : ended.Where(item => Incidents.IsUnseen(item, session.Time.NowMs)).Take(MaxEnded);
+            reply.Ended.AddRange(shown.Select(AlertMessages.ToProto).OfType<Need>());
+        }
+
         return reply;
     }
 
-    /// <summary>Returns all notices, without the count limit of the status reply.</summary>
-    public static IReadOnlyList<Notice> Notices(NodeHost host) => [.. Notices(host, BaseStatus(host))];
+    /// <summary>Returns all active alerts, the worst first, without the count limit of the status reply.</summary>
+    public static IReadOnlyList<Notice> Notices(NodeHost host) => Notices(host, BaseStatus(host));
 
-    private static IEnumerable<Notice> Notices(NodeHost host, StatusReply reply) =>
-        host.Session is not { } session
-            ? []
-            : NodeConditionNotices
-                .Collect(session.Store.Read().State, new NodeId(session.NodeId), host.Condition)
-                .Concat(host.Phase == NodePhase.Running ? NodeNotices.Collect(session, reply) : []);
+    private static IReadOnlyList<Notice> Notices(NodeHost host, StatusReply reply)
+    {
+        if (host.Session is not { } session)
+        {
+            return [];
+        }
+
+        var state = session.Store.Read().State;
+        var conditions = NodeConditionNotices
+            .Collect(state, new NodeId(session.NodeId), host.Condition)
+            .Concat(host.Phase == NodePhase.Running ? NodeNotices.Collect(session, reply) : []);
+        return Incidents.Active(state, conditions);
+    }
 
     private static StatusReply BaseStatus(NodeHost host)
     {

@@ -12,12 +12,12 @@ internal static class NoticeList
     public static IReadOnlyList<Notice> Limit(IEnumerable<Notice> notices)
     {
         var all = notices.DistinctBy(notice => notice.Text).ToList();
-        var groups = all.GroupBy(notice => (notice.Kind, notice.IsOutage))
+        var groups = all.GroupBy(notice => (notice.Kind, notice.Severity, notice.IsOutage))
             .ToDictionary(group => group.Key, group => Choose([.. group]));
         var shown = new List<Notice>();
         foreach (var notice in all)
         {
-            var (chosen, omitted) = groups[(notice.Kind, notice.IsOutage)];
+            var (chosen, omitted) = groups[(notice.Kind, notice.Severity, notice.IsOutage)];
             if (!chosen.Contains(notice))
             {
                 continue;
@@ -26,7 +26,16 @@ internal static class NoticeList
             shown.Add(notice);
             if (omitted > 0 && notice == chosen[^1])
             {
-                shown.Add(notice with { Subject = "", Text = More(notice.Kind, omitted) });
+                shown.Add(
+                    new Notice(notice.Code, "", More(notice.Kind, omitted))
+                    {
+                        Severity = notice.Severity,
+                        IsOutage = notice.IsOutage,
+                        IsTransient = notice.IsTransient,
+                        Effect = "",
+                        Command = "pryvd alert list",
+                    }
+                );
             }
         }
 

@@ -22,6 +22,12 @@ internal sealed class ReceiverService(NodeHost host, LeaderCalls leader) : Recei
         return CallLeaderAsync<SetSilenceReply>(request, context);
     }
 
+    public override Task<AcknowledgeAlertsReply> AcknowledgeAlerts(AcknowledgeAlertsRequest request, ServerCallContext context)
+    {
+        AuditLog.SetSubject(context, Model.Clip.To(string.Join(' ', request.Names), Model.Names.MaxName));
+        return CallLeaderAsync<AcknowledgeAlertsReply>(request, context);
+    }
+
     private Task<T> CallLeaderAsync<T>(Google.Protobuf.IMessage request, ServerCallContext context)
         where T : Google.Protobuf.IMessage<T>, new() =>
         leader.CallAsync<T>(request, context, Caller.Identify(context, host.RequireSession().NodeName));

@@ -42,8 +42,9 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
         }
     }
 
-    public static Component Add(Component component, GetRestartsReply reported)
+    public static Component Add(Model.ClusterState state, Component component, GetRestartsReply reported)
     {
+        component.Safety = DataSafetyMessages.Create(state, component.Name, reported);
         foreach (var instance in component.Instances)
         {
             instance.Restarts = reported.Instances.TryGetValue(instance.Id, out var restarts) ? restarts : null;

@@ -18,13 +18,14 @@ internal static class RunningNotices
     private static readonly TimeSpan LateRunGrace = TimeSpan.FromMinutes(5);
 
     /// <param name="nowMs">The cluster time.</param>
-    public static IEnumerable<Notice> Collect(ClusterState state, long nowMs)
+    public static IEnumerable<Notice> Collect(ClusterState state, long nowMs, NodeDowntime? downtime = null)
     {
         var updates = Updates(state);
-        return Waiting(state)
+        downtime ??= new NodeDowntime(state, _ => []);
+        return Waiting(state, nowMs, downtime)
             .Concat(Lost(state))
             .Concat(Unplaced(state))
-            .Concat(Idle(state))
+            .Concat(Idle(state, downtime))
             .Concat(updates.Values)
             .Concat(Stuck(state))
             .Concat(FailedRuns(state))
@@ -93,28 +94,23 @@ internal static class RunningNotices
 
     private static Notice NodeNotice(AlertCode code, Node node, string text) => new(code, $"node/{node.Name}", text);
 
-    private static IEnumerable<Notice> Waiting(ClusterState state)
+    private static IEnumerable<Notice> Waiting(ClusterState state, long nowMs, NodeDowntime downtime)
     {
         var homes = Homes(state);
         return Dead(state)
             .Where(node => homes[node.Id].Any())
-            .SelectMany(node =>
-                Waiting(state, node, homes[node.Id].ToLookup(assignment => HasSuccessor(state, assignment)))
-                    .Select(text =>
-                        NodeNotice(AlertCode.NodeDeadWithInstances, node, text) with
-                        {
-                            IsOutage = true,
-                            Components = [.. homes[node.Id].Select(assignment => assignment.Instance.Component).Distinct()],
-                        }
-                    )
-            );
+            .SelectMany(node => Waiting(state, node, homes[node.Id], downtime.SinceMs(node), nowMs));
     }
 
-    private static IEnumerable<string> Waiting(ClusterState state, Node node, ILookup<bool, Assignment> hasSuccessor)
+    private static IEnumerable<Notice> Waiting(ClusterState state, Node node, IEnumerable<Assignment> all, long downMs, long nowMs)
     {
+        var hasSuccessor = all.ToLookup(assignment => HasSuccessor(state, assignment));
         if (hasSuccessor[true].Any())
         {
-            yield return $"{node.Name} is dead and had the primary of {ListNames([.. hasSuccessor[true]])}; another copy takes over.";
+            yield return Create(
+                hasSuccessor[true],
+                $"{node.Name} is dead and had the primary of {ListNames([.. hasSuccessor[true]])}; another copy takes over."
+            );
         }
 
         var hasStandby = hasSuccessor[false]
@@ -123,26 +119,54 @@ internal static class RunningNotices
         var shutDown = isAutomatic[true].ToLookup(assignment => CleanShutdown.StoppedAtMs(state, assignment) is not null);
         if (shutDown[true].Any())
         {
-            yield return $"{node.Name} was shut down; {ListNames([.. shutDown[true]])} will fail over only if the standby has the last "
-                + "writes. 'pryvd component explain INSTANCE' shows the state of the standby, and 'pryvd component failover INSTANCE' fails over now.";
+            yield return Create(
+                shutDown[true],
+                $"{node.Name} was shut down; {ListNames([.. shutDown[true]])} will fail over only if the standby has the last "
+                    + "writes. 'pryvd component explain INSTANCE' shows the state of the standby, and 'pryvd component failover INSTANCE' fails over now."
+            );
         }
 
         if (shutDown[false].Any())
         {
-            yield return $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will fail over to a standby once the node has been unresponsive for long enough. 'pryvd component failover INSTANCE' does it now."
-                + WithoutStandby(state, node, isAutomatic[true]);
+            var failoverMs = downMs == 0 ? 0 : downMs + state.Settings.StandbyAfterMs;
+            var when = failoverMs > nowMs ? $"in {Age.Format(failoverMs - nowMs)}" : "as soon as possible";
+            yield return Create(
+                shutDown[false],
+                $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will fail over to a standby {when}. 'pryvd component failover INSTANCE' does it now."
+                    + WithoutStandby(state, node, isAutomatic[true])
+            ) with
+            {
+                FailoverMs = failoverMs,
+            };
         }
 
         if (isAutomatic[false].Any())
         {
-            yield return $"{node.Name} is dead; {ListNames([.. isAutomatic[false]])} cannot run before it is back. If that takes too long, 'pryvd component failover INSTANCE' fails over to the standby and loses the latest writes."
-                + WithoutStandby(state, node, isAutomatic[false]);
+            yield return Create(
+                isAutomatic[false],
+                $"{node.Name} is dead; {ListNames([.. isAutomatic[false]])} cannot run before it is back. If that takes too long, 'pryvd component failover INSTANCE' fails over to the standby and loses the latest writes."
+                    + WithoutStandby(state, node, isAutomatic[false])
+            );
         }
 
         if (hasStandby[false].Any())
         {
-            yield return $"{node.Name} is dead; {ListNames([.. hasStandby[false]])} cannot run before it is back. {RecoveryAdvice(node, hasStandby[false].Any(assignment => HasBackup(state, assignment)))}";
+            yield return Create(
+                hasStandby[false],
+                $"{node.Name} is dead; {ListNames([.. hasStandby[false]])} cannot run before it is back. {RecoveryAdvice(node, hasStandby[false].Any(assignment => HasBackup(state, assignment)))}"
+            );
         }
+
+        Notice Create(IEnumerable<Assignment> down, string text) =>
+            NodeNotice(AlertCode.NodeDeadWithInstances, node, text) with
+            {
+                IsOutage = true,
+                SinceMs = downMs,
+                Components = [.. down.Select(assignment => assignment.Instance.Component).Distinct()],
+                Instances = [.. down.Select(assignment => assignment.Instance)],
+                Effect = $"{ListNames([.. down])} {(down.Count() == 1 ? "does" : "do")} not serve.",
+                Command = $"pryvd component explain {down.First().Instance}",
+            };
     }
 
     /// <summary>
@@ -159,7 +183,7 @@ internal static class RunningNotices
             : DiskCopies.Advice(node)
                 ?? $"If it never comes back, 'pryvd node decommission {node.Name}' removes it{(hasBackups ? ", and 'pryvd backup restore --lost' then restores the last backups on other nodes" : "")}.";
 
-    private static IEnumerable<Notice> Idle(ClusterState state)
+    private static IEnumerable<Notice> Idle(ClusterState state, NodeDowntime downtime)
     {
         var homes = Homes(state);
         return Dead(state)
@@ -169,7 +193,10 @@ internal static class RunningNotices
                     AlertCode.NodeDead,
                     node,
                     $"{node.Name} is dead; no instance depends on it. {DiskCopies.Advice(node)}".TrimEnd()
-                )
+                ) with
+                {
+                    SinceMs = downtime.SinceMs(node),
+                }
             );
     }
 

@@ -17,7 +17,11 @@ internal static class TakeoverNotices
         where assignment is { Role: InstanceRole.Primary, Wanted: true, AwaitingMs: > 0 }
         let text = Describe(state, assignment, nowMs)
         where text is not null
-        select new Notice(AlertCode.FailoverBlocked, $"instance/{assignment.Instance.First}", text);
+        select new Notice(AlertCode.FailoverBlocked, $"instance/{assignment.Instance.First}", text)
+        {
+            IsOutage = true,
+            SinceMs = assignment.AwaitingMs,
+        };
 
     /// <summary>
     /// Explains why the failover is blocked. Returns null if the instance is not waiting for an unavailable replica.

@@ -34,6 +34,7 @@ internal static class CommandTree
         ("logs", LogsVerb.Create),
         ("exec", ExecVerb.Create),
         ("event", Events),
+        ("alert", Alerts),
         ("notify", Notifications),
         ("data", Data),
         ("backup", Backups),
@@ -158,6 +159,9 @@ internal static class CommandTree
 
     private static Verb Events(GlobalOptions globals) =>
         Noun("event", "What changed, when, by whom and why", EventList.Create(globals), EventWatch.Create(globals));
+
+    private static Verb Alerts(GlobalOptions globals) =>
+        Noun("alert", "Active and past alerts", AlertList.Create(globals), AlertAcknowledge.Create(globals));
 
     private static Verb Notifications(GlobalOptions globals) =>
         Noun(

@@ -207,6 +207,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
             Case.ChangeNodeTags => NodeCommands.Apply(transaction, envelope.ChangeNodeTags),
             Case.RecordSource => MachineCommands.Apply(transaction, envelope.RecordSource),
             Case.RecordTold => NotificationCommand.Apply(transaction, envelope.RecordTold),
+            Case.RecordIncidents => IncidentCommand.Apply(transaction, envelope.RecordIncidents),
             Case.KeepNode => MachineCommands.Apply(transaction, envelope.KeepNode),
             Case.OperateNode => OperateCommand.Apply(transaction, envelope.OperateNode),
             Case.ReportNode => NodeCommands.Apply(transaction, envelope.ReportNode),

@@ -12,10 +12,12 @@ using static Pryvd.Metrics.MetricDefinition;
 namespace Pryvd.Metrics;
 
 /// <summary>
-/// Defines all metrics of the daemon. The values come from data that is already in memory, so collecting them never blocks.
+/// Defines all metrics of the daemon. The values come from this node's own data, so collecting them never waits for another node.
 /// </summary>
 internal static class MetricDefinitions
 {
+    private const int MaxAlerts = 200;
+
     private static readonly Lazy<DateTime> Started = new(() =>
     {
         using var self = Process.GetCurrentProcess();
@@ -190,8 +192,28 @@ internal static class MetricDefinitions
                 CountByState<NoticeKind>(
                     _ => true,
                     kind => kind.Word(),
-                    NodeStatus.Notices(s.Host).Where(notice => !notice.IsTransient).Select(notice => notice.Kind)
+                    s.Alerts.Where(notice => notice.Severity != AlertSeverity.Info).Select(notice => notice.Kind)
                 )
+        ),
+        Gauge(
+            "pryvd_alerts",
+            "Always 1. One series for each of the 200 worst alerts that pryvd status shows.",
+            ["code", "subject", "severity", "effect", "command"],
+            s =>
+                WorstAlerts(s)
+                    .Select(alert => new MetricSample(
+                        1,
+                        alert.Code.Name,
+                        alert.Subject,
+                        alert.Severity.Word(),
+                        alert.Effect,
+                        alert.Command
+                    ))
+        ),
+        Gauge("pryvd_alert_start_time_seconds", "When each of these alerts began, in Unix time.", ["code", "subject"], s =>
+            WorstAlerts(s)
+                .Where(alert => alert.SinceMs > 0)
+                .Select(alert => new MetricSample(alert.SinceMs / 1_000d, alert.Code.Name, alert.Subject))
         ),
         Gauge("pryvd_jobs", "Unfinished jobs by state. Waiting or halted jobs need an operator.", ["state"], s =>
             CountByState<JobState>(
@@ -201,6 +223,9 @@ internal static class MetricDefinitions
             )
         ),
     ];
+
+    private static IEnumerable<Notice> WorstAlerts(MetricSource source) =>
+        source.Alerts.DistinctBy(alert => (alert.Code, alert.Subject)).Take(MaxAlerts);
 
     /// <summary>Sums by route and instance, because two proxies on a node may forward to the same instance.</summary>
     private static IEnumerable<(string Host, string Instance, long Requests, long Errors, long Bytes)> Traffic(

@@ -1,7 +1,9 @@
 using Pryvd.Agent.HostInfo;
+using Pryvd.Api;
 using Pryvd.Membership;
 using Pryvd.Metrics.Statsd;
 using Pryvd.Model;
+using Pryvd.Model.Alerts;
 using Pryvd.Sessions;
 
 namespace Pryvd.Metrics;
@@ -14,4 +16,7 @@ internal sealed record MetricSource(NodeHost Host, ClusterSession? Session, Inst
 {
     /// <summary>The cluster state, read once so that all metrics are consistent.</summary>
     public ClusterState State { get; init; } = Session?.Store.Read().State ?? ClusterState.Empty;
+
+    /// <summary>The active alerts, collected once for all metrics.</summary>
+    public IReadOnlyList<Notice> Alerts => field ??= NodeStatus.Notices(Host);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Receivers;
@@ -41,6 +42,10 @@ public sealed record ClusterState
     /// <summary>The notifications sent so far, by receiver name.</summary>
     public ImmutableSortedDictionary<string, NotificationState> Notifications { get; init; } =
         ImmutableSortedDictionary.Create<string, NotificationState>(StringComparer.Ordinal);
+
+    /// <summary>Active and recent alerts, in the order of their start.</summary>
+    public ImmutableSortedDictionary<string, Incident> Incidents { get; init; } =
+        ImmutableSortedDictionary.Create<string, Incident>(StringComparer.Ordinal);
 
     public ComponentTables Running { get; init; } = ComponentTables.Empty;
 

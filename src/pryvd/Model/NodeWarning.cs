@@ -50,6 +50,9 @@ public enum NodeWarningKind
     /// </summary>
     StandbyMissing,
 
+    /// <summary>A background task keeps failing with an unexpected error. <c>Subject</c> contains the task's name.</summary>
+    InternalError,
+
     /// <summary>An instance crashes frequently. <c>Subject</c> contains the instance id.</summary>
     FrequentCrashes,
 

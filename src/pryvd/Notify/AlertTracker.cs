@@ -13,30 +13,35 @@ internal sealed class AlertTracker
     /// </summary>
     public static readonly TimeSpan Debounce = TimeSpan.FromMinutes(1);
 
+    /// <summary>An outage is sent after it has lasted this long. Deployments cause shorter ones.</summary>
+    public static readonly TimeSpan OutageDebounce = TimeSpan.FromSeconds(20);
+
     private readonly Dictionary<string, TrackedAlert> _all = new(StringComparer.Ordinal);
     private TimeSpan? _startedAt;
     private TimeSpan _now;
 
-    /// <summary>The alerts that are active now and have outlasted the debounce time, outages first.</summary>
+    /// <summary>The alerts that are active now and have outlasted their debounce time, the worst first.</summary>
     public IReadOnlyList<Notice> Firing { get; private set; } = [];
 
     /// <summary>Records the current alerts.</summary>
-    /// <param name="notices">All current notices. Transient ones are ignored.</param>
+    /// <param name="notices">All current notices. Those with the severity info are ignored.</param>
     /// <param name="now">Monotonic time.</param>
     public void Update(IEnumerable<Notice> notices, TimeSpan now)
     {
+        var previous = _now;
         (_startedAt, _now) = (_startedAt ?? now, now);
         foreach (
             var group in notices
-                .Where(notice => !notice.IsTransient && notice.Key.Length <= Notice.MaxKey)
+                .Where(notice => notice.Severity != AlertSeverity.Info && notice.Key.Length <= Notice.MaxKey)
                 .GroupBy(notice => notice.Key, StringComparer.Ordinal)
         )
         {
-            _all[group.Key] = new TrackedAlert(
-                Merge([.. group]),
-                _all.TryGetValue(group.Key, out var known) ? known.First : now,
-                now
-            );
+            var notice = Merge([.. Notice.WorstFirst(group)]);
+            var known = _all.GetValueOrDefault(group.Key) ?? new TrackedAlert(notice, now, now, TimeSpan.Zero);
+
+            // Gaps do not count, so that two short blips do not add up to a lasting alert.
+            var active = known.Last == previous ? known.Active + (now - previous) : known.Active;
+            _all[group.Key] = new TrackedAlert(notice, known.First, now, active);
         }
 
         foreach (var expired in _all.Where(item => now - item.Value.Last >= Debounce).Select(item => item.Key).ToList())
@@ -44,34 +49,45 @@ internal sealed class AlertTracker
             _all.Remove(expired);
         }
 
+        var firing = _all
+            .Values.Where(tracked => tracked.Last == now && tracked.Active >= DebounceOf(tracked.Notice))
+            .Select(tracked => tracked.Notice);
         Firing =
         [
-            .. _all
-                .Values.Where(tracked => tracked.Last == now && now - tracked.First >= Debounce)
-                .Select(tracked => tracked.Notice)
-                .OrderByDescending(notice => notice.IsOutage)
-                .ThenBy(notice => notice.Kind)
-                .ThenBy(notice => notice.Subject, StringComparer.Ordinal),
+            .. Notice.WorstFirst(firing).ThenBy(notice => notice.Kind).ThenBy(notice => notice.Subject, StringComparer.Ordinal),
         ];
     }
 
-    /// <summary>Returns how long the alert has been active.</summary>
-    public TimeSpan AgeOf(string key) => _all.TryGetValue(key, out var tracked) ? _now - tracked.First : TimeSpan.Zero;
+    /// <summary>Returns the cluster time at which a firing alert began.</summary>
+    public long SinceMs(Notice notice, long nowMs) =>
+        notice.SinceMs > 0 ? notice.SinceMs : nowMs - (long)(_now - _all[notice.Key].First).TotalMilliseconds;
 
     /// <summary>
     /// Returns true if the alert has resolved. A new leader returns false until it has observed alerts for the debounce time.
     /// </summary>
     public bool IsResolved(string key) => !_all.ContainsKey(key) && _now - _startedAt >= Debounce;
 
+    /// <summary>Returns the cluster time at which an alert ended that has just been found to be resolved.</summary>
+    public static long EndedMs(long sinceMs, long nowMs) => Math.Max(sinceMs, nowMs - (long)Debounce.TotalMilliseconds);
+
+    private static TimeSpan DebounceOf(Notice notice) =>
+        notice switch
+        {
+            { Code.IsLoss: true } => TimeSpan.Zero,
+            { IsOutage: true } => OutageDebounce,
+            _ => Debounce,
+        };
+
+    /// <param name="same">Alerts with the same key, the worst first.</param>
     private static Notice Merge(IReadOnlyList<Notice> same) =>
         same.Count == 1
             ? same[0]
             : same[0] with
             {
                 Text = string.Join(' ', same.Select(notice => notice.Text).Distinct()),
-                IsOutage = same.Any(notice => notice.IsOutage),
+                Effect = string.Join(' ', same.Select(notice => notice.Effect).Distinct()),
                 Components = [.. same.SelectMany(notice => notice.Components).Distinct()],
             };
 
-    private sealed record TrackedAlert(Notice Notice, TimeSpan First, TimeSpan Last);
+    private sealed record TrackedAlert(Notice Notice, TimeSpan First, TimeSpan Last, TimeSpan Active);
 }

@@ -34,8 +34,18 @@ internal sealed record Notification(
 
     public bool IsEmpty => Firing.Count + Resolved.Count == 0;
 
-    /// <summary>True if a new alert is an outage.</summary>
-    public bool IsUrgent => Firing.Any(notice => notice.IsOutage);
+    /// <summary>True if the receiver learns of a critical alert, even if that alert has already ended.</summary>
+    public bool IsUrgent =>
+        Firing.Any(notice => notice.IsCritical) || Resolved.Any(alert => alert is { WasNotified: false, Worst.IsCritical: true });
+
+    /// <summary>The worst severity of what the receiver learns. Resolutions and tests are info.</summary>
+    public AlertSeverity Severity =>
+        this switch
+        {
+            { IsUrgent: true } => AlertSeverity.Critical,
+            { Firing.Count: > 0 } => AlertSeverity.Warning,
+            _ => AlertSeverity.Info,
+        };
 
     /// <summary>True if no alerts remain active.</summary>
     public bool IsAllClear => FixedContent is null && Firing.Count + StillFiring == 0;
@@ -47,25 +57,30 @@ internal sealed record Notification(
         ?? string.Join(
             '\n',
             [
-                .. Section("OUTAGES", [.. Firing.Where(notice => notice.IsOutage).Select(notice => (notice.Topic, notice.Text))]),
-                .. Section(
-                    "WARNINGS",
-                    [.. Firing.Where(notice => !notice.IsOutage).Select(notice => (notice.Topic, notice.Text))]
-                ),
-                .. Section(
-                    "RESOLVED",
-                    [
-                        .. Resolved.Select(resolved =>
-                            (
-                                Notice.TopicOf(resolved.Key),
-                                $"{Notice.NameOf(resolved.Key)}, after {Age.Format(resolved.LastedMs)}{(resolved.WasNotified ? "" : "; this alert could not be sent earlier")}"
-                            )
-                        ),
-                    ]
-                ),
+                .. Section("CRITICAL", [.. Firing.Where(notice => notice.IsCritical).Select(Describe)]),
+                .. Section("WARNINGS", [.. Firing.Where(notice => !notice.IsCritical).Select(Describe)]),
+                .. Section("RESOLVED", [.. Resolved.Select(Describe)]),
                 Footer(),
             ]
         );
+
+    private static (string Topic, string Text) Describe(Notice notice)
+    {
+        var since = notice.SinceMs > 0 ? $" Since {ClusterTimeText.Format(notice.SinceMs)}." : "";
+        var acknowledge = notice.Code.IsLoss ? $", then pryvd alert acknowledge {notice.Name}" : "";
+        return (notice.Topic, $"{notice.Text}\n  {notice.Effect}{since}\n  Next: {notice.Command}{acknowledge}");
+    }
+
+    private static (string Topic, string Text) Describe(ResolvedAlert alert)
+    {
+        var text = $"{Notice.NameOf(alert.Key)}, after {Age.Format(alert.LastedMs)}";
+        if (!alert.WasNotified)
+        {
+            text += $"; this alert could not be sent earlier{(alert.Worst is { } worst ? $": {worst.Text}" : "")}";
+        }
+
+        return (Notice.TopicOf(alert.Key), text);
+    }
 
     private string Footer()
     {
@@ -88,8 +103,9 @@ internal sealed record Notification(
             0 when IsAllClear => Resolved.Count == 1 ? $"Resolved: {Notice.NameOf(Resolved[0].Key)}" : "All alerts resolved",
             0 => $"Resolved: {Notice.NameOf(Resolved[0].Key)}{(Resolved.Count > 1 ? $" and {Resolved.Count - 1} more" : "")}",
             1 => Firing[0].Text,
+            _ when Firing.Count(notice => notice.IsCritical) == 1 => Firing.First(notice => notice.IsCritical).Text,
             _ =>
-                $"{Firing.Count} new alerts{(Firing.Count(notice => notice.IsOutage) is > 0 and var outages ? $", including {outages} {(outages == 1 ? "outage" : "outages")}" : "")}",
+                $"{Firing.Count} new alerts{(Firing.Count(notice => notice.IsCritical) is > 0 and var critical ? $", {critical} of them critical" : "")}",
         };
 
     /// <summary>
@@ -146,4 +162,8 @@ internal sealed record Notification(
 /// <param name="Key">The alert's key.</param>
 /// <param name="LastedMs">How long the alert was active.</param>
 /// <param name="WasNotified">Whether the receiver was notified when the alert began.</param>
-internal sealed record ResolvedAlert(string Key, long LastedMs, bool WasNotified);
+internal sealed record ResolvedAlert(string Key, long LastedMs, bool WasNotified)
+{
+    /// <summary>The alert at its worst, or null if this leader does not know it.</summary>
+    public Notice? Worst { get; init; }
+}

@@ -5,13 +5,18 @@ namespace Pryvd.Notify;
 
 /// <summary>
 /// Decides what to send to one receiver, and when. Simultaneous alerts are batched into one message, and the delay between
-/// messages doubles while they keep coming. The recorded state survives a change of leader.
+/// messages doubles while they keep coming. Critical alerts do not wait for that delay. The recorded state survives a change of
+/// leader.
 /// </summary>
 /// <param name="recorded">The state recorded by this leader or a previous one.</param>
-internal sealed class NotificationScheduler(NotificationState recorded)
+/// <param name="incidents">The recorded incidents, the oldest first. They describe the alerts that a previous leader saw.</param>
+internal sealed class NotificationScheduler(NotificationState recorded, IEnumerable<Incident> incidents)
 {
     /// <summary>Alerts that begin within this time are sent in one message.</summary>
     public static readonly TimeSpan BatchWindow = TimeSpan.FromSeconds(10);
+
+    /// <summary>Minimum time between two attempts to send critical alerts, so that a large outage causes no flood.</summary>
+    public static readonly TimeSpan UrgentInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>The initial and maximum delay between two messages. The delay resets after an hour without a message.</summary>
     public const int InitialDelayMs = 60_000;
@@ -27,6 +32,19 @@ internal sealed class NotificationScheduler(NotificationState recorded)
     /// <summary>Number of failed deliveries before an error is reported. A single failure may be transient.</summary>
     private const int FailuresBeforeError = 2;
 
+    /// <summary>Each open alert at its worst, by key.</summary>
+    private readonly Dictionary<string, Notice> _worst = incidents
+        .Reverse()
+        .Where(incident => recorded.Open.ContainsKey(incident.Key))
+        .Select(incident => incident.ToNotice())
+        .OfType<Notice>()
+        .DistinctBy(notice => notice.Key)
+        .ToDictionary(notice => notice.Key, StringComparer.Ordinal);
+
+    /// <summary>When each resolved alert ended, by key, until its resolution is sent.</summary>
+    private Dictionary<string, long> _endedMs = [];
+
+    private TimeSpan _nextUrgentTry;
     private NotificationState _recorded = recorded;
     private TimeSpan? _pendingSince;
     private TimeSpan? _differsSince;
@@ -57,12 +75,22 @@ internal sealed class NotificationScheduler(NotificationState recorded)
     )
     {
         Current = Current with { Open = UpdateOpenAlerts(tracker, wants, isSilenced, nowMs) };
+        _endedMs = Current
+            .Open.Where(item => tracker.IsResolved(item.Key))
+            .ToDictionary(
+                item => item.Key,
+                item => _endedMs.GetValueOrDefault(item.Key, AlertTracker.EndedMs(item.Value.SinceMs, nowMs))
+            );
         var resolved = Current
             .Open.Where(item => tracker.IsResolved(item.Key) && !isSilenced(item.Key))
-            .Select(item => new ResolvedAlert(item.Key, Math.Max(0, nowMs - item.Value.SinceMs), item.Value.IsNotified))
+            .Select(item => new ResolvedAlert(item.Key, _endedMs[item.Key] - item.Value.SinceMs, item.Value.IsNotified)
+            {
+                Worst = _worst.GetValueOrDefault(item.Key),
+            })
             .ToList();
         var firing = tracker
             .Firing.Where(notice => Current.Open.TryGetValue(notice.Key, out var alert) && !alert.IsNotified)
+            .Select(notice => notice with { SinceMs = tracker.SinceMs(notice, nowMs) })
             .ToList();
         var notification = new Notification(
             cluster,
@@ -71,7 +99,18 @@ internal sealed class NotificationScheduler(NotificationState recorded)
             Current.Open.Count(item => item.Value.IsNotified && !tracker.IsResolved(item.Key))
         );
         _pendingSince = notification.IsEmpty ? null : _pendingSince ?? at;
-        return at - _pendingSince >= BatchWindow && MayTry(at) && !IsThrottled(nowMs) ? notification : null;
+        if (_pendingSince is null || at - _pendingSince < BatchWindow)
+        {
+            return null;
+        }
+
+        if (notification.IsUrgent && at >= _nextUrgentTry)
+        {
+            _nextUrgentTry = at + UrgentInterval;
+            return notification;
+        }
+
+        return MayTry(at) && !IsThrottled(nowMs) ? notification : null;
     }
 
     public bool MayTry(TimeSpan at) => at >= _nextTry;
@@ -145,7 +184,22 @@ internal sealed class NotificationScheduler(NotificationState recorded)
                 .Take(NotificationState.MaxOpen - open.Count)
         )
         {
-            open[notice.Key] = new OpenAlert(nowMs - (long)tracker.AgeOf(notice.Key).TotalMilliseconds, IsNotified: false);
+            open[notice.Key] = new OpenAlert(tracker.SinceMs(notice, nowMs), IsNotified: false);
+        }
+
+        foreach (var notice in tracker.Firing.Where(notice => open.ContainsKey(notice.Key) && !isSilenced(notice.Key)))
+        {
+            // A warning that has become critical is sent again.
+            if (!_worst.TryAdd(notice.Key, notice) && notice.IsCritical && !_worst[notice.Key].IsCritical)
+            {
+                _worst[notice.Key] = notice;
+                open[notice.Key] = open[notice.Key] with { IsNotified = false };
+            }
+        }
+
+        foreach (var key in _worst.Keys.Where(key => !open.ContainsKey(key)).ToList())
+        {
+            _worst.Remove(key);
         }
 
         return open.ToImmutable();

@@ -6,6 +6,8 @@ namespace Pryvd.Tests.Api;
 
 public sealed partial class AlertsPageTests
 {
+    private const string Head = "| code | kind | severity | meaning | next command |\n|---|---|---|---|---|\n";
+
     private static readonly string Page = Path.Combine(Repository.Root, "docs/alerts.md");
 
     /// <summary>Run with PRYVD_WRITE_ALERTS=1 to regenerate the table.</summary>
@@ -14,9 +16,11 @@ public sealed partial class AlertsPageTests
     {
         var rows = AlertCode
             .All.OrderBy(code => code.Kind)
-            .Select(code => $"| `{code.Name}` | {code.Kind.Word()} | {code.Meaning} |\n");
+            .Select(code =>
+                $"| `{code.Name}` | {code.Kind.Word()} | {code.Severity.Word()} | {code.Meaning} | `{CommandOf(code)}` |\n"
+            );
         var expected = Table()
-            .Replace(File.ReadAllText(Page), _ => "| code | kind | meaning |\n|---|---|---|\n" + string.Concat(rows));
+            .Replace(File.ReadAllText(Page), _ => Head + string.Concat(rows));
         if (Environment.GetEnvironmentVariable("PRYVD_WRITE_ALERTS") == "1")
         {
             File.WriteAllText(Page, expected);
@@ -28,6 +32,9 @@ public sealed partial class AlertsPageTests
 
     [Fact]
     public void Alert_codes_are_unique() => Assert.Distinct(AlertCode.All.Select(code => code.Name));
+
+    private static string CommandOf(AlertCode code) =>
+        code.Command.Replace("{name}", "NAME", StringComparison.Ordinal).Replace("{component}", "NAME", StringComparison.Ordinal);
 
     [GeneratedRegex(@"(?<=<!-- alerts -->\n).*?(?=<!-- end -->)", RegexOptions.Singleline)]
     private static partial Regex Table();

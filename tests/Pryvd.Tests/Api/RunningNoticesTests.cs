@@ -123,7 +123,7 @@ public sealed class RunningNoticesTests
         };
 
         Assert.Equal(
-            "n1 came back 60 s ago with its disk as it was on 1970-01-01 00:01 UTC. The cluster has no newer data of core/0, so it continues with the old data. If you have newer data, stop the component and copy the data into homes/core/0 on that node.",
+            "n1 came back with its disk as it was on 1970-01-01 00:01 UTC. The cluster has no newer data of core/0, so it continues with the old data. If you have newer data, stop the component and copy the data into homes/core/0 on that node.",
             MachineNotices.Collect(state, 180_000).First().Text
         );
         Assert.DoesNotContain(MachineNotices.Collect(state, 120_000 + 49 * 3_600_000), notice =>

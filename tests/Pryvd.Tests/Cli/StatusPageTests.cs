@@ -52,6 +52,41 @@ public sealed class StatusPageTests
     }
 
     [Fact]
+    public async Task A_data_loss_comes_first_with_its_effect_and_commands_and_ended_incidents_come_last()
+    {
+        var status = Healthy();
+        status.Notices.Insert(0, "db/0 failed over to n3.");
+        status.Needs.Add(
+            new Need
+            {
+                Text = status.Notices[0],
+                Subject = "instance/db/0",
+                Severity = "critical",
+                Effect = "Data is missing.",
+                Command = "pryvd data list db",
+                Loss = true,
+            }
+        );
+        status.Ended.Add(
+            new Need
+            {
+                Code = "instance_down",
+                Subject = "instance/web/0",
+                SinceMs = 1_000,
+                EndedMs = 181_000,
+            }
+        );
+        var page = await Page(status);
+        Assert.StartsWith(
+            "CRITICAL NOTICES\n  db/0 failed over to n3.\n    Data is missing.\n"
+                + "    Next: pryvd data list db, then pryvd alert acknowledge db/0\n\ncluster ",
+            page,
+            StringComparison.Ordinal
+        );
+        Assert.Matches("\nNOTICES\n  ! two voters[^\n]*\n\nENDED RECENTLY\n  web/0: instance_down, [^\n]*, for 3 min\n", page);
+    }
+
+    [Fact]
     public async Task A_new_node_is_told_how_to_begin()
     {
         var page = await Page(new StatusReply { State = "new", Version = "0.1.0" });

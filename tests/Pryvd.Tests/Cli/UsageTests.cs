@@ -166,6 +166,7 @@ public sealed class UsageTests
     {
         string[] readOnly =
         [
+            "alert list",
             "backup list",
             "check-config",
             "completion",

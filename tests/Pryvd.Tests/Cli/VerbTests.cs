@@ -57,6 +57,8 @@ public sealed class VerbTests
     [InlineData("job list", """{ "mode": { } }""")]
     [InlineData("job cancel 12 --now", """{ "requestId": "id-1", "id": "12", "now": true }""")]
     [InlineData("job approve 12", """{ "requestId": "id-1", "id": "12" }""")]
+    [InlineData("alert acknowledge db/0", """{ "names": [ "db/0" ] }""")]
+    [InlineData("alert acknowledge --all", "{ }")]
     [InlineData("notify silence", """{ "forMs": "3600000" }""")]
     [InlineData("notify silence web n1 --for 30m", """{ "names": [ "web", "n1" ], "forMs": "1800000" }""")]
     [InlineData("notify silence --end", "{ }")]

@@ -53,7 +53,7 @@ public sealed class AlertStormTests : IDisposable
         Assert.True(answer.IsDelivered, answer.Text);
         var request = Assert.Single(_web.Requests);
         Assert.InRange(request.Body.Length, 1, maxLength);
-        Assert.Contains("500 new alerts, including 499 outages", request.Title ?? request.Body, StringComparison.Ordinal);
+        Assert.Contains("500 new alerts, 500 of them critical", request.Title ?? request.Body, StringComparison.Ordinal);
         Assert.All(["batch, 498 times: batch/0 is crash_loop", "database/0 is crash_loop", "backup of shop/0 failed"], part =>
             Assert.Contains(part, request.Body, StringComparison.Ordinal)
         );

@@ -15,11 +15,11 @@ public sealed class NotificationSchedulerTests
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(5);
 
     [Fact]
-    public void An_alert_that_lasts_a_minute_is_sent_once_and_so_is_its_resolution()
+    public void An_outage_that_lasts_is_sent_once_and_so_is_its_resolution()
     {
         var scenario = new Scenario();
         scenario.Fail("web/0");
-        scenario.Advance(TimeSpan.FromSeconds(55));
+        scenario.Advance(TimeSpan.FromSeconds(15));
         scenario.Resolve("web/0");
         scenario.Advance(TimeSpan.FromMinutes(5));
         Assert.Empty(scenario.Notifications);
@@ -32,7 +32,7 @@ public sealed class NotificationSchedulerTests
 
         Assert.Equal(2, scenario.Notifications.Count);
         Assert.Equal("[prod] Resolved: web/0", scenario.Notifications[1].Title);
-        Assert.Contains("- web/0, after 31 min\n", scenario.Notifications[1].Text, StringComparison.Ordinal);
+        Assert.Contains("- web/0, after 29 min\n", scenario.Notifications[1].Text, StringComparison.Ordinal);
         Assert.Empty(scenario.Recorded.Open);
     }
 
@@ -61,7 +61,7 @@ public sealed class NotificationSchedulerTests
         scenario.Advance(TimeSpan.FromMinutes(5));
         scenario.Fail("web/0");
         scenario.Fail("short/0");
-        scenario.Advance(AlertTracker.Debounce + Step);
+        scenario.Advance(AlertTracker.OutageDebounce + Step);
         scenario.IsSilenced = true;
         scenario.Resolve("told/0");
         scenario.Resolve("short/0");
@@ -138,7 +138,7 @@ public sealed class NotificationSchedulerTests
     public void After_any_sequence_of_failures_the_notifications_match_the_active_alerts() =>
         Check.One(Config.QuickThrowOnFailure.WithMaxTest(60), Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed =>
             {
-                var (random, scenario) = (new Random(seed), new Scenario());
+                var (random, scenario) = (new Random(seed), new Scenario { AreOutages = seed % 2 == 0 });
                 for (var step = 0; step < 1_500; step++)
                 {
                     var name = $"web/{random.Next(6)}";
@@ -161,7 +161,7 @@ public sealed class NotificationSchedulerTests
 
                 Assert.Equal(scenario.Failing, scenario.ReportedAsFailing);
                 Assert.Equal(scenario.Failing, scenario.Recorded.Open.Keys.Select(Notice.NameOf));
-                Assert.InRange(scenario.MaxPerHour, 0, 9);
+                Assert.InRange(scenario.MaxPerHour, 0, scenario.AreOutages ? 60 : 9);
                 Assert.InRange(scenario.Records, 0, (int)scenario.Now.TotalMinutes + scenario.Notifications.Count + 10);
                 Assert.Empty(scenario.Unreported());
             }));
@@ -176,7 +176,9 @@ public sealed class NotificationSchedulerTests
         private readonly List<TimeSpan> _leaders = [TimeSpan.Zero];
         private readonly List<(TimeSpan At, Notification Letter)> _notifications = [];
         private AlertTracker _alerts = new();
-        private NotificationScheduler _scheduler = new(NotificationState.Initial("ops"));
+        private NotificationScheduler _scheduler = new(NotificationState.Initial("ops"), []);
+
+        public bool AreOutages { get; init; } = true;
 
         public bool IsServerDown { get; set; }
 
@@ -216,7 +218,7 @@ public sealed class NotificationSchedulerTests
         public void ChangeLeader()
         {
             _leaders.Add(Now);
-            (_alerts, _scheduler) = (new AlertTracker(), new NotificationScheduler(Recorded));
+            (_alerts, _scheduler) = (new AlertTracker(), new NotificationScheduler(Recorded, []));
         }
 
         /// <summary>Returns the alerts that lasted long enough under one leader but appear in no notification.</summary>
@@ -247,9 +249,9 @@ public sealed class NotificationSchedulerTests
             for (var end = Now + time; Now < end; Now += Step)
             {
                 _alerts.Update(
-                    _failing.Keys.Select(name => new Notice(AlertCode.InstanceDown, $"instance/{name}", $"{name} is failed.")
+                    _failing.Keys.Select(name => new Notice(AlertCode.FrequentCrashes, $"instance/{name}", $"{name} is failed.")
                     {
-                        IsOutage = true,
+                        IsOutage = AreOutages,
                     }),
                     Now
                 );

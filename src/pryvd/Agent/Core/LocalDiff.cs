@@ -197,7 +197,7 @@ public static class LocalDiff
         runtime switch
         {
             _ when step is not { State: InstanceState.Healthy, Detail: "" } => step,
-            { ReloadError.Length: > 0 } => step with { Detail = runtime.ReloadError },
+            { ReloadError.Length: > 0 } => step with { Detail = runtime.ReloadError, ReasonCode = StatusReason.ReloadFailed },
             { Configuration.Error.Length: > 0 } => CannotRestart(step, runtime.Configuration),
             { LastConfiguration.SpecVersion: > 0 and var renderedVersion, Assignment: { Spec.Files.Count: > 0 } assignment }
                 when renderedVersion != assignment.SpecVersion => step.With(StatusReason.FilesAwaited),

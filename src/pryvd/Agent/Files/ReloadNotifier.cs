@@ -47,7 +47,7 @@ internal static class ReloadNotifier
             var run = new CheckSpec("on_change", CheckKind.Command, "", "", command, CommandTimeoutMs, CommandTimeoutMs, 1, 1, 0);
             errors.Add(
                 await RunAsync(run, target, cancel) is { } error
-                    ? $"'{command[0]}' failed after the instance's files changed: {error}"
+                    ? $"'{command[0]}' failed {StatusReasons.AfterFilesChanged}: {error}"
                     : ""
             );
         }
@@ -84,11 +84,11 @@ internal static class ReloadNotifier
                 return "";
             }
 
-            return $"{signal} could not be sent after the instance's files changed: {(found.Pid > 0 ? Sys.LastError() : "its process is not known")}";
+            return $"{signal} could not be sent {StatusReasons.AfterFilesChanged}: {(found.Pid > 0 ? Sys.LastError() : "its process is not known")}";
         }
         catch (DriverException failure)
         {
-            return $"{signal} could not be sent after the instance's files changed: {failure.Message}";
+            return $"{signal} could not be sent {StatusReasons.AfterFilesChanged}: {failure.Message}";
         }
     }
 

@@ -39,6 +39,11 @@ internal static class HostWarnings
             yield break;
         }
 
+        foreach (var fault in session.Faults.Active)
+        {
+            yield return new NodeWarning(NodeWarningKind.InternalError, fault.Work);
+        }
+
         if (dashboardUntil is { } until && until - session.Time.Now < CertificateWarningPeriod)
         {
             yield return new NodeWarning(NodeWarningKind.DashboardCertificateExpiring, "", until.ToUnixTimeMilliseconds());

@@ -25,6 +25,7 @@ internal static class ComponentJson
                     ["reason"] = JsonText.OrNull(update.Reason),
                 },
             ["condition"] = ComponentFormatter.Condition(component),
+            ["data_safety"] = DataSafetyText.Json(component.Safety),
         };
 
     public static JsonObject Instance(Instance instance) =>

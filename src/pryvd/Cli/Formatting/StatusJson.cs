@@ -32,9 +32,10 @@ internal static class StatusJson
             ["backups"] = JsonText.OrNull(status.Backups),
             ["outages"] = JsonText.Array(status.Outages, outage => JsonValue.Create(outage)),
             ["alerts"] = JsonText.Array(status.Needs, Alert),
+            ["ended_alerts"] = JsonText.Array(status.Ended, Alert),
         };
 
-    private static JsonObject Alert(Need alert) =>
+    public static JsonObject Alert(Need alert) =>
         new()
         {
             ["code"] = JsonText.OrNull(alert.Code),
@@ -43,6 +44,12 @@ internal static class StatusJson
             ["text"] = alert.Text,
             ["outage"] = alert.Outage,
             ["transient"] = alert.Passing,
+            ["severity"] = JsonText.OrNull(alert.Severity),
+            ["since"] = Times.Rfc3339(alert.SinceMs),
+            ["ended"] = Times.Rfc3339(alert.EndedMs),
+            ["effect"] = JsonText.OrNull(alert.Effect),
+            ["command"] = JsonText.OrNull(alert.Command),
+            ["data_loss"] = alert.Loss,
         };
 
     private static JsonObject? Timing(Timing? timing) =>

@@ -9,7 +9,9 @@ internal sealed class StatusPage(Terminal terminal)
     public void Print(StatusReply status)
     {
         Verdict(status);
-        Outages(status);
+        var critical = status.Needs.Where(AlertText.IsCritical).Select(alert => alert.Text).Except(status.Outages).ToList();
+        Urgent("NOT SERVING", status.Outages, status);
+        Urgent("CRITICAL NOTICES", critical, status);
         switch (status.State)
         {
             case "new":
@@ -22,7 +24,8 @@ internal sealed class StatusPage(Terminal terminal)
                 break;
         }
 
-        Notices(status);
+        Notices([.. status.Notices.Except(status.Outages).Except(critical)], status);
+        Ended(status);
     }
 
     private void Verdict(StatusReply status)
@@ -69,13 +72,29 @@ internal sealed class StatusPage(Terminal terminal)
         }
     }
 
-    private void Outages(StatusReply status)
+    private void Urgent(string title, IReadOnlyList<string> texts, StatusReply status)
     {
-        if (status.Outages.Count > 0)
+        if (texts.Count == 0)
         {
-            Alarm("NOT SERVING");
-            status.Outages.ToList().ForEach(outage => Line($"  {Visible.Sanitize(outage)}"));
-            Line("");
+            return;
+        }
+
+        Alarm(title);
+        foreach (var text in texts)
+        {
+            Alert("  ", text, status);
+        }
+
+        Line("");
+    }
+
+    /// <summary>Nodes before 0.5 send only the text of an alert.</summary>
+    private void Alert(string prefix, string text, StatusReply status)
+    {
+        Line(prefix + Visible.Sanitize(text));
+        foreach (var line in AlertText.Details(status.Needs.FirstOrDefault(alert => alert.Text == text) ?? new(), terminal.Zone))
+        {
+            Line("    " + Visible.Sanitize(line));
         }
     }
 
@@ -178,18 +197,33 @@ internal sealed class StatusPage(Terminal terminal)
 
     private static string Measured(int milliseconds) => milliseconds == 0 ? "not yet" : $"p99 {milliseconds} ms";
 
-    private void Notices(StatusReply status)
+    private void Notices(IReadOnlyList<string> texts, StatusReply status)
     {
-        var notices = status.Notices.Except(status.Outages).ToList();
-        if (notices.Count > 0)
+        if (texts.Count > 0)
         {
             Line("\nNOTICES");
         }
 
-        foreach (var notice in notices)
+        foreach (var text in texts)
         {
-            Line("  ! " + Visible.Sanitize(notice));
+            Alert("  ! ", text, status);
         }
+    }
+
+    private void Ended(StatusReply status)
+    {
+        if (status.Ended.Count == 0)
+        {
+            return;
+        }
+
+        Line("\nENDED RECENTLY");
+        foreach (var incident in status.Ended)
+        {
+            Line(Visible.Sanitize($"  {AlertText.Name(incident)}: {incident.Code}, {AlertText.Period(incident, terminal.Zone)}"));
+        }
+
+        Line("  'pryvd alert list --all' shows the details, and 'pryvd alert acknowledge --all' clears this list.");
     }
 
     private void Field(string name, string value) => Line($"{name, -10}{Visible.Sanitize(value)}");

@@ -34,7 +34,7 @@ internal sealed class TopPage(Terminal terminal)
             );
         }
 
-        Alerts(nodes, components, instances, jobs);
+        Alerts(status, nodes, components, instances, jobs);
         Section(
             "NODES",
             new TextTable("NAME", "STATE", "DATACENTER", "HEALTHY", "CPU", "MEMORY", "DISK", "NETWORK"),
@@ -67,6 +67,7 @@ internal sealed class TopPage(Terminal terminal)
     }
 
     private void Alerts(
+        StatusReply status,
         IReadOnlyList<Node> nodes,
         IReadOnlyList<Component> components,
         List<Instance> instances,
@@ -75,6 +76,10 @@ internal sealed class TopPage(Terminal terminal)
     {
         List<string[]> rows =
         [
+            // Outages are in the rows below.
+            .. status
+                .Needs.Where(alert => AlertText.IsCritical(alert) && !alert.Outage)
+                .Select(alert => new[] { AlertText.Name(alert), alert.Code, alert.Text }),
             .. nodes.Where(node => node.State is "dead" or "unreachable").Select(node => new[] { node.Name, node.State, "" }),
             .. jobs.Where(job => job.State is "halted" or "waiting")
                 .Select(job => new[] { $"job {job.Id}", job.State, job.Message }),

@@ -10,7 +10,7 @@ internal static class RootHelp
     private static readonly (string Title, string[] Names)[] _groups =
     [
         ("Begin", ["dev", "init", "join", "leave", "token"]),
-        ("Look", ["status", "top", "ui", "node", "event", "job"]),
+        ("Look", ["status", "alert", "top", "ui", "node", "event", "job"]),
         ("Workloads", ["component", "route", "traffic", "user", "logs", "exec"]),
         ("Set", ["var", "notify"]),
         ("Back up and repair", ["data", "backup", "snapshot", "raft"]),

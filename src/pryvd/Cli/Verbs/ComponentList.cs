@@ -15,7 +15,7 @@ internal static class ComponentList
         var stale = Flags.Stale();
         return new Verb(
             "list",
-            "List the components with their state, the time of the last state change, and their restarts in the last day",
+            "List the components with their state, their restarts in the last day, and the age of the copies of their data",
             "pryvd component list",
             "pryvd component list --stale -o json"
         )
@@ -24,7 +24,7 @@ internal static class ComponentList
         }.WithAction(globals, async call =>
         {
             var reply = await Pages.All(call, new ListComponentsRequest { Mode = call.Mode(stale) });
-            var table = new TextTable("NAME", "STATE", "HEALTHY", "VERSION", "NODES", "SINCE", "RESTARTS");
+            var table = new TextTable("NAME", "STATE", "HEALTHY", "VERSION", "NODES", "SINCE", "RESTARTS", "DATA");
             foreach (var component in reply.Components)
             {
                 var since = component.Instances.Select(ComponentFormatter.SinceMs).DefaultIfEmpty().Max();
@@ -35,7 +35,8 @@ internal static class ComponentList
                     $"{component.Version}",
                     ComponentFormatter.Nodes(component),
                     since == 0 ? "" : call.Output.Time(since),
-                    ComponentFormatter.Restarts(component.Instances, call.Terminal.Clock.GetUtcNow())
+                    ComponentFormatter.Restarts(component.Instances, call.Terminal.Clock.GetUtcNow()),
+                    DataSafetyText.Summary(component.Safety, call.Terminal.Clock.GetUtcNow())
                 );
             }
 

@@ -6,295 +6,553 @@ namespace Pryvd.Model.Alerts;
 /// </summary>
 /// <param name="Kind">The category used to route and silence notifications.</param>
 /// <param name="Meaning">One sentence for the table in docs/alerts.md.</param>
-public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
+/// <param name="Effect">One sentence on the effect for users. <c>{name}</c> stands for the subject without its type, and
+/// <c>{component}</c> for the first segment of that name.</param>
+/// <param name="Command">The command to run next, with the same placeholders. It must never discard data.</param>
+/// <param name="IsLoss">True if the alert reports lost data, and therefore stays until an operator acknowledges it.</param>
+public sealed record AlertCode(
+    string Name,
+    NoticeKind Kind,
+    AlertSeverity Severity,
+    string Meaning,
+    string Effect,
+    string Command,
+    bool IsLoss
+)
 {
     private static readonly List<AlertCode> Registered = [];
 
     public static readonly AlertCode NoLeader = Register(
         "no_leader",
         NoticeKind.Cluster,
-        "No leader is reachable from this node, so writes fail."
+        AlertSeverity.Critical,
+        "No leader is reachable from this node, so writes fail.",
+        "Nothing can be changed, and failed instances are not replaced.",
+        "pryvd raft peers --stale"
     );
 
     public static readonly AlertCode LeasedInstancesStopped = Register(
         "leased_instances_stopped",
         NoticeKind.Cluster,
-        "Instances with automatic failover are stopped on this node until the quorum is back."
+        AlertSeverity.Critical,
+        "Instances with automatic failover are stopped on this node until the quorum is back.",
+        "These instances do not serve on this node.",
+        "pryvd raft peers --stale"
     );
 
     public static readonly AlertCode VotersChanging = Register(
         "voters_changing",
         NoticeKind.Cluster,
-        "The set of voters is being changed."
+        AlertSeverity.Info,
+        "The set of voters is being changed.",
+        "Services are not affected.",
+        "pryvd raft peers"
     );
 
-    public static readonly AlertCode SingleVoter = Register("single_voter", NoticeKind.Cluster, "Only one of two nodes votes.");
+    public static readonly AlertCode SingleVoter = Register(
+        "single_voter",
+        NoticeKind.Cluster,
+        AlertSeverity.Warning,
+        "Only one of two nodes votes.",
+        "If the voter fails, nothing can be changed and nothing fails over.",
+        "pryvd token create --role witness"
+    );
 
     public static readonly AlertCode TwoVoters = Register(
         "two_voters",
         NoticeKind.Cluster,
-        "The cluster has two voters, so the loss of either one stops all writes."
+        AlertSeverity.Warning,
+        "The cluster has two voters, so the loss of either one stops all writes.",
+        "If either voter fails, nothing can be changed and nothing fails over.",
+        "pryvd token create --role witness"
     );
 
     public static readonly AlertCode NoSpareVoter = Register(
         "no_spare_voter",
         NoticeKind.Cluster,
-        "The loss of one more voter stops all writes."
+        AlertSeverity.Warning,
+        "The loss of one more voter stops all writes.",
+        "If another voter fails, nothing can be changed and nothing fails over.",
+        "pryvd node list"
     );
 
     public static readonly AlertCode VoterNotManager = Register(
         "voter_not_manager",
         NoticeKind.Cluster,
-        "A node votes although it is not a manager."
+        AlertSeverity.Warning,
+        "A node votes although it is not a manager.",
+        "{name} stores the cluster's keys, although it is not meant to.",
+        "pryvd node list"
     );
 
     public static readonly AlertCode ElectionTimeoutLow = Register(
         "election_timeout_low",
         NoticeKind.Cluster,
-        "The election timeout is too short for the measured network and disk latency."
+        AlertSeverity.Warning,
+        "The election timeout is too short for the measured network and disk latency.",
+        "Needless elections may delay commands.",
+        "pryvd raft peers"
     );
 
     public static readonly AlertCode NoUpstream = Register(
         "no_upstream",
         NoticeKind.Cluster,
-        "This observer has no node to replicate from."
+        AlertSeverity.Warning,
+        "This observer has no node to replicate from.",
+        "{name} does not learn of new routes and assignments.",
+        "journalctl -u pryvd"
     );
 
     public static readonly AlertCode RejectedByPeer = Register(
         "rejected_by_peer",
         NoticeKind.Cluster,
-        "Another node rejects connections from this node."
+        AlertSeverity.Warning,
+        "Another node rejects connections from this node.",
+        "This node cannot exchange data with {name}.",
+        "pryvd node show {name}"
     );
 
     public static readonly AlertCode MixedVersions = Register(
         "mixed_versions",
         NoticeKind.Cluster,
-        "The nodes run different versions."
+        AlertSeverity.Info,
+        "The nodes run different versions.",
+        "Services are not affected, but new features are unavailable.",
+        "pryvd node list"
     );
 
     public static readonly AlertCode NotificationsSilenced = Register(
         "notifications_silenced",
         NoticeKind.Cluster,
-        "A user has silenced notifications."
+        AlertSeverity.Info,
+        "A user has silenced notifications.",
+        "Silenced alerts reach no receiver.",
+        "pryvd notify silence --end"
     );
 
     public static readonly AlertCode NodeDead = Register(
         "node_dead",
         NoticeKind.Node,
-        "A node is dead, and no instance depends on it."
+        AlertSeverity.Warning,
+        "A node is dead, and no instance depends on it.",
+        "The cluster has less capacity.",
+        "pryvd node show {name}"
     );
 
     public static readonly AlertCode NodeDeadWithInstances = Register(
         "node_dead_with_instances",
         NoticeKind.Node,
-        "A node is dead, and instances with data on it are down."
+        AlertSeverity.Critical,
+        "A node is dead, and instances with data on it are down.",
+        "These instances do not serve.",
+        "pryvd node show {name}"
+    );
+
+    public static readonly AlertCode NodeUnreachable = Register(
+        "node_unreachable",
+        NoticeKind.Node,
+        AlertSeverity.Warning,
+        "A node has not reported for a minute, but is not declared dead because many nodes are silent.",
+        "Instances on {name} may not serve, and are not replaced.",
+        "pryvd node list"
     );
 
     public static readonly AlertCode InternalError = Register(
         "internal_error",
         NoticeKind.Node,
-        "A background task failed with an unexpected error and is being retried."
+        AlertSeverity.Warning,
+        "A background task failed with an unexpected error and is being retried.",
+        "Part of the daemon's work is delayed.",
+        "journalctl -u pryvd"
     );
 
     public static readonly AlertCode HomeLost = Register(
         "home_lost",
         NoticeKind.Instance,
-        "The node that stored an instance's data was removed from the cluster."
+        AlertSeverity.Critical,
+        "The node that stored an instance's data was removed from the cluster.",
+        "{name} does not serve until its data is restored.",
+        "pryvd data list {component}"
     );
 
     public static readonly AlertCode InstanceUnplaced = Register(
         "instance_unplaced",
         NoticeKind.Instance,
-        "No node can run an instance."
+        AlertSeverity.Critical,
+        "No node can run an instance.",
+        "{name} runs fewer instances than requested.",
+        "pryvd component show {name}"
     );
 
     public static readonly AlertCode InstanceDown = Register(
         "instance_down",
         NoticeKind.Instance,
-        "An instance has failed, is in a crash loop or has lost its data."
+        AlertSeverity.Critical,
+        "An instance has failed, is in a crash loop or has lost its data.",
+        "{name} does not serve.",
+        "pryvd component explain {name}"
+    );
+
+    public static readonly AlertCode InstanceUnhealthy = Register(
+        "instance_unhealthy",
+        NoticeKind.Instance,
+        AlertSeverity.Critical,
+        "An instance has failed its health checks for a minute.",
+        "{name} gets no requests.",
+        "pryvd logs {name}"
+    );
+
+    public static readonly AlertCode InstanceNotStarting = Register(
+        "instance_not_starting",
+        NoticeKind.Instance,
+        AlertSeverity.Warning,
+        "An instance has not become healthy within 15 minutes.",
+        "{name} does not serve yet.",
+        "pryvd component explain {name}"
     );
 
     public static readonly AlertCode FrequentCrashes = Register(
         "frequent_crashes",
         NoticeKind.Instance,
-        "An instance has crashed five times in 15 minutes, but not fast enough to count as a crash loop."
+        AlertSeverity.Warning,
+        "An instance has crashed five times in 15 minutes, but not fast enough to count as a crash loop.",
+        "Requests to {name} fail during each restart.",
+        "pryvd logs {name}"
     );
 
     public static readonly AlertCode ConfigFileOutdated = Register(
         "config_file_outdated",
         NoticeKind.Instance,
-        "An instance runs with its previous configuration file, because the new one could not be rendered."
+        AlertSeverity.Warning,
+        "An instance runs with its previous configuration file, because the new one could not be rendered.",
+        "Configuration changes do not reach {name}.",
+        "pryvd component render {name}"
+    );
+
+    public static readonly AlertCode ReloadFailed = Register(
+        "reload_failed",
+        NoticeKind.Instance,
+        AlertSeverity.Critical,
+        "An instance, such as the proxy, has rejected its changed configuration files.",
+        "{name} keeps its old configuration, such as old routes, and may not start again.",
+        "pryvd logs {name}"
+    );
+
+    public static readonly AlertCode InstanceCannotRestart = Register(
+        "instance_cannot_restart",
+        NoticeKind.Instance,
+        AlertSeverity.Warning,
+        "An instance runs, but would not start again, for example because a variable was deleted.",
+        "{name} serves, but would stay down after a crash or a reboot.",
+        "pryvd component render {name}"
     );
 
     public static readonly AlertCode FailoverBlocked = Register(
         "failover_blocked",
         NoticeKind.Instance,
-        "Failover is blocked because an unreachable replica may have newer writes."
+        AlertSeverity.Critical,
+        "Failover is blocked because an unreachable replica may have newer writes.",
+        "{name} accepts no writes.",
+        "pryvd component explain {name}"
     );
 
     public static readonly AlertCode UpdateStopped = Register(
         "update_stopped",
         NoticeKind.Update,
-        "An update was rolled back, has failed or is waiting for a user."
+        AlertSeverity.Warning,
+        "An update was rolled back, has failed or is waiting for a user.",
+        "{name} does not run the requested version everywhere.",
+        "pryvd component history {name}"
     );
 
-    public static readonly AlertCode RunFailed = Register("run_failed", NoticeKind.Run, "The last scheduled run failed.");
+    public static readonly AlertCode RunFailed = Register(
+        "run_failed",
+        NoticeKind.Run,
+        AlertSeverity.Warning,
+        "The last scheduled run failed.",
+        "The work of that run was not done.",
+        "pryvd logs {name}"
+    );
 
-    public static readonly AlertCode RunMissed = Register("run_missed", NoticeKind.Run, "A scheduled run is overdue.");
+    public static readonly AlertCode RunMissed = Register(
+        "run_missed",
+        NoticeKind.Run,
+        AlertSeverity.Warning,
+        "A scheduled run is overdue.",
+        "The work of that run is delayed.",
+        "pryvd component explain {name}"
+    );
 
-    public static readonly AlertCode JobRunning = Register("job_running", NoticeKind.Job, "A job is in progress.");
+    public static readonly AlertCode JobRunning = Register(
+        "job_running",
+        NoticeKind.Job,
+        AlertSeverity.Info,
+        "A job is in progress.",
+        "Other jobs on the same objects must wait.",
+        "pryvd job watch {name}"
+    );
 
     public static readonly AlertCode JobWaiting = Register(
         "job_waiting",
         NoticeKind.Job,
-        "A job is waiting for approval or has halted."
+        AlertSeverity.Warning,
+        "A job is waiting for approval or has halted.",
+        "The job does not finish, and blocks other jobs on the same objects.",
+        "pryvd job show {name}"
     );
 
     public static readonly AlertCode BackupMissing = Register(
         "backup_missing",
         NoticeKind.Backup,
-        "Scheduled backups are overdue."
+        AlertSeverity.Critical,
+        "Scheduled backups are overdue.",
+        "A restore would lose more data than the schedule allows.",
+        "pryvd backup create"
     );
 
     public static readonly AlertCode BackupFailed = Register(
         "backup_failed",
         NoticeKind.Backup,
-        "The last backup of an instance, a user or the cluster failed."
+        AlertSeverity.Critical,
+        "The last backup of an instance, a user or the cluster failed.",
+        "The newest data is in no backup.",
+        "pryvd backup create"
     );
 
     public static readonly AlertCode BackupInconsistent = Register(
         "backup_inconsistent",
         NoticeKind.Backup,
-        "The last backup was taken while the instance was writing."
+        AlertSeverity.Warning,
+        "The last backup was taken while the instance was writing.",
+        "The backup may not open after a restore.",
+        "pryvd backup list"
     );
 
     public static readonly AlertCode BackupNodeDown = Register(
         "backup_node_down",
         NoticeKind.Backup,
-        "The node that stores the backups is dead or was removed."
+        AlertSeverity.Critical,
+        "The node that stores the backups is dead or was removed.",
+        "No data can be backed up or restored.",
+        "pryvd node list"
+    );
+
+    public static readonly AlertCode RestoreUntested = Register(
+        "restore_untested",
+        NoticeKind.Backup,
+        AlertSeverity.Warning,
+        "No backup of a component was ever restored or verified. This is `info` during the first week.",
+        "It is not known whether the data can be restored.",
+        "pryvd backup list"
     );
 
     public static readonly AlertCode StandbyMissing = Register(
         "standby_missing",
         NoticeKind.Standby,
-        "An instance should have a standby, but none was ever completed."
+        AlertSeverity.Critical,
+        "An instance should have a standby, but no node can store it, its node is dead, or no copy has succeeded.",
+        "{name} cannot fail over if its machine is lost.",
+        "pryvd component explain {name}"
     );
 
     public static readonly AlertCode WritesLost = Register(
         "writes_lost",
         NoticeKind.Standby,
-        "An instance failed over to its standby within the last day, and lost the writes since the snapshot."
+        AlertSeverity.Critical,
+        "An instance failed over to its standby, and lost the writes since the snapshot.",
+        "Data that users saved in that interval is missing.",
+        "pryvd data list {component}",
+        isLoss: true
     );
 
     public static readonly AlertCode NoSecondCopy = Register(
         "no_second_copy",
         NoticeKind.Standby,
-        "Data exists on only one machine, and there are no backups."
+        AlertSeverity.Warning,
+        "Data exists on only one machine, and there are no backups.",
+        "The data is lost if its disk fails.",
+        "pryvd backup setup --help"
     );
 
     public static readonly AlertCode StandbyOutdated = Register(
         "standby_outdated",
         NoticeKind.Standby,
-        "A standby is older than its configured interval allows."
+        AlertSeverity.Critical,
+        "A standby is older than its configured interval allows.",
+        "A failover of {name} would lose more writes than its configuration allows.",
+        "pryvd component explain {name}"
+    );
+
+    public static readonly AlertCode ReplicaMissing = Register(
+        "replica_missing",
+        NoticeKind.Standby,
+        AlertSeverity.Critical,
+        "A replica is on a dead node, or has been out of sync for five minutes.",
+        "This replica cannot take over if its primary fails.",
+        "pryvd component show {component}"
     );
 
     public static readonly AlertCode DiskProblem = Register(
         "disk_problem",
         NoticeKind.Disk,
-        "A node's disk is filling up, full or slow."
+        AlertSeverity.Warning,
+        "A node's disk is filling up, full or slow. A full disk is `critical`.",
+        "Writes on {name} may be slow or fail.",
+        "pryvd node show {name}"
     );
 
     public static readonly AlertCode NodeCertificateExpiring = Register(
         "node_certificate_expiring",
         NoticeKind.Certificate,
-        "A node's certificate was not renewed."
+        AlertSeverity.Warning,
+        "A node's certificate was not renewed.",
+        "After the expiry, other nodes reject {name}.",
+        "pryvd node show {name}"
     );
 
     public static readonly AlertCode DashboardCertificateExpiring = Register(
         "dashboard_certificate_expiring",
         NoticeKind.Certificate,
-        "The dashboard's certificate expires soon."
+        AlertSeverity.Warning,
+        "The dashboard's certificate expires soon.",
+        "After the expiry, browsers reject the dashboard of {name}.",
+        "pryvd node show {name}"
     );
 
     public static readonly AlertCode HttpsCertificateExpiring = Register(
         "https_certificate_expiring",
         NoticeKind.Certificate,
-        "The certificate of a host name expires soon or has expired."
+        AlertSeverity.Warning,
+        "The certificate of a host name expires soon or has expired.",
+        "Visitors cannot open {name} with an expired certificate.",
+        "pryvd logs certificates"
     );
 
     public static readonly AlertCode RebootRequired = Register(
         "reboot_required",
         NoticeKind.Reboot,
-        "A machine needs a reboot after system updates."
+        AlertSeverity.Warning,
+        "A machine needs a reboot after system updates.",
+        "The system updates on {name} are not active yet.",
+        "pryvd node roll --reboot"
     );
 
     public static readonly AlertCode GuardOutdated = Register(
         "guard_outdated",
         NoticeKind.Reboot,
-        "A guard still runs the previous version."
+        AlertSeverity.Warning,
+        "A guard still runs the previous version.",
+        "Features that need the new guard are unavailable.",
+        "pryvd node roll --reboot"
     );
 
     public static readonly AlertCode ComposeProjectRestarted = Register(
         "compose_project_restarted",
         NoticeKind.Machine,
-        "A compose project runs again although a component replaced it."
+        AlertSeverity.Critical,
+        "A compose project runs again although a component replaced it.",
+        "Clients that reach the old project read old data, and their writes are not kept.",
+        "pryvd node show {name}"
     );
 
     public static readonly AlertCode MachineCloned = Register(
         "machine_cloned",
         NoticeKind.Machine,
-        "A clone of a node's machine was started."
+        AlertSeverity.Warning,
+        "A clone of a node's machine was started.",
+        "Services are not affected while the original runs.",
+        "pryvd node show {name}"
     );
 
     public static readonly AlertCode DiskUnverified = Register(
         "disk_unverified",
         NoticeKind.Instance,
-        "An instance is not started until a leader confirms that its node's disk is not an older copy."
+        AlertSeverity.Critical,
+        "An instance is not started until a leader confirms that its node's disk is not an older copy.",
+        "{name} does not serve.",
+        "pryvd data list {component}"
     );
 
     public static readonly AlertCode OldDisk = Register(
         "old_disk",
         NoticeKind.Machine,
-        "A node restarted from an older image of its disk."
+        AlertSeverity.Critical,
+        "A node restarted from an older image of its disk.",
+        "Data that users saved after the image was made is missing.",
+        "pryvd data list",
+        isLoss: true
     );
 
     public static readonly AlertCode DataLeftBehind = Register(
         "data_left_behind",
         NoticeKind.Machine,
-        "A node still stores data of an instance that now runs elsewhere or no longer exists."
+        AlertSeverity.Warning,
+        "A node still stores data of an instance that now runs elsewhere or no longer exists.",
+        "Writes that exist only in this copy are lost when it is deleted.",
+        "pryvd data list"
     );
 
     public static readonly AlertCode MountBlocksCleanup = Register(
         "mount_blocks_cleanup",
         NoticeKind.Machine,
-        "A file system is mounted inside a data folder that is due to be retired or deleted."
+        AlertSeverity.Warning,
+        "A file system is mounted inside a data folder that is due to be retired or deleted.",
+        "Old data stays on {name} longer than configured.",
+        "pryvd data list"
     );
 
     public static readonly AlertCode DiscoveryFailed = Register(
         "discovery_failed",
         NoticeKind.Machine,
-        "A discovery source cannot be read."
+        AlertSeverity.Warning,
+        "A discovery source cannot be read.",
+        "New machines are not discovered.",
+        "pryvd var get pryvd.discovery.{name}"
     );
 
     public static readonly AlertCode ReceiverUnreadable = Register(
         "receiver_unreadable",
         NoticeKind.Message,
-        "The setting of a notification receiver cannot be read."
+        AlertSeverity.Warning,
+        "The setting of a notification receiver cannot be read.",
+        "{name} is not told about alerts.",
+        "pryvd notify list"
     );
 
     public static readonly AlertCode DeliveryFailed = Register(
         "delivery_failed",
         NoticeKind.Message,
-        "Notifications cannot be delivered to a receiver."
+        AlertSeverity.Warning,
+        "Notifications cannot be delivered to a receiver.",
+        "{name} is not told about alerts.",
+        "pryvd notify test {name}"
     );
 
-    public static readonly AlertCode Test = Register("test", NoticeKind.Message, "A test notification from `pryvd notify test`.");
+    public static readonly AlertCode Test = Register(
+        "test",
+        NoticeKind.Message,
+        AlertSeverity.Info,
+        "A test notification from `pryvd notify test`.",
+        "Services are not affected.",
+        "pryvd notify list"
+    );
 
     public static IReadOnlyList<AlertCode> All => Registered;
 
-    private static AlertCode Register(string name, NoticeKind kind, string meaning)
+    /// <summary>Returns null for a code that only a later release knows.</summary>
+    public static AlertCode? Find(string name) => Registered.Find(code => code.Name == name);
+
+    private static AlertCode Register(
+        string name,
+        NoticeKind kind,
+        AlertSeverity severity,
+        string meaning,
+        string effect,
+        string command,
+        bool isLoss = false
+    )
     {
-        var code = new AlertCode(name, kind, meaning);
+        var code = new AlertCode(name, kind, severity, meaning, effect, command, isLoss);
         Registered.Add(code);
         return code;
     }

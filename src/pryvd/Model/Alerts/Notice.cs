@@ -1,3 +1,6 @@
+using System.Globalization;
+using Pryvd.Model.Components;
+
 namespace Pryvd.Model.Alerts;
 
 /// <summary>An alert as shown by the status command. Notifications, metrics and the dashboard show the same alerts.</summary>
@@ -19,25 +22,72 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
     /// <summary>Further components affected by the alert, besides the component named in <see cref="Subject"/>.</summary>
     public IReadOnlyList<string> Components { get; init; } = [];
 
-    /// <summary>Identifies the alert. The key stays the same while the text changes.</summary>
-    public string Key => $"{Kind.Word()} {Subject}";
+    /// <summary>The instances that the alert reports as down, if <see cref="Subject"/> is a node.</summary>
+    public IReadOnlyList<InstanceId> Instances { get; init; } = [];
+
+    /// <summary>Cluster time at which the condition began, or 0 if it is not known. It must be constant for a loss.</summary>
+    public long SinceMs { get; init; }
+
+    /// <summary>Cluster time at which <see cref="Instances"/> are expected to fail over, or 0.</summary>
+    public long FailoverMs { get; init; }
+
+    /// <summary>The code's severity unless it is set. An outage is always critical, and a transient alert is only info.</summary>
+    public AlertSeverity Severity
+    {
+        get =>
+            this switch
+            {
+                { IsTransient: true } => AlertSeverity.Info,
+                { IsOutage: true } => AlertSeverity.Critical,
+                _ => field,
+            };
+        init;
+    } = Code.Severity;
+
+    public bool IsCritical => Severity == AlertSeverity.Critical;
+
+    /// <summary>One sentence on the effect for users. The default comes from the code.</summary>
+    public string Effect
+    {
+        get => field ?? Expand(Code.Effect);
+        init;
+    }
+
+    /// <summary>The command to run next. The default comes from the code.</summary>
+    public string Command
+    {
+        get => field ?? Expand(Code.Command);
+        init;
+    }
+
+    /// <summary>The subject without its type, such as <c>n1</c> or <c>web/0</c>.</summary>
+    public string Name => Subject[(Subject.IndexOf('/', StringComparison.Ordinal) + 1)..];
+
+    /// <summary>
+    /// Identifies the alert. The key stays the same while the text changes. Each loss has a key of its own, so that an earlier
+    /// alert about the same subject does not hide it.
+    /// </summary>
+    public string Key =>
+        Code.IsLoss ? string.Create(CultureInfo.InvariantCulture, $"{Kind.Word()} {Subject}#{SinceMs}") : $"{Kind.Word()} {Subject}";
+
+    /// <summary>Sorts the worst alerts first. Alerts of the same rank keep their order.</summary>
+    public static IOrderedEnumerable<Notice> WorstFirst(IEnumerable<Notice> notices) =>
+        notices.OrderBy(notice => notice.Severity).ThenByDescending(notice => notice.IsOutage);
+
+    /// <summary>Returns the subject that a key contains.</summary>
+    public static string SubjectOf(string key) => key[(key.IndexOf(' ', StringComparison.Ordinal) + 1)..].Split('#')[0];
 
     /// <summary>The component name for an alert about an instance; otherwise the value of <see cref="Subject"/>.</summary>
     public string Topic => TopicOf(Key);
 
     /// <summary>Returns the topic for a key. All instances of a component share one topic.</summary>
     public static string TopicOf(string key) =>
-        key[(key.IndexOf(' ', StringComparison.Ordinal) + 1)..] is var subject
-        && subject.Split('/') is ["instance", var component, _]
-            ? component
-            : subject;
+        SubjectOf(key).Split('/') is ["instance", var component, _] ? component : SubjectOf(key);
 
     /// <summary>Returns a display name for a resolved alert, whose text is no longer known.</summary>
     public static string NameOf(string key)
     {
-        var (kind, subject) = key.IndexOf(' ', StringComparison.Ordinal) is > 0 and var at
-            ? (key[..at], key[(at + 1)..])
-            : ("", key);
+        var (kind, subject) = (key.Split(' ')[0], SubjectOf(key));
         var (type, name) = subject.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash
             ? (subject[..slash], subject[(slash + 1)..])
             : (subject, subject);
@@ -46,6 +96,16 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
             return $"{kind} {name}";
         }
 
+        if (key.Contains('#', StringComparison.Ordinal))
+        {
+            return $"data loss of {name}";
+        }
+
         return type == kind || kind == NoticeKind.Instance.Word() ? name : $"{kind} of {name}";
     }
+
+    private string Expand(string template) =>
+        template
+            .Replace("{name}", Name, StringComparison.Ordinal)
+            .Replace("{component}", Name.Split('/')[0], StringComparison.Ordinal);
 }

@@ -64,7 +64,7 @@ public static class Silence
         && (
             silences.ContainsKey(Everything)
             || silences.ContainsKey(key.Split(' ')[0])
-            || (key.Split('/') is [_, var name, ..] && silences.ContainsKey(name))
+            || (Notice.SubjectOf(key).Split('/') is [_, var name, ..] && silences.ContainsKey(name))
         );
 
     /// <summary>Returns true if the name is the wildcard, a kind of notice, or an existing component or node.</summary>

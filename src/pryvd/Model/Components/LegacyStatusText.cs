@@ -64,6 +64,11 @@ public static class LegacyStatusText
             return StatusReason.FormerFile;
         }
 
+        if (detail.Contains(StatusReasons.AfterFilesChanged, StringComparison.Ordinal))
+        {
+            return StatusReason.ReloadFailed;
+        }
+
         if (detail.Contains(PortTaken, StringComparison.Ordinal))
         {
             return StatusReason.PortTaken;

@@ -57,4 +57,7 @@ public enum StatusReason
 
     /// <summary>The instance does not serve, because deleting the data of removed users failed.</summary>
     RemovedUsersRemain,
+
+    /// <summary>The instance keeps its previous configuration, because the reload after a change of its files failed.</summary>
+    ReloadFailed,
 }

@@ -9,6 +9,9 @@ public static class StatusReasons
     /// <summary>Message fragment that goes between the file name and the cause of the error.</summary>
     public const string PreviousFileInUse = "could not be rendered, so the previous file is still in use";
 
+    /// <summary>Message fragment that goes between a failed reload action and the cause of the error.</summary>
+    public const string AfterFilesChanged = "after the instance's files changed";
+
     public const string TemplateRefused = "its template exceeds a limit: ";
 
     public const string CannotRestart = "it would not start after a restart: ";

@@ -1,3 +1,4 @@
+using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Receivers;
@@ -193,6 +194,15 @@ public static class Tables
                 Notifications = state.Notifications.SetItem(notifications.Receiver, notifications),
             },
         (state, notifications) => state with { Notifications = state.Notifications.Remove(notifications.Receiver) }
+    );
+
+    public static readonly Table<Incident> Incidents = InMemory(
+        "incidents",
+        incident => incident.Id,
+        IncidentRow.Write,
+        IncidentRow.Read,
+        (state, incident) => state with { Incidents = state.Incidents.SetItem(incident.Id, incident) },
+        (state, incident) => state with { Incidents = state.Incidents.Remove(incident.Id) }
     );
 
     /// <summary>All tables, in the order in which they are written and are created in a new database.</summary>

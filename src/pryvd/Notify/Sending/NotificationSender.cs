@@ -56,13 +56,12 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
         ReceiverSetting to,
         string cluster,
         IReadOnlyList<Notice> notices,
-        Func<Notice, TimeSpan> age,
         DateTimeOffset now,
         TimeSpan timeout,
         CancellationToken cancel
     ) =>
         WithTimeoutAsync(to, timeout, cancel, limit =>
-            SendHttpAsync(WebhookRequests.CreateAlerts(to, cluster, notices, age, now), limit)
+            SendHttpAsync(WebhookRequests.CreateAlerts(to, cluster, notices, now), limit)
         );
 
     /// <summary>Healthchecks.io answers a ping that it ignores with status 200 and one of these bodies.</summary>

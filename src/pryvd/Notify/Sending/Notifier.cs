@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Api;
+using Pryvd.Commands;
 using Pryvd.Discovery;
 using Pryvd.Membership;
 using Pryvd.Model;
@@ -15,8 +16,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Notify.Sending;
 
 /// <summary>
-/// Sends notifications from the leader (V7). Polls the alerts that the status command shows and delivers to each receiver
-/// independently, so that a slow receiver does not delay the others.
+/// Records incidents and sends notifications from the leader (V7). Polls the alerts that the status command shows and delivers to
+/// each receiver independently, so that a slow receiver does not delay the others.
 /// </summary>
 internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls leader, RunCommand run)
 {
@@ -36,6 +37,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     private readonly ReceiverLoader _receivers = new(host, leader);
     private readonly Dictionary<string, ReceiverSession> _sessions = new(StringComparer.Ordinal);
     private AlertTracker _alerts = new();
+    private Task _recording = Task.CompletedTask;
     private Term _term;
     private TimeSpan _lastScanDuration;
 
@@ -111,7 +113,10 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         var state = session.Store.Read().State;
         var items = ReceiverSetting.In(state.Vars).ToList();
         await RemoveDeletedReceiversAsync(state, items);
-        if (items.Count == 0)
+
+        // Recording must not raise the cluster's version, because that would prevent a downgrade.
+        var mayRecord = state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
+        if (items.Count == 0 && !mayRecord)
         {
             return;
         }
@@ -133,7 +138,18 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
                 )
             );
         }
+
+        // A write waits while the disk is full, and that must not delay the notification about the disk.
+        if (mayRecord && _recording.IsCompleted)
+        {
+            _recording = TryAsync(RecordIncidentsAsync);
+        }
     }
+
+    private Task RecordIncidentsAsync() =>
+        IncidentPlanner.Plan(session.Store.Read().State, _alerts, session.Time.NowMs) is { } incidents
+            ? ProposeAsync(envelope => envelope.RecordIncidents = incidents)
+            : Task.CompletedTask;
 
     private async Task NotifyAsync(
         NotificationSender sender,
@@ -158,7 +174,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         if (receiver.Scheduler.ToRecord(Elapsed) is { } notifications)
         {
-            await ProposeAsync(ToProto(notifications));
+            await ProposeAsync(envelope => envelope.RecordTold = ToProto(notifications));
             receiver.Scheduler.OnRecorded(notifications);
         }
     }
@@ -178,7 +194,10 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         var (setting, error) = await _receivers.TryOpenAsync(item, CancellationToken.None);
         var scheduler = cached?.Scheduler
-            ?? new NotificationScheduler(state.Notifications.GetValueOrDefault(name) ?? NotificationState.Initial(name));
+            ?? new NotificationScheduler(
+                state.Notifications.GetValueOrDefault(name) ?? NotificationState.Initial(name),
+                state.Incidents.Values
+            );
         if (
             (cached is not null && cached.Version != item.Version)
             || (setting is not null && scheduler.Current.IsSettingUnreadable)
@@ -245,12 +264,15 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
                 )
                 : null;
         }
-        else if (receiver.Scheduler.MayTry(now) && (receiver.RepeatedAt is null || now - receiver.RepeatedAt >= RepeatInterval))
+        else if (receiver.Scheduler.MayTry(now) && IsRepeatDue(receiver, wants, now))
         {
             // After an error, Alertmanager is called even without alerts, to test whether it is reachable again. pryvd's silences
             // are not applied, because Alertmanager has its own silences and would treat omitted alerts as resolved.
-            var alerts = _alerts.Firing.Where(wants).ToList();
-            var ages = alerts.ToDictionary(alert => alert.Key, alert => _alerts.AgeOf(alert.Key), StringComparer.Ordinal);
+            var alerts = _alerts
+                .Firing.Where(wants)
+                .Select(alert => alert with { SinceMs = _alerts.SinceMs(alert, session.Time.NowMs) })
+                .ToList();
+            receiver.CriticalKeys = [.. alerts.Where(alert => alert.IsCritical).Select(alert => alert.Key)];
             if (setting.Type != ReceiverType.Alertmanager)
             {
                 receiver.Sending = hasOutage
@@ -264,21 +286,19 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             else
             {
                 receiver.Sending = SendAsync(() =>
-                    sender.AlertAsync(
-                        setting,
-                        cluster,
-                        alerts,
-                        alert => ages[alert.Key],
-                        session.Time.Now,
-                        SendTimeout,
-                        CancellationToken.None
-                    )
+                    sender.AlertAsync(setting, cluster, alerts, session.Time.Now, SendTimeout, CancellationToken.None)
                 );
             }
 
             receiver.RepeatedAt = receiver.Sending is null ? receiver.RepeatedAt : now;
         }
     }
+
+    /// <summary>A new critical alert does not wait for the next regular call.</summary>
+    private bool IsRepeatDue(ReceiverSession receiver, Func<Notice, bool> wants, TimeSpan now) =>
+        receiver.RepeatedAt is null
+        || now - receiver.RepeatedAt >= RepeatInterval
+        || _alerts.Firing.Any(alert => alert.IsCritical && !receiver.CriticalKeys.Contains(alert.Key) && wants(alert));
 
     private static async Task<(DeliveryResult, Notification?)> SendAsync(
         Func<Task<DeliveryResult>> send,
@@ -295,7 +315,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         foreach (var name in state.Notifications.Keys.Except(names))
         {
-            await ProposeAsync(new RecordTold { Receiver = name, Removed = true });
+            await ProposeAsync(envelope => envelope.RecordTold = new RecordTold { Receiver = name, Removed = true });
         }
     }
 
@@ -319,10 +339,10 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             },
         };
 
-    private Task ProposeAsync(RecordTold command)
+    private Task ProposeAsync(Action<CommandEnvelope> setCommand)
     {
         var envelope = RequestIds.Envelope("", new Model.Actor(session.NodeName, -1, 0), "messages");
-        envelope.RecordTold = command;
+        setCommand(envelope);
         return LeaderCalls.ProposeAsync(session, envelope);
     }
 
@@ -333,5 +353,8 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         public Task<(DeliveryResult Answer, Notification? Letter)>? Sending { get; set; }
 
         public TimeSpan? RepeatedAt { get; set; }
+
+        /// <summary>The critical alerts at the time of the last repeated call.</summary>
+        public HashSet<string> CriticalKeys { get; set; } = [];
     }
 }

@@ -1,6 +1,8 @@
 using Google.Protobuf;
 using Pryv.Internal.V1;
 using Pryv.V1;
+using Pryvd.Api;
+using Pryvd.Commands;
 using Pryvd.Discovery;
 using Pryvd.Membership;
 using Pryvd.Model.Alerts;
@@ -9,7 +11,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Notify.Sending;
 
-/// <summary>The leader's handlers for listing and testing receivers and for setting silences.</summary>
+/// <summary>The leader's handlers for listing and testing receivers, setting silences and acknowledging alerts.</summary>
 internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunCommand run)
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
@@ -27,6 +29,36 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         leader.Register<SetSilenceRequest, SetSilenceReply>("/pryv.v1.Receivers/SetSilence", async (request, caller, _) =>
             await SilenceAsync(request, caller)
         );
+        leader.Register<AcknowledgeAlertsRequest, AcknowledgeAlertsReply>(
+            "/pryv.v1.Receivers/AcknowledgeAlerts",
+            async (request, caller, _) => await AcknowledgeAsync(request, caller)
+        );
+    }
+
+    private async Task<AcknowledgeAlertsReply> AcknowledgeAsync(AcknowledgeAlertsRequest request, Model.Actor caller)
+    {
+        var session = host.RequireSession();
+        var state = session.Store.Read().State;
+        var incidents = IncidentPlanner.ToAcknowledge(state, NodeStatus.Notices(host), request.Names, session.Time.NowMs);
+        if (request.Names.FirstOrDefault(name => !incidents.Any(item => IncidentPlanner.Matches(item, name))) is { } unknown)
+        {
+            throw Errors.NotFound(
+                $"There is no data loss or ended incident for '{Model.Clip.To(unknown, Model.Names.MaxName)}'; nothing was changed. "
+                    + "Other alerts end when their cause is fixed, and 'pryvd notify silence' stops their notifications."
+            );
+        }
+
+        if (incidents.Count > 0)
+        {
+            var envelope = RequestIds.Envelope("", caller, "acknowledged by an operator");
+            envelope.RecordIncidents = new RecordIncidents
+            {
+                Put = { incidents.Select(incident => IncidentCommand.ToRecord(incident, acknowledge: true)) },
+            };
+            await LeaderCalls.ProposeAsync(session, envelope);
+        }
+
+        return new AcknowledgeAlertsReply { Texts = { incidents.Select(incident => incident.Text) } };
     }
 
     private async Task<ListReceiversReply> ListAsync(CancellationToken cancel)
@@ -77,7 +109,6 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
                 setting,
                 cluster,
                 [new Notice(AlertCode.Test, $"receiver/{name}", "This is a test.")],
-                _ => TimeSpan.Zero,
                 DateTimeOffset.UtcNow,
                 TestTimeout,
                 cancel

@@ -20,6 +20,11 @@ internal static class WebhookRequests
     /// <summary>Telegram rejects more than 4,096 characters, and most chat services have a similar limit.</summary>
     private const int MaxTemplateLength = 3_800;
 
+    /// <summary>Teams rejects more than 28 KB, and JSON escapes make the text longer.</summary>
+    private const int MaxTeamsLength = 4_000;
+
+    private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss'Z'";
+
     private const string AlertsPath = "/api/v2/alerts";
 
     /// <summary>Alertmanager treats an alert as resolved unless it is sent again within this time.</summary>
@@ -60,47 +65,43 @@ internal static class WebhookRequests
         ReceiverSetting setting,
         string cluster,
         IReadOnlyList<Notice> notices,
-        Func<Notice, TimeSpan> age,
         DateTimeOffset now
-    ) =>
-        WithHeaders(
-            setting,
-            new HttpRequestMessage(
-                HttpMethod.Post,
-                setting.To.EndsWith(AlertsPath, StringComparison.Ordinal) ? setting.To : setting.To.TrimEnd('/') + AlertsPath
-            )
-            {
-                Content = Json(
-                    new JsonArray([
-                        .. notices.Select(notice =>
-                            (JsonNode)
-                                new JsonObject
-                                {
-                                    ["labels"] = new JsonObject
-                                    {
-                                        ["alertname"] =
-                                            "Pryvd" + CultureInfo.InvariantCulture.TextInfo.ToTitleCase(notice.Kind.Word()),
-                                        ["cluster"] = cluster,
-                                        ["subject"] = notice.Subject,
-                                        ["severity"] = notice.IsOutage ? "critical" : "warning",
-                                    },
-                                    ["annotations"] = new JsonObject { ["summary"] = notice.Text, ["code"] = notice.Code.Name },
+    )
+    {
+        var url = setting.To.TrimEnd('/');
+        var request = new HttpRequestMessage(HttpMethod.Post, url.EndsWith(AlertsPath, StringComparison.Ordinal) ? url : url + AlertsPath)
+        {
+            Content = Json(new JsonArray([.. notices.Select(notice => ToAlert(cluster, notice, now))])),
+        };
+        return WithHeaders(setting, request);
+    }
 
-                                    // Without a start time, Alertmanager uses the end time.
-                                    ["startsAt"] = (now - age(notice)).ToString(
-                                        "yyyy-MM-dd'T'HH:mm:ss'Z'",
-                                        CultureInfo.InvariantCulture
-                                    ),
-                                    ["endsAt"] = (now + AlertTtl).ToString(
-                                        "yyyy-MM-dd'T'HH:mm:ss'Z'",
-                                        CultureInfo.InvariantCulture
-                                    ),
-                                }
-                        ),
-                    ])
-                ),
-            }
-        );
+    private static JsonObject ToAlert(string cluster, Notice notice, DateTimeOffset now)
+    {
+        // Without a start time, Alertmanager uses the end time.
+        var nowMs = now.ToUnixTimeMilliseconds();
+        var start = DateTimeOffset.FromUnixTimeMilliseconds(notice.SinceMs > 0 ? Math.Min(notice.SinceMs, nowMs) : nowMs);
+        return new JsonObject
+        {
+            ["labels"] = new JsonObject
+            {
+                ["alertname"] = "Pryvd" + CultureInfo.InvariantCulture.TextInfo.ToTitleCase(notice.Kind.Word()),
+                ["cluster"] = cluster,
+                ["subject"] = notice.Subject,
+                ["severity"] = notice.Severity.Word(),
+                ["code"] = notice.Code.Name,
+            },
+            ["annotations"] = new JsonObject
+            {
+                ["summary"] = notice.Text,
+                ["code"] = notice.Code.Name,
+                ["description"] = notice.Effect,
+                ["action"] = notice.Command,
+            },
+            ["startsAt"] = start.ToString(TimeFormat, CultureInfo.InvariantCulture),
+            ["endsAt"] = (now + AlertTtl).ToString(TimeFormat, CultureInfo.InvariantCulture),
+        };
+    }
 
     /// <summary>Expands the placeholders in a command argument or request body.</summary>
     public static string Fill(string text, Notification notification) => Placeholders.Expand(text, name => name switch
@@ -108,6 +109,7 @@ internal static class WebhookRequests
                 "title" => notification.Title,
                 "text" => Clip.To(notification.Text, MaxTemplateLength),
                 "cluster" => notification.Cluster,
+                "severity" => notification.Severity.Word(),
                 _ => $"${{{name}}}",
             });
 
@@ -115,6 +117,7 @@ internal static class WebhookRequests
         new()
         {
             ["cluster"] = notification.Cluster,
+            ["severity"] = notification.Severity.Word(),
             ["title"] = notification.Title,
             ["text"] = notification.Text,
         };
@@ -179,8 +182,11 @@ internal static class WebhookRequests
                 new JsonObject
                 {
                     ["contentType"] = "application/vnd.microsoft.card.adaptive",
+                    ["contentUrl"] = null,
                     ["content"] = new JsonObject
                     {
+                        ["$schema"] = "http://adaptivecards.io/schemas/adaptive-card.json",
+                        ["msteams"] = new JsonObject { ["width"] = "Full" },
                         ["type"] = "AdaptiveCard",
                         ["version"] = "1.2",
                         ["body"] = new JsonArray(
@@ -188,6 +194,7 @@ internal static class WebhookRequests
                             {
                                 ["type"] = "TextBlock",
                                 ["weight"] = "bolder",
+                                ["color"] = notification.IsUrgent ? "attention" : "default",
                                 ["wrap"] = true,
                                 ["text"] = notification.Title,
                             },
@@ -195,7 +202,7 @@ internal static class WebhookRequests
                             {
                                 ["type"] = "TextBlock",
                                 ["wrap"] = true,
-                                ["text"] = Clip.To(notification.Text, MaxDefaultLength)
+                                ["text"] = Clip.To(notification.Text, MaxTeamsLength)
                                     .Replace("\n", "\n\n", StringComparison.Ordinal),
                             }
                         ),

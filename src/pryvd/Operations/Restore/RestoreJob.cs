@@ -152,6 +152,7 @@ public static class RestoreJob
                 ) with
                 {
                     Job = job.With(CopyMs, job.Get(Copy) == PreUpdate ? SnapshotTimeOf(job) : null) with { Work = null },
+                    Saved = IsBackupId(job.Get(Copy)) ? [TestedRestores.KeyOf(assignment.Instance)] : [],
                 },
                 { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
                     $"{NameOf(job)} of {assignment.Instance} cannot be used, and nothing was changed: {failed.Detail}"
@@ -159,6 +160,9 @@ public static class RestoreJob
                 _ => StepResult.Wait(job.Message),
             };
         });
+
+    /// <summary>Backups have hexadecimal ids, unlike the other sources of a restore.</summary>
+    private static bool IsBackupId(string copy) => copy.All(char.IsAsciiHexDigit);
 
     /// <summary>Stops all replicas. Otherwise a follower would take over with data that is newer than the backup.</summary>
     private static StepResult Stop(Job job, StepInput input) => WithAssignment(job, input, first =>

@@ -307,7 +307,7 @@ public static class FailoverJob
     }
 
     /// <summary>Returns null unless the job is a failover that has happened and may have lost writes.</summary>
-    public static (InstanceId Instance, string Text)? DescribeLoss(Job job)
+    public static (InstanceId Instance, string To, long AtMs, string Writes)? LossOf(Job job)
     {
         var (snapshotMs, shutdownMs) = (job.Get(SnapshotMs), job.Get(ShutdownMs) ?? 0);
         if (job.Kind != Name || job.Get(FailedOver) is not { } instance || (shutdownMs > 0 && snapshotMs >= shutdownMs))
@@ -315,7 +315,7 @@ public static class FailoverJob
             return null;
         }
 
-        return (instance, $"{instance} failed over from {job.Get(Job.From)} to {job.Get(To)}. {LostWrites(job)}");
+        return (instance, job.Get(To), snapshotMs + job.Get(AgeMs), LostWrites(job));
     }
 
     private static string DescribeData(Job job) =>

@@ -150,10 +150,11 @@ public sealed class ConfiguredInstanceTests
     {
         var world = CreateWorld(WithHashes(("a.conf", "1"), ("b.conf", "1")), WithFiles);
         world.RunFor(5_000);
-        (world.NotifyFault, world.ConfigurationOf) = ("nginx says no", WithHashes(("a.conf", "2"), ("b.conf", "1")));
+        const string error = $"'nginx' failed {StatusReasons.AfterFilesChanged}: unknown directive";
+        (world.NotifyFault, world.ConfigurationOf) = (error, WithHashes(("a.conf", "2"), ("b.conf", "1")));
         world.ConfigureAll();
         world.RunFor(5_000);
-        Assert.Equal((InstanceState.Healthy, "nginx says no"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal((InstanceState.Healthy, error), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
         Assert.Single(world.Notified);
     }
 

@@ -1,0 +1,79 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Operations;
+using Pryvd.Planning;
+using DataSafety = Pryv.V1.DataSafety;
+using GetRestartsReply = Pryv.V1.GetRestartsReply;
+
+namespace Pryvd.Api;
+
+/// <summary>Summarizes which copies of a component's data exist, and what would be lost if a machine died now.</summary>
+internal static class DataSafetyMessages
+{
+    /// <summary>The kinds of copies, from the worst to the best. Standbys and backups are compared by their age.</summary>
+    private static readonly Dictionary<string, int> Ranks = new()
+    {
+        ["none"] = 0,
+        ["unknown"] = 1,
+        ["backup"] = 2,
+        ["standby"] = 2,
+        ["replica"] = 3,
+    };
+
+    /// <summary>Returns null if the component keeps no data that needs protection.</summary>
+    /// <param name="reported">The standbys as the leader knows them. Empty for a stale read.</param>
+    public static DataSafety? Create(ClusterState state, string component, GetRestartsReply reported)
+    {
+        var instances = state
+            .Running.Assignments.ForComponent(component)
+            .Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower })
+            .Where(assignment => assignment.Spec.Backup || assignment.Spec.IsReplicated || assignment.Standby is not null)
+            .Select(assignment => ForInstance(state, assignment, reported))
+            .ToList();
+        if (instances.Count == 0)
+        {
+            return null;
+        }
+
+        var worst = instances.MinBy(instance => (Ranks[instance.Copy], instance.CopyMs))!;
+        return new DataSafety
+        {
+            Copy = worst.Copy,
+            CopyMs = worst.CopyMs,
+            StandbyMs = instances.Min(instance => instance.StandbyMs),
+            BackupMs = instances.Min(instance => instance.BackupMs),
+            TestedMs = instances.Max(instance => instance.TestedMs),
+        };
+    }
+
+    private static DataSafety ForInstance(ClusterState state, Assignment assignment, GetRestartsReply reported)
+    {
+        var hasStandby = LostHome.StandbyNodeOf(state, assignment) is { State: not NodeState.Dead };
+        var standby = reported.Standbys.GetValueOrDefault($"{assignment.Instance}");
+        var safety = new DataSafety
+        {
+            StandbyMs = hasStandby && standby is { Replaced: false } ? standby.MomentMs : 0,
+            BackupMs = state.Backups.GetValueOrDefault($"{assignment.Instance.First}"),
+            TestedMs = TestedRestores.LastMs(state, assignment.Instance),
+        };
+        (safety.Copy, safety.CopyMs) = safety switch
+        {
+            _ when HasCurrentReplica(state, assignment) => ("replica", 0),
+            _ when hasStandby && standby is null => ("unknown", 0),
+            _ when safety.StandbyMs > safety.BackupMs => ("standby", safety.StandbyMs),
+            { BackupMs: > 0 } => ("backup", safety.BackupMs),
+            _ => ("none", 0),
+        };
+        return safety;
+    }
+
+    /// <summary>Without a position hook, the cluster cannot know whether a healthy follower is in sync.</summary>
+    private static bool HasCurrentReplica(ClusterState state, Assignment primary) =>
+        state
+            .Running.Assignments.CopiesOf(primary.Instance)
+            .Any(copy =>
+                copy.Role == InstanceRole.Follower
+                && Succession.IsAvailable(state, copy)
+                && (copy.InSync || !copy.Spec.Hooks.ContainsKey(HookNames.Position))
+            );
+}

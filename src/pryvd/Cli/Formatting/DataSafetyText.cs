@@ -1,0 +1,50 @@
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Model;
+
+namespace Pryvd.Cli.Formatting;
+
+/// <summary>Formats how well a component's data is protected.</summary>
+internal static class DataSafetyText
+{
+    /// <summary>Returns the copies with their ages, or an empty text for a component without data.</summary>
+    public static string Summary(DataSafety? safety, DateTimeOffset now)
+    {
+        if (safety is null)
+        {
+            return "";
+        }
+
+        var backup = safety.TestedMs > 0 ? $"tested {AgeOf(safety.TestedMs)} ago" : "untested";
+        string?[] parts =
+        [
+            safety.Copy switch
+            {
+                "none" => "NO COPY",
+                "replica" => "replica",
+                "unknown" => "standby of unknown age",
+                _ => null,
+            },
+            safety.StandbyMs > 0 ? $"standby {AgeOf(safety.StandbyMs)}" : null,
+            safety.BackupMs > 0 ? $"backup {AgeOf(safety.BackupMs)} ({backup})" : null,
+        ];
+        var summary = string.Join(", ", parts.OfType<string>());
+
+        // Some instances may have only a standby, and others only a backup.
+        return summary.Length > 0 ? summary : $"{safety.Copy} {AgeOf(safety.CopyMs)}";
+
+        string AgeOf(long timeMs) => Age.Format(now.ToUnixTimeMilliseconds() - timeMs);
+    }
+
+    public static JsonObject? Json(DataSafety? safety) =>
+        safety is null
+            ? null
+            : new JsonObject
+            {
+                ["newest_copy"] = safety.Copy,
+                ["at_risk_since"] = Times.Rfc3339(safety.CopyMs),
+                ["standby"] = Times.Rfc3339(safety.StandbyMs),
+                ["backup"] = Times.Rfc3339(safety.BackupMs),
+                ["restore_tested"] = Times.Rfc3339(safety.TestedMs),
+            };
+}

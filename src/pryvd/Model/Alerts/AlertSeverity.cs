@@ -1,0 +1,19 @@
+namespace Pryvd.Model.Alerts;
+
+/// <summary>How urgent an alert is. The values are ordered from the worst to the mildest.</summary>
+public enum AlertSeverity
+{
+    /// <summary>Something does not serve, data was lost, or data lacks a protection that was requested.</summary>
+    Critical,
+
+    /// <summary>An operator should act, but not at night.</summary>
+    Warning,
+
+    /// <summary>The alert is shown, but no notification is sent.</summary>
+    Info,
+}
+
+public static class AlertSeverities
+{
+    public static string Word(this AlertSeverity severity) => severity.ToString().ToLowerInvariant();
+}

@@ -1,0 +1,43 @@
+using System.Globalization;
+
+namespace Pryvd.Model.Alerts;
+
+/// <summary>
+/// One occurrence of an alert, as the leader recorded it. The record gives all nodes the same start time, and outlasts the alert.
+/// </summary>
+/// <param name="Key">The alert's <see cref="Notice.Key"/>.</param>
+/// <param name="Code">The name of the alert's code at its worst.</param>
+/// <param name="Text">The alert's text at its worst.</param>
+public sealed record Incident(string Key, string Code, string Text, bool IsCritical, long SinceMs)
+{
+    /// <summary>Maximum number of stored incidents.</summary>
+    public const int MaxCount = 1_000;
+
+    public const int MaxTextLength = 1_000;
+
+    /// <summary>Cluster time at which the alert was last seen, or 0 while the incident is open.</summary>
+    public long EndedMs { get; init; }
+
+    /// <summary>Cluster time at which an operator acknowledged the incident, or 0.</summary>
+    public long AcknowledgedMs { get; init; }
+
+    public string Id => string.Create(CultureInfo.InvariantCulture, $"{SinceMs:D15} {Key}");
+
+    public bool IsLoss => AlertCode.Find(Code)?.IsLoss == true;
+
+    /// <summary>A loss stays open until it is acknowledged, and any other incident until its alert ends.</summary>
+    public bool IsOpen => IsLoss ? AcknowledgedMs == 0 : EndedMs == 0;
+
+    public static Incident From(Notice notice, long sinceMs) =>
+        new(notice.Key, notice.Code.Name, Clip.To(notice.Text, MaxTextLength), notice.IsCritical, sinceMs);
+
+    /// <summary>Returns the alert as it was recorded, or null if this release does not know its code.</summary>
+    public Notice? ToNotice() =>
+        AlertCode.Find(Code) is { } code
+            ? new Notice(code, Notice.SubjectOf(Key), Text)
+            {
+                SinceMs = SinceMs,
+                Severity = IsCritical ? AlertSeverity.Critical : AlertSeverity.Warning,
+            }
+            : null;
+}

@@ -1,0 +1,46 @@
+namespace Pryvd.Model.Alerts;
+
+/// <summary>Combines the conditions that hold now with the recorded incidents.</summary>
+public static class Incidents
+{
+    /// <summary>How long the status shows a critical incident that has ended and was not acknowledged.</summary>
+    private static readonly TimeSpan ShownFor = TimeSpan.FromDays(3);
+
+    /// <summary>
+    /// Returns the active alerts, the worst first. Recorded alerts get their recorded start time. A loss is active until it is
+    /// acknowledged, even if its cause is no longer in the state.
+    /// </summary>
+    public static IReadOnlyList<Notice> Active(ClusterState state, IEnumerable<Notice> conditions)
+    {
+        var recorded = state.Incidents.Values.Where(incident => incident.IsOpen || incident.IsLoss).ToLookup(item => item.Key);
+        var losses = state
+            .Incidents.Values.Where(incident => incident is { IsLoss: true, IsOpen: true })
+            .Select(incident => incident.ToNotice()!);
+        var others = conditions
+            .Where(notice => !notice.Code.IsLoss || !recorded.Contains(notice.Key))
+            .Select(notice =>
+                notice.SinceMs == 0 && recorded[notice.Key].FirstOrDefault() is { } incident
+                    ? notice with
+                    {
+                        SinceMs = incident.SinceMs,
+                    }
+                    : notice
+            );
+        return [.. Notice.WorstFirst(losses.Concat(others))];
+    }
+
+    /// <summary>
+    /// Returns the incidents whose alerts are no longer active, the newest first. The leader records the end of an alert a minute
+    /// later, so the newest may have no end time yet.
+    /// </summary>
+    public static IEnumerable<Incident> Ended(ClusterState state, IEnumerable<Notice> active)
+    {
+        var keys = active.Where(notice => notice.Severity != AlertSeverity.Info).Select(notice => notice.Key).ToHashSet();
+        return state.Incidents.Values.Reverse().Where(incident => !incident.IsOpen || !keys.Contains(incident.Key));
+    }
+
+    /// <summary>Returns true if an incident that has ended should still be brought to an operator's attention.</summary>
+    public static bool IsUnseen(Incident ended, long nowMs) =>
+        ended is { IsCritical: true, AcknowledgedMs: 0 }
+        && (ended.EndedMs == 0 || nowMs - ended.EndedMs < ShownFor.TotalMilliseconds);
+}

@@ -1,0 +1,84 @@
+using Pryv.Internal.V1;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Alerts;
+
+namespace Pryvd.Notify;
+
+/// <summary>Decides which changes of alerts the leader records. An alert causes a write when it begins, worsens and ends.</summary>
+internal static class IncidentPlanner
+{
+    /// <summary>Further alerts are still shown and sent, but not recorded. The remaining room is reserved for losses.</summary>
+    private const int MaxOpen = Incident.MaxCount / 2;
+
+    /// <summary>Maximum number of closed incidents.</summary>
+    private const int MaxClosed = Incident.MaxCount / 4;
+
+    private static readonly TimeSpan Retention = TimeSpan.FromDays(30);
+
+    /// <summary>Returns the command that brings the recorded incidents up to date, or null if they are.</summary>
+    public static RecordIncidents? Plan(ClusterState state, AlertTracker tracker, long nowMs)
+    {
+        var command = new RecordIncidents();
+        command.Remove.AddRange(Expired(state, nowMs).Select(incident => incident.Id));
+        var open = state.Incidents.Values.Where(incident => incident.IsOpen).ToList();
+        var ended = open.Where(incident => !incident.IsLoss && tracker.IsResolved(incident.Key))
+            .Select(incident => incident with { EndedMs = AlertTracker.EndedMs(incident.SinceMs, nowMs) });
+        command.Put.AddRange(ended.Select(incident => IncidentCommand.ToRecord(incident)));
+
+        var openByKey = open.ToLookup(incident => incident.Key);
+        var (openCount, count) = (open.Count, state.Incidents.Count - command.Remove.Count);
+        foreach (var notice in tracker.Firing)
+        {
+            if (openByKey[notice.Key].FirstOrDefault() is { } known)
+            {
+                if (notice.IsCritical && !known.IsCritical)
+                {
+                    command.Put.Add(IncidentCommand.ToRecord(Incident.From(notice, known.SinceMs)));
+                }
+            }
+            else if (count < Incident.MaxCount && (notice.Code.IsLoss || openCount < MaxOpen))
+            {
+                command.Put.Add(IncidentCommand.ToRecord(Incident.From(notice, tracker.SinceMs(notice, nowMs))));
+                (openCount, count) = (openCount + 1, count + 1);
+            }
+        }
+
+        return command.Put.Count + command.Remove.Count > 0 ? command : null;
+    }
+
+    /// <summary>Returns the active losses and the unseen incidents that match one of the names, or all if there is no name.</summary>
+    public static IReadOnlyList<Incident> ToAcknowledge(
+        ClusterState state,
+        IReadOnlyList<Notice> active,
+        IReadOnlyCollection<string> names,
+        long nowMs
+    ) =>
+        [
+            .. active
+                .Where(notice => notice.Code.IsLoss)
+                .Select(notice => Incident.From(notice, notice.SinceMs))
+                .Concat(Incidents.Ended(state, active).Where(incident => Incidents.IsUnseen(incident, nowMs)))
+                .Where(incident => names.Count == 0 || names.Any(name => Matches(incident, name))),
+        ];
+
+    /// <summary>Returns true if the name is the incident's code, its subject with or without the type, or its component.</summary>
+    public static bool Matches(Incident incident, string name)
+    {
+        var subject = Notice.SubjectOf(incident.Key);
+        return name == incident.Code
+            || name == subject
+            || name == subject[(subject.IndexOf('/', StringComparison.Ordinal) + 1)..]
+            || name == Notice.TopicOf(incident.Key);
+    }
+
+    /// <summary>Acknowledged losses are removed last, because their records keep their causes from raising them again.</summary>
+    private static IEnumerable<Incident> Expired(ClusterState state, long nowMs) =>
+        state
+            .Incidents.Values.Where(incident => !incident.IsOpen)
+            .OrderByDescending(incident => incident.IsLoss)
+            .ThenByDescending(ClosedMs)
+            .Where((incident, index) => index >= MaxClosed || nowMs - ClosedMs(incident) > Retention.TotalMilliseconds);
+
+    private static long ClosedMs(Incident incident) => Math.Max(incident.EndedMs, incident.AcknowledgedMs);
+}

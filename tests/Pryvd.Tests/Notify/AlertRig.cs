@@ -1,0 +1,104 @@
+using Pryv.Internal.V1;
+using Pryvd.Api;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Alerts;
+using Pryvd.Model.Receivers;
+using Pryvd.Notify;
+using Pryvd.Tests.Commands;
+
+namespace Pryvd.Tests.Notify;
+
+/// <summary>
+/// Does what the leader does with a cluster state as time passes: collects the alerts, records incidents with the real command,
+/// and schedules the notifications of one receiver.
+/// </summary>
+internal sealed class AlertRig
+{
+    private static readonly TimeSpan Step = TimeSpan.FromSeconds(5);
+
+    private readonly MemoryRecords _records = new();
+    private AlertTracker _tracker = new();
+    private NotificationScheduler _scheduler = new(NotificationState.Initial("ops"), []);
+
+    public AlertRig(ClusterState cluster)
+    {
+        Cluster = cluster;
+        _records.Apply(Make.Bootstrap());
+    }
+
+    /// <summary>The state without the incidents, which the rig keeps itself.</summary>
+    public ClusterState Cluster { get; set; }
+
+    /// <summary>The transitions of every node, the newest first.</summary>
+    public IReadOnlyList<NodeTransition> NodeHistory { get; set; } = [];
+
+    public long NowMs { get; private set; } = Make.StartMs;
+
+    public List<Notification> Sent { get; } = [];
+
+    public long Writes => _records.Applied.Value - 1;
+
+    public ClusterState State => Cluster with { Incidents = _records.State.Incidents, TimeMs = NowMs };
+
+    public IReadOnlyList<Notice> Active =>
+        Incidents.Active(
+            State,
+            NodeNotices
+                .FromState(State, NowMs, new NodeDowntime(State, _ => NodeHistory))
+                .Concat(NodeConditionNotices.Collect(State, new NodeId("elsewhere"), own: null))
+        );
+
+    public IEnumerable<Incident> Unseen => Incidents.Ended(State, Active).Where(item => Incidents.IsUnseen(item, NowMs));
+
+    public bool IsReceiverDown { get; set; }
+
+    /// <summary>Moves the time forward without a leader that looks at the alerts.</summary>
+    public void Skip(TimeSpan time) => NowMs += (long)time.TotalMilliseconds;
+
+    public void Run(TimeSpan time)
+    {
+        for (var passed = TimeSpan.Zero; passed < time; passed += Step)
+        {
+            Skip(Step);
+            var at = TimeSpan.FromMilliseconds(NowMs);
+            _tracker.Update(Active, at);
+            Send(at);
+            if (IncidentPlanner.Plan(State, _tracker, NowMs) is { } command)
+            {
+                Apply(command);
+            }
+        }
+    }
+
+    public void ChangeLeader() =>
+        (_tracker, _scheduler) = (new AlertTracker(), new NotificationScheduler(_scheduler.Current, State.Incidents.Values));
+
+    /// <summary>Returns the number of incidents that were acknowledged.</summary>
+    public int Acknowledge(params string[] names)
+    {
+        var incidents = IncidentPlanner.ToAcknowledge(State, Active, names, NowMs);
+        Apply(new RecordIncidents { Put = { incidents.Select(item => IncidentCommand.ToRecord(item, acknowledge: true)) } });
+        return incidents.Count;
+    }
+
+    private void Apply(RecordIncidents command) =>
+        Assert.Equal(ReplyCodes.Ok, _records.Apply(Make.Envelope(envelope => envelope.RecordIncidents = command).At(NowMs)).Code);
+
+    private void Send(TimeSpan at)
+    {
+        if (_scheduler.Next("prod", _tracker, _ => true, _ => false, at, NowMs) is not { } notification)
+        {
+            return;
+        }
+
+        if (IsReceiverDown)
+        {
+            _scheduler.OnFailed("the receiver is down", at);
+            return;
+        }
+
+        Sent.Add(notification);
+        _scheduler.OnSent(notification, NowMs);
+    }
+}

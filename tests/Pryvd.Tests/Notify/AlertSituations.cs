@@ -1,0 +1,192 @@
+using System.Collections.Immutable;
+using Pryv.Consensus;
+using Pryvd.Health;
+using Pryvd.Model;
+using Pryvd.Model.Alerts;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+using Pryvd.Model.Receivers;
+using Pryvd.Operations;
+using Pryvd.Tests.Commands;
+using Pryvd.Tests.Planning;
+
+namespace Pryvd.Tests.Notify;
+
+/// <summary>A healthy cluster, and for each alert a change of the state that causes it.</summary>
+internal static class AlertSituations
+{
+    public static readonly InstanceId Db = new("db", 0);
+
+    private const long DayMs = 86_400_000;
+
+    /// <summary>The key is the alert's code, optionally followed by a colon and the name of a variant.</summary>
+    public static readonly Dictionary<string, Func<PlanWorld, ClusterState>> All = new()
+    {
+        ["node_dead"] = With(world => world.SetState("n3", NodeState.Dead)),
+        ["node_dead_with_instances"] = With(world => world.SetState("n1", NodeState.Dead)),
+        ["node_unreachable"] = With(world => world.SetState("n3", NodeState.Unreachable)),
+        ["internal_error"] = Warn(NodeWarningKind.InternalError, "log collection"),
+        ["home_lost"] = With(world => world.SetState("n1", NodeState.Decommissioned)),
+        ["instance_unplaced"] = With(world => world.PutComponent(TestSpec.Create("web", 1))),
+        ["instance_down"] = Status(InstanceState.CrashLoop),
+        ["instance_down:after a rollback"] = With(world =>
+        {
+            world.SetUpdate("db", update => update with { Failed = 7, Reason = "it crashed" });
+            world.SetStatus(Db, InstanceState.DataLost, "no folder");
+        }),
+        ["instance_unhealthy"] = Status(InstanceState.Unhealthy),
+        ["instance_not_starting"] = Status(InstanceState.Starting),
+        ["frequent_crashes"] = Warn(NodeWarningKind.FrequentCrashes, "db/0"),
+        ["config_file_outdated"] = Status(InstanceState.Healthy, StatusReason.FormerFile),
+        ["reload_failed"] = Status(InstanceState.Healthy, StatusReason.ReloadFailed),
+        ["instance_cannot_restart"] = Status(InstanceState.Healthy, StatusReason.CannotRestart),
+        ["failover_blocked"] = Assign(db => db with { Role = InstanceRole.Primary, AwaitingMs = Make.StartMs }),
+        ["update_stopped"] = With(world => world.SetUpdate("db", update => update with { Failed = 7, Reason = "it crashed" })),
+        ["run_failed"] = Assign(db => Scheduled(db) with { Runs = [new PastRun(1, 2, "exit code 3")] }),
+        ["run_missed"] = Assign(db => Scheduled(db) with { ScheduleCheckedMs = Make.StartMs - DayMs }),
+        ["job_waiting"] = world => WithJob(world.State, Job("roll") with { State = JobState.Halted }),
+        ["backup_missing"] = With(world =>
+        {
+            world.Set(BackupSettings.ToKey, "\"/backups\"");
+            world.Set(BackupSettings.ScheduleKey, "\"0 3 * * *\"");
+        }),
+        ["backup_failed"] = world => WithJob(world.State, Backup("f")),
+        ["backup_inconsistent"] = world => WithJob(world.State, Backup("t")),
+        ["backup_node_down"] = With(world =>
+        {
+            world.Set(BackupSettings.ToKey, "\"n3:/backups\"");
+            world.SetState("n3", NodeState.Dead);
+        }),
+        ["restore_untested"] = With(world =>
+        {
+            world.Set(BackupSettings.ToKey, "\"/backups\"");
+            world.SetSaved(Db);
+        }),
+        ["standby_missing:no copy succeeded"] = Warn(NodeWarningKind.StandbyMissing, "db/0"),
+        ["standby_missing:no node"] = With(world => world.Set(SettingRule.Standby.Key, "\"1m\"")),
+        ["standby_missing:dead node"] = With(world =>
+        {
+            world.Set(SettingRule.Standby.Key, "\"1m\"");
+            world.Change(Db, db => db with { Standby = world.Node("n3").Id });
+            world.SetState("n3", NodeState.Dead);
+        }),
+        ["standby_outdated"] = Warn(NodeWarningKind.StandbyOutdated, "db/0"),
+        ["replica_missing:behind"] = Assign(db => db with { Role = InstanceRole.Follower, SyncMs = 1 }),
+        ["replica_missing:dead node"] = With(world =>
+        {
+            world.Change(Db, db => db with { Role = InstanceRole.Follower, InSync = true });
+            world.SetState("n1", NodeState.Dead);
+        }),
+        ["writes_lost"] = world => WithJob(world.State, Failover(1, Make.StartMs)),
+        ["no_second_copy"] = world =>
+            world.State with
+            {
+                Vars = world.State.Vars.Remove(world.State.Vars.Find(new VarName(VarScope.Cluster, SettingRule.Standby.Key))!),
+            },
+        ["disk_problem"] = With(world => world.SetCondition("n1", new(NodeConditionKind.DiskFull, "The disk of n1 is full."))),
+        ["node_certificate_expiring"] = Change(node =>
+            node with
+            {
+                Certificate = node.Certificate with { NotAfterMs = Make.StartMs + DayMs },
+            }
+        ),
+        ["dashboard_certificate_expiring"] = Warn(NodeWarningKind.DashboardCertificateExpiring, ""),
+        ["https_certificate_expiring"] = Warn(NodeWarningKind.HttpsCertificateExpiring, "www.example.com"),
+        ["reboot_required"] = Warn(NodeWarningKind.RebootRequired, ""),
+        ["guard_outdated"] = Warn(NodeWarningKind.GuardOutdated, "0.4.0"),
+        ["compose_project_restarted"] = Warn(NodeWarningKind.DockerProjectRestarted, "shop"),
+        ["machine_cloned"] = Warn(NodeWarningKind.Cloned, "10.0.0.9:7411"),
+        ["old_disk"] = Change(node => node with { OldDisk = new OldDisk(60_000, Make.StartMs, new LogIndex(1_000_000)) }),
+        ["data_left_behind"] = Warn(NodeWarningKind.DataLeftBehind, "db/0.moved-1"),
+        ["mount_blocks_cleanup"] = Warn(NodeWarningKind.MountBlocksCleanup, "/var/lib/pryvd/homes/db/0/mnt"),
+        ["discovery_failed"] = world =>
+            world.State with
+            {
+                Sources = world.State.Sources.Add("hosts", MachineSource.Empty("hosts") with { Error = "no such file" }),
+            },
+        ["receiver_unreadable"] = FailDelivery(NotificationState.UnreadableError("wrong key")),
+        ["delivery_failed"] = FailDelivery("connection refused"),
+    };
+
+    /// <summary>Three nodes, of which n1 runs db/0.</summary>
+    public static PlanWorld Healthy()
+    {
+        var world = new PlanWorld();
+        world.AddNode("n1", new NodeCapacity(8_000, 8_000));
+        world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Wait));
+        world.Settle();
+        world.SetStatus(Db, InstanceState.Healthy);
+        world.AddNode("n2", new NodeCapacity(8_000, 8_000));
+        world.AddNode("n3", new NodeCapacity(8_000, 8_000));
+        world.Set(SettingRule.Standby.Key, "\"0s\"");
+        return world;
+    }
+
+    /// <summary>Returns the state in a situation, or the healthy state if the situation is null.</summary>
+    public static ClusterState StateOf(string? situation) =>
+        WithValidCertificates(situation is null ? Healthy().State : All[situation](Healthy()));
+
+    public static ClusterState WithValidCertificates(ClusterState state) =>
+        state
+            .Nodes.Active.Where(node => node.Certificate.NotAfterMs == 0)
+            .Select(node => node with { Certificate = node.Certificate with { NotAfterMs = long.MaxValue } })
+            .Aggregate(state, (changed, node) => changed with { Nodes = changed.Nodes.Put(node) });
+
+    public static ClusterState WithJob(ClusterState state, Job job) => state with { Jobs = state.Jobs.SetItem(job.Id, job) };
+
+    /// <summary>A failover of db/0 from n2 to n1, with a standby that was three minutes old.</summary>
+    public static Job Failover(long id, long atMs) =>
+        (Job(FailoverJob.Kind.Name) with { Id = id, ChangedMs = atMs })
+            .With(JobField.Text("instance"), "db/0")
+            .With(JobField.Text("from"), "n2")
+            .With(JobField.Text("to"), "n1")
+            .With(JobField.Integer("moment_ms"), atMs - 180_000)
+            .With(JobField.Integer("age_ms"), 180_000);
+
+    private static Job Job(string kind) =>
+        new()
+        {
+            Id = 1,
+            Kind = kind,
+            Subjects = [],
+            Values = ImmutableSortedDictionary<string, string>.Empty,
+            Step = "start",
+            State = JobState.Done,
+        };
+
+    private static Job Backup(string result) =>
+        Job("backup").With(JobField.Text("what"), "db/0").With(JobField.Integer("at"), 1).With(JobField.Text("results"), result);
+
+    private static Assignment Scheduled(Assignment db) =>
+        db with
+        {
+            Wanted = false,
+            Spec = db.Spec with { Schedule = new ScheduleSpec("0 * * * *", "UTC") },
+        };
+
+    private static Func<PlanWorld, ClusterState> With(Action<PlanWorld> change) =>
+        world =>
+        {
+            change(world);
+            return world.State;
+        };
+
+    private static Func<PlanWorld, ClusterState> Assign(Func<Assignment, Assignment> change) =>
+        With(world => world.Change(Db, change));
+
+    private static Func<PlanWorld, ClusterState> Status(InstanceState state, StatusReason reason = StatusReason.None) =>
+        With(world => world.SetStatus(Db, state, "something failed", reason));
+
+    private static Func<PlanWorld, ClusterState> Change(Func<Node, Node> change) =>
+        world => world.State with { Nodes = world.State.Nodes.Put(change(world.Node("n1"))) };
+
+    private static Func<PlanWorld, ClusterState> Warn(NodeWarningKind kind, string subject) =>
+        Change(node => node with { ReportedWarnings = NodeWarnings.From([new NodeWarning(kind, subject, Make.StartMs + DayMs)]) });
+
+    private static Func<PlanWorld, ClusterState> FailDelivery(string error) =>
+        world =>
+            world.State with
+            {
+                Notifications = world.State.Notifications.Add("mail", NotificationState.Initial("mail") with { Error = error }),
+            };
+}
