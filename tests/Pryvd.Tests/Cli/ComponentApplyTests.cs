@@ -124,10 +124,9 @@ public sealed class ComponentApplyTests : IDisposable
         );
         daemon.On<TakeImageRequest>(_ => new ArtifactContent { Sha256 = new string('1', 64), ImageId = "sha256:1" });
 
-        var run = await CliRun.RunAsync(daemon, "component", "apply", _folder.In("compose.yaml"), "--yes");
+        var run = await CliRun.RunAsync(daemon, "component", "apply", _folder.In("compose.yaml"), "--yes", "--no-build");
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.Contains("+ secret NEW_PASSWORD of web\n", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains("docker compose build", run.Error.ToString(), StringComparison.Ordinal);
         var set = Assert.Single(daemon.RequestsOf<SetVarsRequest>());
         Assert.Equal(
             ["component/web NEW_PASSWORD \"geheim\" True", "component/web OPEN_PASSWORD \"open\" True"],

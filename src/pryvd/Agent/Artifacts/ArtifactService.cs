@@ -9,6 +9,8 @@ namespace Pryvd.Agent.Artifacts;
 /// <summary>Receives artifacts from clients. Each artifact is uploaded once, to any node (R2).</summary>
 internal sealed class ArtifactService(ArtifactStore store, ImageExport images) : Pryv.V1.Artifacts.ArtifactsBase
 {
+    private readonly ImageAssembler _assembler = new(store);
+
     public override Task<FindArtifactReply> FindArtifact(FindArtifactRequest request, ServerCallContext context)
     {
         var path = ArtifactStore.IsHash(request.Sha256) ? store.Find(request.Sha256) : throw InvalidHash();
@@ -80,6 +82,38 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
                     $"The image {Model.Clip.To(request.Name, 128)} could not be exported from this node's container engine: {failure.Message}"
                 )
             );
+        }
+    }
+
+    public override Task<FindImageReply> FindImage(FindImageRequest request, ServerCallContext context)
+    {
+        var reply = new FindImageReply { Architecture = NodeImages.Architecture };
+        if (request.ImageId.Length > 0)
+        {
+            reply.Image = images.FindInUse(request.ImageId) ?? _assembler.Find(request.ImageId);
+        }
+
+        if (reply.Image is null && request.Layers.Count > 0)
+        {
+            reply.MissingLayers.Add(_assembler.Missing(request.Layers));
+        }
+
+        return Task.FromResult(reply);
+    }
+
+    public override async Task<ArtifactContent> PutImage(PutImageRequest request, ServerCallContext context)
+    {
+        try
+        {
+            return await _assembler.AssembleAsync(request.Config.ToByteArray(), request.Uploads, context.CancellationToken);
+        }
+        catch (InvalidDataException failure)
+        {
+            throw Errors.Invalid(failure.Message);
+        }
+        catch (Exception failure) when (failure is ArtifactException or IOException)
+        {
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The image could not be stored: {failure.Message}"));
         }
     }
 

@@ -67,6 +67,24 @@ public sealed class ArtifactStore(
         return File.Exists(path) ? path : null;
     }
 
+    /// <summary>Returns the paths of all complete artifacts, newest first.</summary>
+    public IReadOnlyList<string> Paths() =>
+        Directory.Exists(folder)
+            ? [.. Directory.GetFiles(folder).Where(path => IsHash(Path.GetFileName(path))).OrderByDescending(File.GetLastWriteTimeUtc)]
+            : [];
+
+    /// <summary>Deletes an artifact that was uploaded only as an input for another artifact.</summary>
+    public void DeleteUnlessNeeded(string sha256)
+    {
+        lock (_gate)
+        {
+            if (!isNeeded(sha256) && isInPreviousVersion?.Invoke(sha256) != true)
+            {
+                File.Delete(PathOf(sha256));
+            }
+        }
+    }
+
     /// <summary>Updates the artifact's access time, which determines the eviction order.</summary>
     public void Touch(string sha256) => File.SetLastAccessTimeUtc(PathOf(sha256), DateTime.UtcNow);
 

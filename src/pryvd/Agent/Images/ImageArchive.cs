@@ -26,6 +26,16 @@ internal static class ImageArchive
             : throw InvalidImage(path, "its manifest names no configuration");
     }
 
+    /// <summary>Returns the image's configuration.</summary>
+    /// <exception cref="InvalidDataException">The file is not an image, or contains several.</exception>
+    public static byte[] ConfigOf(string path) =>
+        Entry(path, Image(path, image => image.GetProperty("Config").GetString()) ?? "", content =>
+        {
+            using var copy = new MemoryStream();
+            content.CopyTo(copy);
+            return copy.ToArray();
+        });
+
     /// <summary>Returns the image's stop signal, or an empty string for the default.</summary>
     /// <exception cref="InvalidDataException">The file is not an image, or contains several.</exception>
     public static string StopSignalOf(string path)

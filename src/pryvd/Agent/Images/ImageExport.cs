@@ -50,6 +50,17 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         };
     }
 
+    /// <summary>Returns the artifact under which a component uses an image, or null.</summary>
+    public ArtifactContent? FindInUse(string id) =>
+        FindExistingArtifact(id) is var (sha256, size)
+            ? new ArtifactContent
+            {
+                Sha256 = sha256,
+                Size = size,
+                ImageId = id,
+            }
+            : null;
+
     /// <summary>
     /// Returns the id of the image that the cluster currently runs under this name. If several images match, an id that differs
     /// from the new id is preferred.

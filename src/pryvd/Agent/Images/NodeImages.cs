@@ -29,6 +29,15 @@ internal sealed class NodeImages(string? enginePath)
     /// </summary>
     public Engine Engine => new(enginePath ?? _defaultSockets.FirstOrDefault(File.Exists) ?? _defaultSockets[^1]);
 
+    /// <summary>The processor architecture of this node, as images name it.</summary>
+    public static string Architecture { get; } =
+        RuntimeInformation.OSArchitecture.ToString().ToLowerInvariant() switch
+        {
+            "x64" => "amd64",
+            "loongarch64" => "loong64",
+            var same => same,
+        };
+
     /// <summary>Whether the version's image still exists in the engine. An operator may have removed the image.</summary>
     /// <param name="version">Folder of the version.</param>
     /// <exception cref="ArtifactException">The engine could not be queried.</exception>
@@ -295,13 +304,7 @@ internal sealed class NodeImages(string? enginePath)
 
     private static void RequireArchitecture(JsonElement image, ImageSpec spec)
     {
-        var own = RuntimeInformation.OSArchitecture switch
-        {
-            Architecture.X64 => "amd64",
-            Architecture.Arm64 => "arm64",
-            Architecture.LoongArch64 => "loong64",
-            var other => other.ToString().ToLowerInvariant(),
-        };
+        var own = Architecture;
         if (Text(image, "Architecture") is { Length: > 0 } architecture && architecture != own)
         {
             throw new EngineException(

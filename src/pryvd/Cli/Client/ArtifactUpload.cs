@@ -17,17 +17,30 @@ internal sealed class ArtifactUpload(Call call)
     {
         foreach (var (sha256, path) in uploads)
         {
-            var found = await call.Read(options =>
-                call.Daemon.Artifacts.FindArtifactAsync(new FindArtifactRequest { Sha256 = sha256 }, options)
-            );
-            if (!found.Found)
+            var size = new FileInfo(path).Length;
+            if (await UploadIfMissing(sha256, path, sent => ShowProgress(path, sent, size)))
             {
-                await Upload(sha256, path);
+                Print($"{Path.GetFileName(path)}: {size} bytes uploaded to this node.");
             }
         }
     }
 
-    private async Task Upload(string sha256, string path)
+    /// <summary>Returns false if the node already has the content.</summary>
+    /// <param name="onProgress">Receives the number of bytes sent so far.</param>
+    public async Task<bool> UploadIfMissing(string sha256, string path, Action<long> onProgress)
+    {
+        var found = await call.Read(options =>
+            call.Daemon.Artifacts.FindArtifactAsync(new FindArtifactRequest { Sha256 = sha256 }, options)
+        );
+        if (!found.Found)
+        {
+            await Upload(sha256, path, onProgress);
+        }
+
+        return !found.Found;
+    }
+
+    private async Task Upload(string sha256, string path, Action<long> onProgress)
     {
         await using var content = File.OpenRead(path);
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
@@ -35,7 +48,7 @@ internal sealed class ArtifactUpload(Call call)
         try
         {
             using var stream = call.Daemon.Artifacts.PutArtifact(new CallOptions(cancellationToken: idle.Token));
-            await Send(stream.RequestStream, content, sha256, idle);
+            await Send(stream.RequestStream, content, sha256, idle, onProgress);
             await stream;
         }
         catch (Exception e)
@@ -46,15 +59,14 @@ internal sealed class ArtifactUpload(Call call)
         {
             throw CliException.Failed($"The upload of {path} stalled; nothing was changed.", "allow more time with --timeout");
         }
-
-        Print($"{Path.GetFileName(path)}: {content.Length} bytes uploaded to this node.");
     }
 
     private async Task Send(
         IClientStreamWriter<PutArtifactRequest> chunks,
         FileStream content,
         string sha256,
-        CancellationTokenSource idle
+        CancellationTokenSource idle,
+        Action<long> onProgress
     )
     {
         var buffer = new byte[ChunkBytes];
@@ -64,7 +76,7 @@ internal sealed class ArtifactUpload(Call call)
             await chunks.WriteAsync(new PutArtifactRequest { Data = ByteString.CopyFrom(buffer, 0, count) }, idle.Token);
             idle.CancelAfter(call.Timeout ?? _idleTimeout);
             sent += count;
-            ShowProgress(content.Name, sent, content.Length);
+            onProgress(sent);
         }
 
         await chunks.CompleteAsync();

@@ -25,14 +25,12 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         ImageId = $"sha256:{new string('0', 64)}",
     };
 
-    // Timeout for resolving an image. Long, because a registry may be slow.
-    private static readonly TimeSpan _imageTimeout = TimeSpan.FromMinutes(15);
-
     /// <param name="paths">The files in order; "-" is standard input. All compose files among them form one project, with the
     /// first as its main file.</param>
     /// <param name="isPulled">Whether to check the registries for newer images.</param>
+    /// <param name="isBuilt">Whether to build the images of the services that have the key 'build'.</param>
     /// <exception cref="CliException">A file cannot be read. Errors in the content are reported by the daemon.</exception>
-    public static async Task<ComponentFiles> Read(Call call, IEnumerable<string> paths, bool isPulled = false)
+    public static async Task<ComponentFiles> Read(Call call, IEnumerable<string> paths, bool isPulled, bool isBuilt)
     {
         var sources = new List<(string Path, string Yaml)>();
         foreach (var path in paths)
@@ -42,7 +40,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
 
         if (sources.Where(file => ComposeFile.IsComposeFile(file.Yaml)).ToList() is not [var first, .. var others] composed)
         {
-            return await FromTexts(call, sources, isPulled);
+            return await FromTexts(call, sources, new ImageResolver(call) { IsPulled = isPulled });
         }
 
         var (project, secrets) = await ProjectFile.ImportedAsync(
@@ -52,18 +50,24 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             running: null,
             [.. others.Select(file => file.Path)]
         );
-        return await FromTexts(call, [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)], isPulled) with
+        var images = new ImageResolver(call)
+        {
+            IsPulled = isPulled,
+            Builds = isBuilt ? project.Builds : [],
+            BuildFolder = ResolvePath(first.Path, "."),
+        };
+        return await FromTexts(call, [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)], images) with
         {
             Secrets = secrets,
         };
     }
 
     /// <param name="sources">Each file's content and path. Artifacts and templates are resolved relative to the path.</param>
-    /// <param name="isPulled">Whether to check the registries for newer images.</param>
+    /// <param name="resolver">Finds the images; null to use existing images as they are.</param>
     public static async Task<ComponentFiles> FromTexts(
         Call call,
         IEnumerable<(string Path, string Yaml)> sources,
-        bool isPulled = false
+        ImageResolver? resolver = null
     )
     {
         var files = new List<ComponentFile>();
@@ -96,7 +100,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             files.Add(file);
         }
 
-        await ResolveImages(call, files, images, isPulled);
+        await ResolveImages(call, files, images, resolver ?? new ImageResolver(call));
         return new ComponentFiles(files, uploads);
     }
 
@@ -108,7 +112,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         Call call,
         List<ComponentFile> files,
         List<(ComponentFile File, string Image)> images,
-        bool isPulled
+        ImageResolver resolver
     )
     {
         if (images.Count == 0)
@@ -121,31 +125,9 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
         foreach (var (file, image) in images)
         {
-            var found = file.Artifacts[image] = await call.Once(
-                options => call.Daemon.Artifacts.TakeImageAsync(new TakeImageRequest { Name = image, Pull = isPulled }, options),
-                _imageTimeout
-            );
-            if (isPulled)
-            {
-                Report.Note(call.Terminal, About(image, found));
-            }
+            file.Artifacts[image] = await resolver.ResolveAsync(image);
         }
     }
-
-    private static string About(string image, ArtifactContent found)
-    {
-        var change = found.PresentId switch
-        {
-            "" => "is new to the cluster",
-            var id when id == found.ImageId => "has not changed",
-            var id => $"has changed: {Short(id)} -> {Short(found.ImageId)}",
-        };
-        return found.Kept == "" ? $"{image} {change}." : $"{image} {change}; this node's image is used, because {found.Kept}";
-    }
-
-    /// <summary>Shortens an image id as container engines do.</summary>
-    private static string Short(string id) =>
-        id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..] is { Length: > 12 } text ? text[..12] : id;
 
     private static Task<string> Text(Call call, string path) =>
         path == "-"

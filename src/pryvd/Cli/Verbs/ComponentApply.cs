@@ -16,6 +16,7 @@ internal static class ComponentApply
         {
             Description = "Check the registries for newer versions of the images in the files, and show which have changed",
         };
+        var noBuild = ComponentArguments.NoBuild();
         var yes = Flags.Yes();
         return new Verb(
             "apply",
@@ -29,11 +30,12 @@ internal static class ComponentApply
             files,
             ifVersion,
             pull,
+            noBuild,
             detach,
             yes,
         }.WithAction(globals, async call =>
         {
-            var loaded = await ComponentFiles.Read(call, call.Value(files), call.Value(pull));
+            var loaded = await ComponentFiles.Read(call, call.Value(files), call.Value(pull), isBuilt: !call.Value(noBuild));
             await new ApplyFlow(call, loaded).Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
         });
     }

@@ -14,6 +14,7 @@ internal static class ComponentPlan
     public static Verb Create(GlobalOptions globals)
     {
         var files = ComponentArguments.Files();
+        var noBuild = ComponentArguments.NoBuild();
         return new Verb(
             "plan",
             "Show what applying files would change (exit 0: no changes, 1: changes, 255: an error)",
@@ -21,11 +22,12 @@ internal static class ComponentPlan
         )
         {
             files,
+            noBuild,
         }.WithAction(globals, async call =>
         {
             try
             {
-                var loaded = await ComponentFiles.Read(call, call.Value(files));
+                var loaded = await ComponentFiles.Read(call, call.Value(files), isPulled: false, isBuilt: !call.Value(noBuild));
                 var plan = loaded.Secrets.RemoveResolvedWaits(
                     await call.Read(options =>
                         call.Daemon.Components.PlanComponentsAsync(

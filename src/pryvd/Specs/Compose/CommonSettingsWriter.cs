@@ -14,6 +14,11 @@ internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter 
         var build = service.Keys.Take("build");
         var image = service.Keys.Text("image");
         component.Add("image", image ?? defaultName);
+        if (build is not null && environment.BuildsImages)
+        {
+            return;
+        }
+
         if (
             service.Keys.Text("platform") is { } platform
             && environment.Architecture.Length > 0

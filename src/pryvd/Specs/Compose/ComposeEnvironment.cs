@@ -50,6 +50,9 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// </summary>
     public bool IsApplied { get; init; }
 
+    /// <summary>Whether the caller builds the images. A take-over keeps the images that the project is running.</summary>
+    public bool BuildsImages => IsApplied && !IsTakenOver;
+
     /// <summary>
     /// The existing cluster variables that are scoped to this component, with their values. A secret that is already stored
     /// reuses its variable. A variable is never overwritten with another value, because earlier component versions reference it.

@@ -40,13 +40,11 @@ public static partial class ComposeProject
         var name = NameOf(root, interpolator, environment);
         interpolator.Project = name;
         var files = new ProjectFiles(root, environment);
-        var project = new ProjectComponent(
-            name,
-            root,
-            ActiveServices(read, root, interpolator, notes, environment),
-            files,
-            environment
-        );
+        var services = ActiveServices(read, root, interpolator, notes, environment);
+        IReadOnlyList<ServiceBuild> builds = environment.BuildsImages
+            ? [.. services.Select(service => ServiceBuild.Read(name, service, root, interpolator)).OfType<ServiceBuild>()]
+            : [];
+        var project = new ProjectComponent(name, root, services, files, environment);
         var component = ExtensionKeys.MergeInto(project.Write(), document);
         var secrets = interpolator
             .SecretsIn(component)
@@ -72,7 +70,11 @@ public static partial class ComposeProject
                     rejection
                 )
             );
-        return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null) { Unset = interpolator.Unset };
+        return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null)
+        {
+            Unset = interpolator.Unset,
+            Builds = builds,
+        };
     }
 
     /// <summary>

@@ -18,6 +18,9 @@ public sealed record ImportedProject(
 {
     /// <summary>Variables that the project references but that have neither a value nor a default.</summary>
     public IReadOnlyCollection<string> Unset { get; init; } = [];
+
+    /// <summary>The images that the caller must build. Empty unless <see cref="ComposeEnvironment.BuildsImages"/>.</summary>
+    public IReadOnlyList<ServiceBuild> Builds { get; init; } = [];
 }
 
 /// <summary>A data folder of a part. Parts that share a folder have the same <paramref name="Home"/>.</summary>

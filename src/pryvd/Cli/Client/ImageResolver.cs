@@ -1,0 +1,162 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Specs.Compose;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// Finds the content of the images that files name, so that all nodes run the same image. An image is built, taken from the local
+/// engine, or taken from the engine of the connected node, which pulls it if necessary.
+/// </summary>
+internal sealed class ImageResolver(Call call)
+{
+    // Long, because a registry may be slow.
+    private static readonly TimeSpan _pullTimeout = TimeSpan.FromMinutes(15);
+
+    /// <summary>Variables with which a user selects an engine other than the machine's own.</summary>
+    private static readonly string[] _engineVariables = ["DOCKER_HOST", "DOCKER_CONTEXT", "CONTAINER_HOST", LocalEngine.Variable];
+
+    private readonly Dictionary<string, ArtifactContent> _resolved = new(StringComparer.Ordinal);
+    private Task<string?>? _architecture;
+
+    /// <summary>Whether to check the registries for newer images.</summary>
+    public bool IsPulled { get; init; }
+
+    /// <summary>The images to build.</summary>
+    public IReadOnlyList<ServiceBuild> Builds { get; init; } = [];
+
+    /// <summary>The folder of the compose file that describes the builds.</summary>
+    public string BuildFolder { get; init; } = "";
+
+    /// <summary>Whether the local engine may differ from the engine of the connected node.</summary>
+    private bool HasOwnEngine =>
+        call.Daemon.Host is not null || _engineVariables.Any(name => !string.IsNullOrEmpty(call.Terminal.Environment(name)));
+
+    public async Task<ArtifactContent> ResolveAsync(string name)
+    {
+        if (!_resolved.ContainsKey(name))
+        {
+            if (Builds.FirstOrDefault(build => build.Image == name) is { } build)
+            {
+                await BuildAsync(build);
+            }
+            else
+            {
+                _resolved[name] = await FindAsync(name);
+            }
+        }
+
+        return _resolved[name];
+    }
+
+    /// <summary>Builds an image once for all services that have the same recipe.</summary>
+    private async Task BuildAsync(ServiceBuild build)
+    {
+        var engine = LocalEngine.Find(call)
+            ?? throw CliException.Failed(
+                $"The image {build.Image} must be built, but neither docker nor podman is installed on this machine.",
+                "install one of them, or add --no-build to use the image that the node has"
+            );
+        var architecture = await ArchitectureAsync()
+            ?? throw CliException.Failed(
+                $"The image {build.Image} cannot be sent, because the node runs a version of pryvd before 0.5.",
+                "upgrade the node, or build the image there and add --no-build"
+            );
+        var names = Builds.Where(other => other.Recipe == build.Recipe).Select(other => other.Image).Distinct().ToList();
+        var platform = build.Platform ?? $"linux/{architecture}";
+        Report.Note(call.Terminal, $"building {string.Join(", ", names)} for {platform}.");
+        var image = await engine.BuildAsync(build, names, platform, BuildFolder);
+        if (build.Platform is null)
+        {
+            RequireArchitecture(image, architecture);
+        }
+
+        var content = await new ImageUpload(call, engine).SendAsync(image);
+        names.ForEach(name => _resolved[name] = content);
+    }
+
+    /// <summary>
+    /// An image that was built locally takes precedence, because the node may have an older image with its name. A local copy of
+    /// an image from a registry is only the last resort, so that the version of a database does not depend on who deploys.
+    /// </summary>
+    private async Task<ArtifactContent> FindAsync(string name)
+    {
+        var engine = HasOwnEngine ? LocalEngine.Find(call) : null;
+        var local = engine is null ? null : await engine.InspectAsync(name);
+        if (engine is null || local is null || await ArchitectureAsync() is not { } architecture)
+        {
+            return await TakeFromNodeAsync(name);
+        }
+
+        if (local.IsFromRegistry)
+        {
+            try
+            {
+                return await TakeFromNodeAsync(name);
+            }
+            catch (RpcException failure) when (failure.StatusCode == StatusCode.ResourceExhausted)
+            {
+                Report.Note(call.Terminal, $"the node could not get {name}, so the image of this machine is used.");
+            }
+        }
+
+        RequireArchitecture(local, architecture);
+        return await new ImageUpload(call, engine).SendAsync(local);
+    }
+
+    private static void RequireArchitecture(LocalImage image, string architecture)
+    {
+        if (image.Architecture != architecture)
+        {
+            throw CliException.Failed(
+                $"The image {image.Name} on this machine is for {image.Architecture} processors, but the node has {architecture}.",
+                $"build or pull it with --platform linux/{architecture}"
+            );
+        }
+    }
+
+    /// <summary>Returns the architecture of the connected node, or null if that node cannot receive images.</summary>
+    private Task<string?> ArchitectureAsync() => _architecture ??= ReadArchitectureAsync();
+
+    private async Task<string?> ReadArchitectureAsync()
+    {
+        try
+        {
+            return (await call.Read(options => call.Daemon.Artifacts.FindImageAsync(new FindImageRequest(), options))).Architecture;
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
+        {
+            // Until 0.6: the node runs version 0.4.
+            return null;
+        }
+    }
+
+    private async Task<ArtifactContent> TakeFromNodeAsync(string name)
+    {
+        var found = await call.Once(
+            options => call.Daemon.Artifacts.TakeImageAsync(new TakeImageRequest { Name = name, Pull = IsPulled }, options),
+            _pullTimeout
+        );
+        if (IsPulled)
+        {
+            Report.Note(call.Terminal, About(name, found));
+        }
+
+        return found;
+    }
+
+    private static string About(string image, ArtifactContent found)
+    {
+        var change = found.PresentId switch
+        {
+            "" => "is new to the cluster",
+            var id when id == found.ImageId => "has not changed",
+            var id => $"has changed: {Short(id)} -> {Short(found.ImageId)}",
+        };
+        return found.Kept == "" ? $"{image} {change}." : $"{image} {change}; this node's image is used, because {found.Kept}";
+    }
+
+    /// <summary>Shortens an image id as container engines do.</summary>
+    private static string Short(string id) =>
+        id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..] is { Length: > 12 } text ? text[..12] : id;
+}

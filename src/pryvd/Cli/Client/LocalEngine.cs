@@ -1,0 +1,152 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text.Json;
+using Pryvd.Agent.Images;
+using Pryvd.Cli.Formatting;
+using Pryvd.Specs.Compose;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// The container engine of the machine on which the command runs. It is used through its own command line, so that the user's
+/// builders, credentials and engine contexts apply.
+/// </summary>
+/// <param name="program">Path of docker or podman.</param>
+internal sealed class LocalEngine(Call call, string program)
+{
+    public const string Variable = "PRYVD_LOCAL_ENGINE";
+
+    private static readonly string[] _programs = ["docker", "podman"];
+
+    private string Name => Path.GetFileNameWithoutExtension(program);
+
+    /// <summary>Returns the engine that <see cref="Variable"/> names, or else docker or podman. Null if none is installed.</summary>
+    public static LocalEngine? Find(Call call)
+    {
+        var names = call.Terminal.Environment(Variable) is { Length: > 0 } chosen ? [chosen] : _programs;
+        var folders = (call.Terminal.Environment("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
+        var suffix = OperatingSystem.IsWindows() ? ".exe" : "";
+        var path = names.SelectMany(name => folders.Select(folder => Path.Combine(folder, name + suffix))).FirstOrDefault(File.Exists);
+        return path is null ? null : new LocalEngine(call, Path.GetFullPath(path));
+    }
+
+    /// <summary>Builds an image and shows the engine's output.</summary>
+    /// <param name="names">The names that the image gets in the engine.</param>
+    /// <param name="platform">For example linux/amd64; null for that of the engine.</param>
+    /// <param name="folder">The folder of the compose file.</param>
+    /// <exception cref="CliException">The build failed.</exception>
+    public async Task<LocalImage> BuildAsync(ServiceBuild build, IReadOnlyList<string> names, string? platform, string folder)
+    {
+        List<string> arguments = ["build", .. build.Options, .. names.Select(name => $"--tag={name}")];
+        if (platform is not null)
+        {
+            arguments.Add($"--platform={platform}");
+        }
+
+        if (build.InlineDockerfile is not null)
+        {
+            arguments.Add("--file=-");
+        }
+
+        var (code, _, _) = await RunAsync([.. arguments, "--", build.Context], folder, build.InlineDockerfile, isShown: true);
+        var image = code == 0 ? await InspectAsync(names[0]) : null;
+        return image
+            ?? throw CliException.Failed(
+                $"{Name} could not build {string.Join(", ", names)} (exit code {code}). Nothing was changed in the cluster.",
+                "see the output above; --no-build uses the images that exist"
+            );
+    }
+
+    /// <summary>Returns null if the engine lacks the image or is not running.</summary>
+    public async Task<LocalImage?> InspectAsync(string name)
+    {
+        var (code, output, _) = await RunAsync(["image", "inspect", "--", name]);
+        try
+        {
+            return code == 0 ? LocalImage.Parse(name, JsonElement.Parse(output)[0]) : null;
+        }
+        catch (Exception damage) when (damage is JsonException or InvalidOperationException or KeyNotFoundException)
+        {
+            throw CliException.Failed($"The answer of '{Name} image inspect {name}' cannot be read: {damage.Message}");
+        }
+    }
+
+    /// <summary>Writes an image to an archive.</summary>
+    /// <exception cref="CliException">The engine failed, or the archive is incomplete.</exception>
+    public async Task<SavedImage> SaveAsync(LocalImage image, string path)
+    {
+        var (code, _, error) = await RunAsync(["save", "--output", path, image.Id]);
+        try
+        {
+            return code == 0 ? SavedImage.Read(path) : throw new InvalidDataException(error.Trim());
+        }
+        catch (Exception failure) when (failure is InvalidDataException or IOException)
+        {
+            throw CliException.Failed(
+                $"{Name} could not save the image {image.Name}: {failure.Message}",
+                $"the image needs space in {Path.GetTempPath()}; TMPDIR selects another folder"
+            );
+        }
+    }
+
+    private async Task<(int ExitCode, string Output, string Error)> RunAsync(
+        IReadOnlyList<string> arguments,
+        string folder = "",
+        string? input = null,
+        bool isShown = false
+    )
+    {
+        using var process = Start(arguments, folder);
+        await using var kill = call.Stop.Register(process.Kill);
+        var (output, error) = (ReadAsync(process.StandardOutput, isShown), ReadAsync(process.StandardError, isShown));
+        try
+        {
+            await process.StandardInput.WriteAsync(input);
+            process.StandardInput.Close();
+        }
+        catch (IOException)
+        {
+            // The engine exited without reading its input. Its exit code and output give the reason.
+        }
+
+        await process.WaitForExitAsync(call.Stop);
+        return (process.ExitCode, await output, await error);
+    }
+
+    private Process Start(IReadOnlyList<string> arguments, string folder)
+    {
+        var start = new ProcessStartInfo(program, arguments)
+        {
+            WorkingDirectory = folder,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        try
+        {
+            return Process.Start(start)!;
+        }
+        catch (Win32Exception failure)
+        {
+            throw CliException.Failed(failure.Message, $"{Variable} selects another container engine");
+        }
+    }
+
+    private async Task<string> ReadAsync(StreamReader stream, bool isShown)
+    {
+        if (!isShown)
+        {
+            return await stream.ReadToEndAsync(call.Stop);
+        }
+
+        while (await stream.ReadLineAsync(call.Stop) is { } line)
+        {
+            lock (call.Terminal.Error)
+            {
+                call.Terminal.Error.WriteLine(Visible.Sanitize(line));
+            }
+        }
+
+        return "";
+    }
+}

@@ -1,0 +1,105 @@
+using EndToEnd.Harness;
+using Pryvd.Tests.Agent.Drivers.Containers;
+using Xunit.Abstractions;
+
+namespace EndToEnd.Components;
+
+/// <summary>Images are built by the engine of the client and reach the engine of the node without a registry.</summary>
+public sealed class LocalImageTests(ITestOutputHelper output) : ClusterTest(output)
+{
+    private const string Base = "localhost/tiny:1";
+
+    private ContainerEngine _laptop = null!;
+
+    private string Folder => Nodes[0].PathOf("shop");
+
+    [ContainerFact]
+    public async Task Apply_builds_changed_code_and_sends_only_the_new_layer()
+    {
+        await StartAsync();
+        await WriteAsync("app/Dockerfile", $"FROM {Base}\nCOPY version /version\n");
+        await WriteAsync("app/version", "one\n");
+        await WriteProjectAsync("build: ./app", "cat /version");
+
+        Assert.Contains("sent 2 of 2 layers", (await ApplyAsync()).Ok().Error, StringComparison.Ordinal);
+        var again = (await ApplyAsync()).Ok();
+        Assert.Contains("0 changed", again.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain("layers", again.Error, StringComparison.Ordinal);
+
+        await WriteAsync("app/version", "two\n");
+        Assert.Contains("sent 1 of 2 layers", (await ApplyAsync()).Ok().Error, StringComparison.Ordinal);
+        await StartedAsync("one", "two");
+
+        await WriteAsync("app/Dockerfile", $"FROM {Base}\nCOPY missing /version\n");
+        Assert.Contains("could not build shop-app", (await ApplyAsync()).Exits(1).Error, StringComparison.Ordinal);
+        Assert.Contains("0 changed", (await ApplyAsync("--no-build")).Ok().Out, StringComparison.Ordinal);
+    }
+
+    [ContainerFact]
+    public async Task A_local_image_replaces_an_older_one_on_the_node_unless_it_is_for_other_processors()
+    {
+        var node = await StartAsync();
+        Load(node, Base);
+        Load(_laptop, Base, ",\"WorkingDir\":\"/etc\"");
+        await WriteProjectAsync($"image: '{Base}'", "pwd");
+
+        (await ApplyAsync()).Ok();
+        await StartedAsync("/etc");
+
+        Load(_laptop, Base, processor: "s390x");
+        Assert.Contains("is for s390x processors", (await ApplyAsync()).Exits(1).Error, StringComparison.Ordinal);
+    }
+
+    private async Task<ContainerEngine> StartAsync()
+    {
+        var node = Own(ContainerEngine.New());
+        _laptop = Own(ContainerEngine.New());
+        await Nodes.FormAsync(
+            new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = node.Socket } }
+        );
+        Directory.CreateDirectory($"{Folder}/app");
+        Load(_laptop, Base);
+        return node;
+    }
+
+    private void Load(ContainerEngine engine, string name, string config = "", string? processor = null)
+    {
+        TinyImage.Write(Nodes[0].PathOf("tiny.tar"), name, config, processor);
+        engine.Run("load", "-i", Nodes[0].PathOf("tiny.tar"));
+    }
+
+    private Task WriteAsync(string path, string text) => File.WriteAllTextAsync($"{Folder}/{path}", text);
+
+    private Task WriteProjectAsync(string image, string command) =>
+        WriteAsync(
+            "compose.yaml",
+            $$"""
+            x-pryvd: { update: { healthy_for: 500ms } }
+            services:
+              app:
+                {{image}}
+                command: [sh, -c, '{{command}} >>/data/starts; exec sleep 1000']
+                volumes: ['data:/data']
+                network_mode: none
+                restart: always
+                stop_grace_period: 100ms
+            volumes: { data: }
+            """
+        );
+
+    private Task<CommandResult> ApplyAsync(params string[] more) =>
+        PryvdProgram.RunAsync(
+            ["component", "apply", $"{Folder}/compose.yaml", "--yes", "--socket", Nodes[0].Socket, .. more],
+            environment: new Dictionary<string, string>
+            {
+                ["PRYVD_LOCAL_ENGINE"] = Docker.BinFolder is null ? "podman" : $"{Docker.BinFolder}/docker",
+                ["CONTAINER_HOST"] = $"unix://{_laptop.Socket}",
+                ["DOCKER_HOST"] = $"unix://{_laptop.Socket}",
+            }
+        );
+
+    private Task<TimeSpan> StartedAsync(params string[] expected) =>
+        Until.Holds($"the program has written {string.Join(", ", expected)}", async () =>
+            (await File.ReadAllLinesAsync($"{Nodes[0].DataDir}/homes/shop/0/data/starts")).SequenceEqual(expected)
+        );
+}
