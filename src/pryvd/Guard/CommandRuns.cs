@@ -87,8 +87,14 @@ internal sealed class CommandRuns(string marker)
     }
 
     /// <summary>Kills the commands that a previous guard started, because their timeouts are no longer enforced.</summary>
-    public void KillOrphans() =>
-        MarkedCommands.Kill(line => line.StartsWith($"{MarkedCommands.Variable}={marker}.", StringComparison.Ordinal));
+    public void KillOrphans()
+    {
+        var prefix = $"{MarkedCommands.Variable}={marker}.";
+        _ = MarkedCommands.Kill(line => line.StartsWith(prefix, StringComparison.Ordinal) && !IsInContainer(line));
+        Containers.CommandProcesses.Signal(IsInContainer, PosixSignals.Kill);
+
+        bool IsInContainer(string line) => line.StartsWith($"{prefix}inside.", StringComparison.Ordinal);
+    }
 
     // A single scan of the process table covers all commands, including processes that left their group.
     private void Kill(IEnumerable<CommandRun> some)

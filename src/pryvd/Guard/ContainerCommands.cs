@@ -1,5 +1,6 @@
 using Pryv.Internal.V1;
 using Pryvd.Guard.Containers;
+using Pryvd.Guard.Native;
 using Pryvd.Guard.Protocol;
 
 namespace Pryvd.Guard;
@@ -58,7 +59,7 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
     {
         if (Find(caller, id) is { } command)
         {
-            MarkedCommands.Signal(line => line == command.Marker, signal);
+            CommandProcesses.Signal(line => line == command.Marker, signal);
         }
     }
 
@@ -79,7 +80,10 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
             command.Cancel();
         }
 
-        _ = markers.Count > 0 && MarkedCommands.Kill(markers.Contains);
+        if (markers.Count > 0)
+        {
+            CommandProcesses.Signal(markers.Contains, PosixSignals.Kill);
+        }
     }
 
     private void Run(ContainerCommand command, GuardCaller caller, ulong id)

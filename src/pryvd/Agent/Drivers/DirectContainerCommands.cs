@@ -74,7 +74,7 @@ internal sealed class DirectContainerCommands
 
     private static int Signal(string marker, int signal)
     {
-        MarkedCommands.Signal(line => line == marker, signal);
+        CommandProcesses.Signal(line => line == marker, signal);
         return 0;
     }
 

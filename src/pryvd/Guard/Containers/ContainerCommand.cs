@@ -154,7 +154,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     }
 
     /// <returns>Whether any process was killed.</returns>
-    private bool Kill() => MarkedCommands.Kill(line => line == marker);
+    private bool Kill() => CommandProcesses.Kill(line => line == marker);
 
     private static byte[] Bytes(JsonObject json) => System.Text.Encoding.UTF8.GetBytes(json.ToJsonString());
 

@@ -331,6 +331,27 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         Assert.True(DriverLab.IsAlive(run.Pid));
     }
 
+    /// <summary>The main process of this container collects no children, so an orphan would stay visible as a zombie.</summary>
+    [Fact]
+    public async Task A_killed_command_leaves_no_orphan_and_runs_no_further_step()
+    {
+        var request = Lab.Shell("exec sleep 100");
+        var run = await Lab.StartAsync(request);
+        string[] scripts =
+        [
+            "/bin/sleep 100 | /bin/sleep 100; echo > $OUT/next",
+            "while :; do /bin/sleep 100; done",
+            "sh -c '/bin/sleep 100 || exit 1'; echo > $OUT/next",
+        ];
+        foreach (var script in scripts)
+        {
+            Assert.Null(await RunAsync(request, script, 3_000));
+            Assert.Equal("", await File.ReadAllTextAsync($"/proc/{run.Pid}/task/{run.Pid}/children"));
+        }
+
+        Assert.False(File.Exists(Path.Combine(Lab.Folder, "next")));
+    }
+
     [Fact]
     public async Task A_command_reads_its_input_and_writes_its_output_through_the_engine()
     {
