@@ -178,7 +178,7 @@ public static class SpecFiles
             .. ValidateSchedule(spec),
             .. ValidateTemplates(spec),
         ];
-        faults.AddRange(errors.Select(error => Fault(file, positions.Find(error.Path), error.Message)));
+        faults.AddRange(errors.Select(error => Fault(file, positions.Find(error.Path), error.Message) with { Key = error.Path }));
         return errors.Count == 0 ? spec : null;
     }
 
@@ -306,6 +306,9 @@ public sealed record ContentReference(string Name, bool IsImage, bool IsFile, st
 /// <summary>An error in a component file: what is wrong, where, and what to do. Line and column are 1-based.</summary>
 public sealed record SpecFault(string File, int Line, int Column, string Message)
 {
+    /// <summary>The path of the rejected key, such as <c>parts.web.command[2]</c>; empty if the error has no key.</summary>
+    public string Key { get; init; } = "";
+
     public override string ToString() =>
         string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}: {Message}");
 }

@@ -520,11 +520,11 @@ public sealed class SpecFilesTests
     {
         Assert.Contains(
             "characters",
-            Assert.Single(Files.Read(new string('#', 200_000)).Faults).Message,
+            Assert.Single(Files.Read(new string('#', 600_000)).Faults).Message,
             StringComparison.Ordinal
         );
-        var wide = "component: a\ncommand: [" + string.Join(", ", Enumerable.Repeat("x", 9_000)) + "]";
-        Assert.Contains("8192 values", Assert.Single(Files.Read(wide).Faults).Message, StringComparison.Ordinal);
+        var wide = "component: a\ncommand: [" + string.Join(", ", Enumerable.Repeat("x", 70_000)) + "]";
+        Assert.Contains("65536 values", Assert.Single(Files.Read(wide).Faults).Message, StringComparison.Ordinal);
         var documents = string.Concat(Enumerable.Range(0, 65).Select(number => $"---\ncomponent: c{number}\ncommand: [x]\n"));
         Assert.Contains("64 documents", Assert.Single(Files.Read(documents).Faults).Message, StringComparison.Ordinal);
         Assert.Single(SpecFiles.Read([.. Enumerable.Repeat(new SpecFile("f", "component: a", Files.Artifacts), 65)]).Faults);

@@ -19,11 +19,17 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
 
     private static readonly char[] Separators = [' ', '\t', ',', ';'];
 
+    private static readonly string[] ColumnTitles = (
+        "name names user users username usernames userid id uid login account email mail address customer tenant "
+        + "instance instanceid component core"
+    ).Split(' ');
+
     private readonly Queue<Task> _inFlight = new();
     private readonly List<string> _conflicts = [];
     private long _added;
     private long _existing;
     private int _line;
+    private bool _hasReadRow;
 
     /// <param name="file">A path, or - for standard input. Each line has a name, optionally followed by the instance that already
     /// holds the user's data.</param>
@@ -74,6 +80,17 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
             return null;
         }
 
+        var isFirstRow = !_hasReadRow;
+        _hasReadRow = true;
+        if (isFirstRow && IsHeader(fields))
+        {
+            Report.Note(
+                call.Terminal,
+                $"{file}, line {_line} looks like a header row and was skipped. If it is a user, add it with 'pryvd user add'."
+            );
+            return null;
+        }
+
         var error = fields.Count > 2 ? "expected only a name and an instance" : "";
         if (error.Length > 0 || UserName.Parse(fields[0], out error) is null)
         {
@@ -85,6 +102,10 @@ internal sealed class UserImport(Call call, AddUsersRequest template)
 
         return new NewUser { Name = fields[0], Instance = fields.ElementAtOrDefault(1) ?? "" };
     }
+
+    /// <summary>Whether the fields are column titles, such as "User name" or "email,instance".</summary>
+    internal static bool IsHeader(IReadOnlyList<string> fields) =>
+        fields.All(field => ColumnTitles.Contains(string.Concat(field.Where(char.IsLetterOrDigit)), StringComparer.OrdinalIgnoreCase));
 
     private async Task Send(List<NewUser> users)
     {

@@ -53,6 +53,13 @@ internal static class ComponentImport
         }.WithAction(globals, async call =>
         {
             var (path, text, others) = await Text(call, call.Value(file)!);
+            if (Crontab.IsBlank(text) && others.Length == 0)
+            {
+                throw CliException.Failed(
+                    $"{(path == "-" ? "Standard input" : path)} has only comments, variables or blank lines, so there is nothing to import."
+                );
+            }
+
             var environment = ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, ".", others);
             var isSeparate = call.Value(separate) || call.Value(folder) is not null;
             if (

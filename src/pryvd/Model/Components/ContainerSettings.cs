@@ -332,5 +332,5 @@ public sealed record ContainerSetting(string Name, ContainerSettingKind Kind, st
 
     /// <summary>Returns true if nodes of version 0.3 also accept the value.</summary>
     public bool IsLegacyCompatible(string text) =>
-        text.Length <= SpecLimits.ArgumentCharacters && Regex.IsMatch(text, LegacyPattern, RegexOptions.CultureInvariant);
+        text.Length <= LegacyLimits.ArgumentCharacters && Regex.IsMatch(text, LegacyPattern, RegexOptions.CultureInvariant);
 }

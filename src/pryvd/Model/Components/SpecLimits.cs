@@ -9,33 +9,38 @@ public static class SpecLimits
     public const int Bytes = 64 << 10;
 
     /// <summary>Maximum size of the canonical JSON of a component with parts.</summary>
-    public const int BytesWithParts = 256 << 10;
+    public const int BytesWithParts = 1 << 20;
 
     public const int NameCharacters = 63;
 
     public const int PortNameCharacters = 32;
 
-    public const int Arguments = 256;
+    public const int Arguments = 1_024;
 
-    public const int ArgumentCharacters = 4_096;
+    public const int ArgumentCharacters = 64 << 10;
 
     /// <summary>Maximum length of a container setting. It is large because a seccomp profile is a single value.</summary>
     public const int SettingCharacters = 64 << 10;
+
+    /// <summary>Maximum number of values of a container setting, such as labels.</summary>
+    public const int SettingValues = 1_024;
+
+    public const int DataPaths = 256;
 
     public const int PrepareSteps = 32;
 
     public const int Variables = 2_048;
 
-    public const int ValueCharacters = 8_192;
+    public const int ValueCharacters = 64 << 10;
 
-    public const int Files = 32;
+    public const int Files = 256;
 
     public const int Parts = 64;
 
     /// <summary>Maximum number of processes of one part in an instance.</summary>
     public const int PartCount = 50;
 
-    public const int Ports = 32;
+    public const int Ports = 1_024;
 
     public const int Checks = 16;
 
@@ -47,7 +52,7 @@ public static class SpecLimits
 
     public const int SpreadDomains = 8;
 
-    public const int Routes = 64;
+    public const int Routes = 512;
 
     public const int HostCharacters = 253;
 

@@ -3,8 +3,6 @@ namespace Pryvd.Model.Components;
 /// <summary>Validation of additional container settings.</summary>
 public static partial class SpecRules
 {
-    private const int MaxSettingValues = 64;
-
     private static IEnumerable<SpecError> Container(ComponentSpec spec, bool hasVars)
     {
         if (spec.Image is null && spec.Container.Count > 0)
@@ -18,9 +16,9 @@ public static partial class SpecRules
         foreach (var (name, values) in spec.Container)
         {
             var path = name == ContainerSettings.Entrypoint ? name : $"container.{name}";
-            if (values.Count > MaxSettingValues)
+            if (values.Count > SpecLimits.SettingValues)
             {
-                yield return TooMany(path, values.Count, MaxSettingValues);
+                yield return TooMany(path, values.Count, SpecLimits.SettingValues);
             }
 
             var setting = ContainerSettings.All.FirstOrDefault(known => known.Name == name);
@@ -38,7 +36,7 @@ public static partial class SpecRules
 
             if (
                 values.FirstOrDefault(text =>
-                    text.Length > (setting is null ? SpecLimits.ArgumentCharacters : SpecLimits.SettingCharacters)
+                    text.Length > SpecLimits.SettingCharacters
                     || text.Contains('\0')
                     || setting?.Matches(text) == false
                 ) is

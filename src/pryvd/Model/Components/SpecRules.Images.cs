@@ -4,7 +4,6 @@ namespace Pryvd.Model.Components;
 public static partial class SpecRules
 {
     private const string IdPrefix = "sha256:";
-    private const int MaxDataPaths = 64;
 
     private static IEnumerable<SpecError> Image(ComponentSpec spec, bool isPart = false)
     {
@@ -68,9 +67,9 @@ public static partial class SpecRules
             );
         }
 
-        if (image.Data.Count > MaxDataPaths || (image.Data.Count == 0 && !isPart))
+        if (image.Data.Count > SpecLimits.DataPaths || (image.Data.Count == 0 && !isPart))
         {
-            yield return new SpecError("data", $"a container must have {(isPart ? 0 : 1)} to {MaxDataPaths} data folders");
+            yield return new SpecError("data", $"a container must have {(isPart ? 0 : 1)} to {SpecLimits.DataPaths} data folders");
         }
 
         for (var i = 0; i < image.Data.Count; i++)

@@ -3,6 +3,9 @@ namespace Pryvd.Model.Components;
 /// <summary>Validation of additional systemd unit settings.</summary>
 public static partial class SpecRules
 {
+    private const int MaxUnitValues = 64;
+    private const int MaxUnitValueLength = 4_096;
+
     private static IEnumerable<SpecError> Unit(ComponentSpec spec, bool hasVars)
     {
         if (spec.Unit.Count > 0 && spec.Driver != Driver.Systemd)
@@ -25,12 +28,12 @@ public static partial class SpecRules
                         : $"'{Clip.To(name, 64)}' is not a unit setting that a component can have.{SpellingSuggestion.Hint(Clip.To(name, 64), SystemdSettings.All)}"
                 );
             }
-            else if (values.Count == 0 || values.Count > MaxSettingValues || (values.Count > 1 && !SystemdSettings.IsList(name)))
+            else if (values.Count == 0 || values.Count > MaxUnitValues || (values.Count > 1 && !SystemdSettings.IsList(name)))
             {
                 yield return new SpecError(
                     path,
                     SystemdSettings.IsList(name)
-                        ? $"this setting takes 1 to {MaxSettingValues} values"
+                        ? $"this setting takes 1 to {MaxUnitValues} values"
                         : "this setting takes exactly one value"
                 );
             }
@@ -42,11 +45,11 @@ public static partial class SpecRules
                 );
             }
 
-            if (values.Any(text => text.Length > SpecLimits.ArgumentCharacters || !SystemdSettings.IsOneLine(text)))
+            if (values.Any(text => text.Length > MaxUnitValueLength || !SystemdSettings.IsOneLine(text)))
             {
                 yield return new SpecError(
                     path,
-                    $"a value must be one line of at most {SpecLimits.ArgumentCharacters} characters, and must not end with a backslash"
+                    $"a value must be one line of at most {MaxUnitValueLength} characters, and must not end with a backslash"
                 );
             }
 

@@ -464,7 +464,7 @@ public static partial class SpecRules
     private static bool IsOutOfRange(long value, long min, long max) => value < min || value > max;
 
     private static SpecError TooMany(string path, int count, int max) =>
-        new(path, $"there are {count} entries; at most {max} are allowed");
+        new(path, $"'{path}' has {count} entries; at most {max} are allowed");
 
     private static SpecError? Time(string path, int ms, int minMs, int maxMs) =>
         IsOutOfRange(ms, minMs, maxMs)

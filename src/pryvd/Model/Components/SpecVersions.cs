@@ -17,6 +17,7 @@ public static class SpecVersions
             using var spec = JsonDocument.Parse(specJson);
             var required = SpecFields.Table.RequiredVersion(spec.RootElement, newest);
             required = HasMultiProcessPart(spec.RootElement) ? Math.Max(required, 4) : required;
+            required = LegacyLimits.AreExceededBy(spec.RootElement) ? Math.Max(required, 5) : required;
             return specJson.Contains("${" + ClusterVariables.Prefix, StringComparison.Ordinal) ? Math.Max(required, 2) : required;
         }
         catch (Exception failure) when (failure is JsonException or InvalidOperationException)

@@ -13,7 +13,7 @@ internal static class Codecs
 
     public static readonly FieldCodec<bool> Flag = new ScalarCodec<bool>(
         new BooleanSchema(),
-        text => text == "true",
+        BooleanSchema.IsTrue,
         flag => flag ? "true" : "false",
         (row, name) => row.Flag(name),
         (row, name, flag) => row.Flag(name, flag)
@@ -31,7 +31,7 @@ internal static class Codecs
             text switch
             {
                 "data" => Components.RollbackScope.Data,
-                "true" => Components.RollbackScope.Version,
+                _ when BooleanSchema.IsTrue(text) => Components.RollbackScope.Version,
                 _ => Components.RollbackScope.Nothing,
             },
         scope =>

@@ -20,13 +20,19 @@ internal static class ContainerSettingsCodec
 
     public static IEnumerable<KeyValuePair<string, IReadOnlyList<string>>> Read(YamlMap map) =>
         from setting in ContainerSettings.All
-        where map.Find(setting.Name) is not null && map.Text(setting.Name) != "false"
-        select KeyValuePair.Create(
-            setting.Name,
-            setting.Kind == ContainerSettingKind.Size && Quantities.TryBytes(map.Text(setting.Name), out var bytes)
-                ? [$"{bytes}"]
-                : YamlNodes.Strings(map.Find(setting.Name))
-        );
+        where map.Find(setting.Name) is not null && !IsUnset(setting, map.Text(setting.Name))
+        select KeyValuePair.Create(setting.Name, ValuesOf(setting, map));
+
+    private static bool IsUnset(ContainerSetting setting, string text) =>
+        setting.Kind == ContainerSettingKind.Flag ? !BooleanSchema.IsTrue(text) : text == "false";
+
+    private static IReadOnlyList<string> ValuesOf(ContainerSetting setting, YamlMap map) =>
+        setting.Kind switch
+        {
+            ContainerSettingKind.Flag => ["true"],
+            ContainerSettingKind.Size when Quantities.TryBytes(map.Text(setting.Name), out var bytes) => [$"{bytes}"],
+            _ => YamlNodes.Strings(map.Find(setting.Name)),
+        };
 
     public static YamlMap Write(IReadOnlyDictionary<string, IReadOnlyList<string>> settings) =>
         YamlNodes.Map(

@@ -81,7 +81,7 @@ internal static class PlacementCodecs
         .AddKey(
             "absent",
             new BooleanSchema(),
-            (c, map) => map.Text("absent") == "true" ? c with { Not = true } : c,
+            (c, map) => BooleanSchema.IsTrue(map.Text("absent")) ? c with { Not = true } : c,
             (c, _) => c is { Not: true, Values.Count: 0 } ? YamlNodes.From(true) : null,
             "`true`: the node must not have the tag at all"
         )
@@ -161,7 +161,7 @@ internal static class PlacementCodecs
             {
                 Part = map.Text("part"),
                 Inside = NumberSchema.TryRead(map.Text("port"), out var inside) ? (int)inside : null,
-                IsLocal = map.Text("local") == "true",
+                IsLocal = BooleanSchema.IsTrue(map.Text("local")),
                 Address = string.Join(',', YamlNodes.Strings(map.Find("address"))),
                 Protocol = ComponentEnumNames.TryParse<PortProtocol>(map.Text("protocol"), out var protocol)
                     ? protocol

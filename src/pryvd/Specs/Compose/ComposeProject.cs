@@ -60,16 +60,7 @@ public static partial class ComposeProject
             );
         }
 
-        ImportValidator
-            .Validate(name, component, ReferencedFiles(component, files, environment))
-            .ToList()
-            .ForEach(rejection =>
-                root.AddNote(
-                    root.PositionOf("services") is { File: null } at ? at : new SourcePosition(1, 1),
-                    "services",
-                    rejection
-                )
-            );
+        ImportValidator.NoteRejections(name, component, ReferencedFiles(component, files, environment), root);
         return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null)
         {
             Unset = interpolator.Unset,

@@ -1,3 +1,5 @@
+using Pryvd.Model.Schema;
+
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
@@ -8,14 +10,82 @@ internal static class ImportValidator
 {
     private static readonly ArtifactInfo AnyImage = new(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
 
+    /// <summary>The compose keys from which a component key is derived, where the names differ.</summary>
+    private static readonly Dictionary<string, string> ComposeKeys = new(StringComparer.Ordinal)
+    {
+        ["routes"] = "labels environment",
+        ["environment"] = "environment env_file",
+        ["checks"] = "healthcheck",
+        ["after"] = "depends_on",
+        ["data"] = "volumes",
+        ["bundles"] = "volumes configs",
+        ["machine"] = "volumes",
+        ["files"] = "volumes configs secrets",
+        ["stop"] = "stop_signal stop_grace_period",
+        ["logs"] = "logging",
+        ["network"] = "network_mode",
+        ["names"] = "container_name hostname networks",
+        ["address"] = "networks",
+        ["limits"] = "deploy mem_limit cpus pids_limit",
+        ["resources"] = "deploy mem_reservation",
+        ["count"] = "scale deploy",
+    };
+
     /// <summary>Returns the error messages for a component file.</summary>
     /// <param name="templates">The text of the external files, by the path under which the component references them.</param>
-    public static IEnumerable<string> Validate(string name, string yaml, IReadOnlyDictionary<string, string>? templates = null)
+    public static IEnumerable<string> Validate(string name, string yaml, IReadOnlyDictionary<string, string>? templates = null) =>
+        Rejections(name, yaml, templates).Select(rejection => rejection.Advice);
+
+    /// <summary>Adds a note for each error of a project's component, at the line of the compose file that causes the error.</summary>
+    /// <param name="templates">The text of the external files, by the path under which the component references them.</param>
+    public static void NoteRejections(
+        string name,
+        string yaml,
+        IReadOnlyDictionary<string, string> templates,
+        ComposeSection document
+    )
+    {
+        var services = (document.Peek("services") as YamlMap)?.Entries ?? [];
+        foreach (var (path, advice) in Rejections(name, yaml, templates))
+        {
+            var owner = services
+                .Where(service => path.StartsWith($"parts.{service.Key.Value}.", StringComparison.Ordinal))
+                .OrderByDescending(service => service.Key.Value.Length)
+                .Take(1)
+                .ToList();
+            var words = (owner is [var part] ? path[$"parts.{part.Key.Value}.".Length..] : path).Split('.', '[');
+            var key = words is ["container", var setting, ..] ? setting : words[0];
+            string[] sources = [.. ComposeKeys.GetValueOrDefault(key, key).Split(' '), "x-pryvd"];
+
+            // A limit of the whole component is reported at the service that contributes most.
+            var entries = (owner.Count > 0 ? owner : services).SelectMany(service => (service.Value as YamlMap)?.Entries ?? []);
+            var cause = sources
+                .SelectMany(source => entries.Where(entry => entry.Key.Value == source).OrderByDescending(SizeOf))
+                .Select(entry => entry.Key)
+                .Concat(owner.Select(service => service.Key))
+                .FirstOrDefault();
+            document.AddNote(cause?.At ?? document.PositionOf("services"), cause?.Value ?? "services", advice);
+        }
+    }
+
+    private static int SizeOf(KeyValuePair<YamlText, YamlNode> entry) =>
+        entry.Value switch
+        {
+            YamlList list => list.Items.Count,
+            YamlMap map => map.Entries.Count,
+            _ => 0,
+        };
+
+    private static IEnumerable<(string Key, string Advice)> Rejections(
+        string name,
+        string yaml,
+        IReadOnlyDictionary<string, string>? templates
+    )
     {
         var images = SpecFiles.Contents(yaml).ToDictionary(image => image.Name, _ => AnyImage, StringComparer.Ordinal);
         var file = new SpecFile(name, yaml, images);
         return SpecFiles
             .Read([templates is null ? file : file with { Templates = templates }])
-            .Faults.Select(fault => $"the cluster would refuse this component: {fault.Message}");
+            .Faults.Select(fault => (fault.Key, $"the cluster would refuse this component: {fault.Message}"));
     }
 }

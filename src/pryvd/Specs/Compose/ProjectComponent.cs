@@ -25,7 +25,8 @@ internal sealed class ProjectComponent(
         var component = new ComponentFileWriter();
         component.Add("component", name);
         component.Add("home", "move");
-        new ProjectPorts(services).Write(component);
+        var ports = new ProjectPorts(services);
+        ports.Write(component);
         var (others, networks) = (
             new ServiceGraph(services),
             new ProjectNetworks(
@@ -41,7 +42,8 @@ internal sealed class ProjectComponent(
                         new ServicePart(service, services, others, component, environment).Write(
                             name,
                             new PartVolumes(service, _folders, files, environment),
-                            networks.AddressOf(service)
+                            networks.AddressOf(service),
+                            ports
                         )
                     )
                 )

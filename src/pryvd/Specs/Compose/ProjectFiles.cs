@@ -14,7 +14,7 @@ namespace Pryvd.Specs.Compose;
 internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvironment environment)
 {
     /// <summary>Maximum total size of the files, which leaves space for the rest of the component.</summary>
-    private const int MaxBytes = SpecLimits.BytesWithParts / 2;
+    private const int MaxBytes = 128 << 10;
 
     private readonly ComposeSection _configs = document.Child("configs");
     private readonly ComposeSection _secrets = document.Child("secrets");

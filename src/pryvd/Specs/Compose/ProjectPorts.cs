@@ -14,6 +14,7 @@ internal sealed class ProjectPorts
     private readonly IReadOnlyList<Service> _services;
     private readonly List<NodePortMapping> _published = [];
     private readonly List<(string Host, string Port)> _routes = [];
+    private readonly HashSet<string> _variables = new(StringComparer.Ordinal);
 
     public ProjectPorts(IReadOnlyList<Service> services)
     {
@@ -27,7 +28,10 @@ internal sealed class ProjectPorts
                 .Select(same => Narrow(service, [.. same]))
                 .ToList();
             published.ForEach(same => Add(service, same, published.Count > 1));
-            Route(service, usesHostNetwork);
+            foreach (var route in service.Routes.All.Where(route => !_routes.Exists(known => known.Host == route.Host)))
+            {
+                _routes.Add((route.Host, RoutedPort(service, route.Port!.Value, usesHostNetwork)));
+            }
         }
     }
 
@@ -113,18 +117,16 @@ internal sealed class ProjectPorts
         );
     }
 
-    private void Route(Service service, bool usesHostNetwork)
-    {
-        var number = service.Routes.Port ?? service.Ports.FirstOrDefault(port => port.IsTcp)?.Number;
-        if (service.Routes.Hosts.Count == 0 || number is null)
-        {
-            return;
-        }
+    /// <summary>Returns the name of a routed port.</summary>
+    public string NameOf(Service service, int number) => RoutedPort(service, number, ServicePart.NetworkOf(service, _services) == "node");
 
-        var target = _published.Find(open => open.Service == service && open.Port.Number == number);
+    /// <summary>Returns the name of the port that receives a route's requests, and adds the port if it is not published.</summary>
+    private string RoutedPort(Service service, int number, bool usesHostNetwork)
+    {
+        var target = _published.Find(open => open.Service == service && open.Port.Number == number && open.Protocol != "udp");
         if (target is null)
         {
-            var port = ServicePort.Inferred(number.Value, service.Key.At);
+            var port = ServicePort.Inferred(number, service.Key.At);
             target = new NodePortMapping(
                 NameFor(service, port, _published.Exists(open => open.Service == service)),
                 service,
@@ -136,9 +138,7 @@ internal sealed class ProjectPorts
             _published.Add(target);
         }
 
-        _routes.AddRange(
-            service.Routes.Hosts.Where(host => !_routes.Exists(route => route.Host == host)).Select(host => (host, target.Name))
-        );
+        return target.Name;
     }
 
     private static string ProtocolOf(IEnumerable<ServicePort> same) =>
@@ -159,7 +159,7 @@ internal sealed class ProjectPorts
         return Enumerable
             .Range(1, _services.Count + _published.Count + 1)
             .Select(i => i == 1 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{i}"))
-            .First(candidate => !_published.Exists(open => Variable(open.Name) == Variable(candidate)));
+            .First(candidate => _variables.Add(Variable(candidate)));
     }
 
     /// <summary>Converts a port name to its variable name, which must be unique too.</summary>

@@ -9,34 +9,65 @@ internal static class ServiceHealth
     private const string DefaultDuration = "30s";
     private const int MinMs = 100;
 
-    /// <summary>Writes the service's health check.</summary>
+    /// <summary>Writes the service's health checks.</summary>
     /// <param name="convertArgument">Converts a command argument to component file syntax.</param>
+    /// <param name="portName">Returns the name of a routed port of the service.</param>
     /// <returns>Whether a check was written.</returns>
-    public static bool Write(Service service, Func<string, string> convertArgument, ComponentFileWriter component)
+    public static bool Write(
+        Service service,
+        Func<string, string> convertArgument,
+        Func<int, string> portName,
+        ComponentFileWriter component
+    )
     {
         var health = service.Keys.Child("healthcheck");
-        var command = Command(health);
-        if (!health.Exists || health.IsTrue("disable") || command is null)
-        {
-            return false;
-        }
-
-        if (command.Count == 0)
+        var command = health.Exists && !health.IsTrue("disable") ? Command(health) : null;
+        if (command is [])
         {
             service.Keys.NoteUnsupported("healthcheck", "healthcheck.test");
-            return false;
         }
 
-        component.Group("checks", () => component.Item(() =>
-            {
-                component.Add("command", [.. command.Select(convertArgument)]);
-                component.Add("every", Time(health, "interval", MinMs, SpecLimits.WeekMs) ?? DefaultDuration);
-                component.Add("timeout", Time(health, "timeout", MinMs, SpecLimits.DayMs) ?? DefaultDuration);
-                component.Add("failures", health.Text("retries") is { } retries and not "0" ? retries : null);
-                component.Add("startup", Time(health, "start_period", 0, SpecLimits.WeekMs));
-            }));
+        var checks = service
+            .Routes.All.Where(route => route.IsHttps)
+            .DistinctBy(route => route.Port)
+            .Select(route => (Action)(() => WriteHttps(service, route, portName(route.Port!.Value), component)))
+            .ToList();
+        if (command is { Count: > 0 })
+        {
+            checks.Insert(0, () => WriteCommand(health, [.. command.Select(convertArgument)], component));
+        }
+
+        if (checks.Count > 0)
+        {
+            component.Group("checks", () => checks.ForEach(component.Item));
+        }
+
+        return checks.Count > 0;
+    }
+
+    private static void WriteCommand(ComposeSection health, IReadOnlyList<string> command, ComponentFileWriter component)
+    {
+        component.Add("command", command);
+        component.Add("every", Time(health, "interval", MinMs, SpecLimits.WeekMs) ?? DefaultDuration);
+        component.Add("timeout", Time(health, "timeout", MinMs, SpecLimits.DayMs) ?? DefaultDuration);
+        component.Add("failures", health.Text("retries") is { } retries and not "0" ? retries : null);
+        component.Add("startup", Time(health, "start_period", 0, SpecLimits.WeekMs));
         health.NoteUnusedKeys("healthcheck.");
-        return true;
+    }
+
+    /// <summary>Proxies use HTTPS for a port that has an HTTPS check.</summary>
+    private static void WriteHttps(Service service, HostRoute route, string port, ComponentFileWriter component)
+    {
+        var address = route.Host.Split('/', 2);
+        var path = $"/{address.ElementAtOrDefault(1)}";
+        component.Add("https", path);
+        component.Add("name", port);
+        component.Add("port", port);
+        component.Add("host", address[0]);
+        service.Keys.AddNote(
+            "labels",
+            $"{route.Host}: the scheme is https, so the port gets an 'https' check, which makes proxies use HTTPS; if {path} answers with an error, write 'checks' with another path in x-pryvd"
+        );
     }
 
     /// <summary>Reads a duration. Returns null if the engine's default applies.</summary>

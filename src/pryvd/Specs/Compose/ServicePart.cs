@@ -21,7 +21,7 @@ internal sealed class ServicePart(
     /// <param name="project">The project name.</param>
     /// <param name="volumes">The service's converted volumes.</param>
     /// <param name="address">The service's fixed address, or null.</param>
-    public void Write(string project, PartVolumes volumes, string? address)
+    public void Write(string project, PartVolumes volumes, string? address, ProjectPorts ports)
     {
         var program = new CommonSettingsWriter(service, component, environment);
         var restart = ServiceRestart.Create(service, others);
@@ -42,7 +42,7 @@ internal sealed class ServicePart(
         After();
         Network();
         component.Add("address", address);
-        program.Restart(restart, _deploy, ServiceHealth.Write(service, ComposeInterpolator.ForComponent, component));
+        program.Restart(restart, _deploy, ServiceHealth.Write(service, ComposeInterpolator.ForComponent, port => ports.NameOf(service, port), component));
         ServiceResources.Write(service, _deploy, component);
         volumes.Write(component);
         new PartSettings(

@@ -1,3 +1,4 @@
+using Pryvd.Model.Components;
 using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
@@ -16,16 +17,15 @@ internal static class ServiceReader
     )
     {
         var environment = ServiceVariable.ReadAll(service, interpolator, composeEnvironment);
-        var (ports, routes) = (ServicePort.ReadAll(service, interpolator), ServiceRoutes.Read(service, environment, project));
+        var ports = ServicePort.ReadAll(service, interpolator);
+        var routes = ServiceRoutes.Read(service, environment, ports, project);
+        var routedOnly = routes.All.Select(route => route.Port!.Value).Except(ports.Where(port => port.IsTcp).Select(port => port.Number));
         return new Service(key, service)
         {
             Environment = environment,
             Entrypoint = service.Take("entrypoint") is null ? null : ReadArguments(service, "entrypoint"),
             Command = ReadArguments(service, "command"),
-            Ports =
-                routes.Port is { } port && ports.All(known => known.Number != port)
-                    ? [.. ports, ServicePort.Inferred(port, key.At)]
-                    : ports,
+            Ports = [.. ports, .. routedOnly.Select(port => ServicePort.Inferred(port, key.At))],
             Routes = routes,
             Volumes = VolumesOf(key.Value, service, interpolator, composeEnvironment, project, []),
             DependsOn = DependsOn(service),
@@ -56,7 +56,33 @@ internal static class ServiceReader
             );
         }
 
-        return split.Arguments;
+        return WithSecretsSplit(service, text, split.Arguments);
+    }
+
+    /// <summary>
+    /// Compose splits a command after it has inserted the variables, so spaces and quotes in a secret affect the arguments. Each
+    /// argument that results from such a secret becomes a secret of its own.
+    /// </summary>
+    private static IReadOnlyList<string> WithSecretsSplit(ComposeSection service, string text, IReadOnlyList<string> arguments)
+    {
+        var secrets = service.SecretsIn(text);
+        if (secrets.Count == 0 || SplitCommand.Split(Reveal(text)) is not { } actual)
+        {
+            return arguments;
+        }
+
+        var known = arguments.ToLookup(Reveal, StringComparer.Ordinal);
+        return
+        [
+            .. actual.Arguments.Select(argument =>
+                known[argument].FirstOrDefault() ?? Placeholder(service.KeyOf($"{secrets.Keys.First()}_WORD", argument))
+            ),
+        ];
+
+        string Reveal(string sealedText) =>
+            secrets.Aggregate(sealedText, (rest, secret) => rest.Replace(Placeholder(secret.Key), secret.Value, StringComparison.Ordinal));
+
+        static string Placeholder(string key) => ComposeInterpolator.Variable(ClusterVariables.Prefix + key);
     }
 
     /// <summary>Returns the dependencies, including those implied by 'links' and 'volumes_from'.</summary>
@@ -70,6 +96,18 @@ internal static class ServiceReader
                 )
             )
             : service.Strings("depends_on").Select(name => (name, Started));
+        foreach (var (name, settings) in (service.Peek("depends_on") as YamlMap)?.Entries ?? [])
+        {
+            if (settings is YamlMap options && service.Wrap(options).IsTrue("restart"))
+            {
+                service.AddNote(
+                    name.At,
+                    "depends_on",
+                    $"'restart: true' has no effect: the service keeps running when '{name.Value}' is updated or restarted; use 'pryvd component restart' if it does not reconnect"
+                );
+            }
+        }
+
         var named = ((service.Peek("links") as YamlList)?.Items ?? [])
             .Concat((service.Peek("volumes_from") as YamlList)?.Items ?? [])
             .Select(service.Fill)

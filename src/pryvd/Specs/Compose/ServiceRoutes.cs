@@ -7,42 +7,65 @@ namespace Pryvd.Specs.Compose;
 /// The reverse proxy settings of a service, read from Traefik labels or nginx-proxy variables. No route is created for a service
 /// with restricted access, because pryvd routes are open to all clients.
 /// </summary>
-/// <param name="Hosts">The host names routed to the service, optionally with a path, as in <c>example.com/api</c>.</param>
-/// <param name="Port">The port that receives the requests; null if not specified.</param>
-internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? Port)
+internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
 {
     private const int DefaultPort = 80;
 
-    public static ServiceRoutes Read(ComposeSection service, IReadOnlyList<ServiceVariable> environment, ProjectInfo project)
+    public IReadOnlyList<string> Hosts => [.. All.Select(route => route.Host)];
+
+    /// <param name="ports">The ports that the service publishes or exposes.</param>
+    public static ServiceRoutes Read(
+        ComposeSection service,
+        IReadOnlyList<ServiceVariable> environment,
+        IReadOnlyList<ServicePort> ports,
+        ProjectInfo project
+    )
     {
         if (project.HasOwnProxy)
         {
-            return new ServiceRoutes([], null);
+            return new ServiceRoutes([]);
         }
 
-        var labels = service.Labels();
+        // Without a port in the labels, Traefik takes the lowest port that the container exposes.
+        var lowest = ports.Where(port => port.IsTcp).Min(port => (int?)port.Number);
+        var routes = TraefikRoutes
+            .Read(service, service.Labels(), project)
+            .Select(route => route with { Port = route.Port ?? lowest })
+            .ToList();
+        foreach (var route in routes.Where(route => route.Port is null))
+        {
+            service.AddNote(
+                "labels",
+                $"{route.Host}: no route was created, because the port is not known; Traefik takes it from the image, so add it under 'expose'"
+            );
+        }
+
         var variables = environment.ToDictionary(variable => variable.Name, variable => variable.Value, StringComparer.Ordinal);
-        var hosts = TraefikRoutes.Read(service, labels, project).Concat(FromVariables(service, environment, variables));
-        var port = labels.Select(label => PortLabel().Match(label)).FirstOrDefault(match => match.Success)?.Groups[1].Value
-            ?? variables.GetValueOrDefault("VIRTUAL_PORT");
-        int? defaultPort = variables.ContainsKey("VIRTUAL_HOST") ? DefaultPort : null;
-        return new ServiceRoutes(
-            [.. hosts.Distinct()],
-            int.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= 65_535
-                ? number
-                : defaultPort
-        );
+        var virtualPort = ParsePort(variables.GetValueOrDefault("VIRTUAL_PORT")) ?? DefaultPort;
+        var isHttps = variables.GetValueOrDefault("VIRTUAL_PROTO") == "https";
+        routes.AddRange(FromVariables(service, environment, variables).Select(host => new HostRoute(host, virtualPort, isHttps)));
+        return new ServiceRoutes([.. routes.Where(route => route.Port is not null).DistinctBy(route => route.Host)]);
     }
+
+    /// <summary>Returns null if the text is not a port number.</summary>
+    public static int? ParsePort(string? text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= 65_535
+            ? number
+            : null;
 
     /// <summary>Writes the routes.</summary>
     /// <param name="ports">The service's ports.</param>
     public void Write(IReadOnlyList<ServicePort> ports, ComponentFileWriter component)
     {
-        if (Hosts.Count > 0 && (ports.FirstOrDefault(port => port.Number == Port) ?? ports.FirstOrDefault()) is { } target)
+        if (All.Count > 0)
         {
-            component.Group("routes", () => Hosts.ToList().ForEach(name => component.Add(name, target.Name)));
+            component.Group("routes", () =>
+                All.ToList().ForEach(route => component.Add(route.Host, NameOf(route.Port!.Value, ports)))
+            );
         }
     }
+
+    public static string NameOf(int number, IReadOnlyList<ServicePort> ports) => ports.First(port => port.Number == number).Name;
 
     private static IEnumerable<string> FromVariables(
         ComposeSection service,
@@ -93,7 +116,9 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
 
     [GeneratedRegex(@"^(?:/[A-Za-z0-9._~-]+)*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Path();
-
-    [GeneratedRegex(@"\.loadbalancer\.server\.port=(\d+)\z", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
-    private static partial Regex PortLabel();
 }
+
+/// <summary>A host name that leads to a port of a service.</summary>
+/// <param name="Host">The host name, optionally with a path, as in <c>example.com/api</c>.</param>
+/// <param name="Port">The port in the container. Null only until the container's default port has been filled in.</param>
+internal sealed record HostRoute(string Host, int? Port, bool IsHttps = false);

@@ -33,7 +33,9 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             }
         }
 
-        return variables;
+        // A bare name that is not set outside also removes the value from an env file.
+        var bare = PairsOf(service, interpolator).Select(pair => pair.Name).Except(own.Select(variable => variable.Name)).ToList();
+        return [.. variables.Where(variable => !bare.Contains(variable.Name))];
     }
 
     /// <summary>Returns the env files of a service.</summary>
@@ -53,9 +55,11 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             )
             .DistinctBy(file => file.Path);
 
-    private static IEnumerable<ServiceVariable> FromEnvironmentKey(ComposeSection service, ComposeInterpolator interpolator)
-    {
-        var pairs = service.Take("environment") switch
+    private static IEnumerable<(string Name, string? Value, SourcePosition At)> PairsOf(
+        ComposeSection service,
+        ComposeInterpolator interpolator
+    ) =>
+        service.Take("environment") switch
         {
             YamlMap map => map.Entries.Select(entry =>
                 (
@@ -70,8 +74,9 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             _ => [],
         };
 
-        // The last definition wins. For example, a bare DEBUG in a later compose file removes an earlier DEBUG=1.
-        return pairs
+    // The last definition wins. For example, a bare DEBUG in a later compose file removes an earlier DEBUG=1.
+    private static IEnumerable<ServiceVariable> FromEnvironmentKey(ComposeSection service, ComposeInterpolator interpolator) =>
+        PairsOf(service, interpolator)
             .GroupBy(pair => pair.Name, StringComparer.Ordinal)
             .Select(same => same.Last())
             .Select(pair =>
@@ -87,7 +92,6 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
                     )
             )
             .OfType<ServiceVariable>();
-    }
 
     /// <summary>Creates a variable whose value comes from outside the compose file, and adds notes for its secrets.</summary>
     private static ServiceVariable? CreateExternal(

@@ -21,14 +21,15 @@ internal static partial class TraefikRoutes
         "retry",
     ];
 
-    public static IReadOnlyList<string> Read(ComposeSection service, IReadOnlyList<string> labels, ProjectInfo project)
+    public static IReadOnlyList<HostRoute> Read(ComposeSection service, IReadOnlyList<string> labels, ProjectInfo project)
     {
         var enabled = labels
             .Select(label => Enabled().Match(label))
             .LastOrDefault(match => match.Success)
             ?.Groups[1]
             .Value.ToLowerInvariant();
-        var routers = labels
+        var backends = new TraefikServices(labels);
+        var all = labels
             .Select(label => Router().Match(label))
             .Where(match => match.Success)
             .GroupBy(
@@ -41,15 +42,27 @@ internal static partial class TraefikRoutes
                     .DistinctBy(label => label.What)
                     .ToDictionary(label => label.What, label => label.Value, StringComparer.Ordinal)
             )
-            .Select(router => (Rule: router.GetValueOrDefault("rule", ""), Reason: RestrictionOf(router, project)))
-            .Where(router => HostsOf(router.Rule).Count > 0)
+            .Select(router =>
+                (
+                    Rule: router.GetValueOrDefault("rule", ""),
+                    Reason: RestrictionOf(router, project),
+                    Backend: backends.Find(router.GetValueOrDefault("service"))
+                )
+            )
             .ToList();
+        var isEnabled = enabled != "false" && (enabled is not null || project.IsExposedByDefault);
+        if (isEnabled)
+        {
+            NoteUnsupportedRules(service, labels, all.Select(router => router.Rule));
+        }
+
+        var routers = all.Where(router => HostsOf(router.Rule).Count > 0).ToList();
         if (routers.Count == 0)
         {
             return [];
         }
 
-        if (enabled == "false" || (enabled is null && !project.IsExposedByDefault))
+        if (!isEnabled)
         {
             service.AddNote(
                 "labels",
@@ -60,20 +73,28 @@ internal static partial class TraefikRoutes
 
         // A host name that one router protects must not be exposed through another.
         var restricted = routers.Where(router => router.Reason.Length > 0).ToList();
-        foreach (var (rule, reason) in restricted)
+        foreach (var (rule, reason, _) in restricted)
         {
             service.AddNote("labels", $"{string.Join(", ", HostsOf(rule))}: {ServiceRoutes.NoRouteAdvice(reason)}");
         }
 
         var restrictedHosts = restricted.SelectMany(router => HostsOf(router.Rule)).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        foreach (var (rule, _, backend) in routers.Except(restricted).Where(router => router.Backend.Error.Length > 0))
+        {
+            service.AddNote("labels", $"{string.Join(", ", HostsOf(rule))}: no route was created, because {backend.Error}");
+        }
+
         var routes = routers
+            .Where(router => router.Backend.Error.Length == 0)
             .SelectMany(router =>
                 HostsOf(router.Rule)
                     .Where(host => !restrictedHosts.Contains(host))
-                    .SelectMany(host => PathsOf(router.Rule).Select(path => host.ToLowerInvariant() + path))
+                    .SelectMany(host =>
+                        PathsOf(router.Rule).Select(path => new HostRoute(host.ToLowerInvariant() + path, router.Backend.Port, router.Backend.IsHttps))
+                    )
             )
             .ToList();
-        foreach (var route in routes.Where(route => route.Contains('/', StringComparison.Ordinal)))
+        foreach (var route in routes.Select(route => route.Host).Where(host => host.Contains('/', StringComparison.Ordinal)))
         {
             service.AddNote(
                 "labels",
@@ -82,6 +103,25 @@ internal static partial class TraefikRoutes
         }
 
         return routes;
+    }
+
+    private static void NoteUnsupportedRules(ComposeSection service, IReadOnlyList<string> labels, IEnumerable<string> httpRules)
+    {
+        foreach (var rule in httpRules.Where(rule => HostsOf(rule).Count == 0))
+        {
+            service.AddNote(
+                "labels",
+                $"no route was created for the rule '{Model.Clip.To(rule, 128)}', because a route needs a fixed host name; add it under 'routes' in x-pryvd"
+            );
+        }
+
+        if (labels.FirstOrDefault(OtherRouter().IsMatch) is { } other)
+        {
+            service.AddNote(
+                "labels",
+                $"no route was created for {Model.Clip.To(other.Split('=')[0], 128)}, because only the HTTP routers of Traefik 2 and 3 are imported; publish the port, or add 'routes' in x-pryvd"
+            );
+        }
     }
 
     /// <summary>Describes how a Traefik router restricts access to its host names; empty if access is unrestricted.</summary>
@@ -131,10 +171,14 @@ internal static partial class TraefikRoutes
     private static partial Regex Enabled();
 
     [GeneratedRegex(
-        @"\.http\.routers\.(?<name>[^.=]+)\.(?<what>rule|middlewares|entrypoints|tls\.options)=(?<value>.*)\z",
+        @"\.http\.routers\.(?<name>[^.=]+)\.(?<what>rule|service|middlewares|entrypoints|tls\.options)=(?<value>.*)\z",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase | RegexOptions.Singleline
     )]
     private static partial Regex Router();
+
+    // Matches TCP and UDP routers, and the frontends of Traefik 1.
+    [GeneratedRegex(@"^traefik\.((tcp|udp)\.routers\.|([^.=]+\.)?frontend\.rule=)", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
+    private static partial Regex OtherRouter();
 
     // Matches rules such as Host(`a.example`) || Host(`b.example`, `c.example`).
     [GeneratedRegex(@"^[\s(]*Host\([^()]*\)[\s)]*(?:\|\|[\s(]*Host\([^()]*\)[\s)]*)*\z", RegexOptions.CultureInvariant)]

@@ -29,6 +29,9 @@ public static partial class Crontab
 
     public static bool IsCrontab(string text) => CrontabParser.IsCrontab(text);
 
+    /// <summary>Whether the text has only comments and variables, like a crontab whose entries are all disabled.</summary>
+    public static bool IsBlank(string text) => CrontabParser.FirstStatement(text) is null;
+
     /// <summary>Imports a crontab.</summary>
     /// <param name="file">The file path, used in notes.</param>
     /// <param name="text">A user crontab, or a system crontab in which each line names a user.</param>

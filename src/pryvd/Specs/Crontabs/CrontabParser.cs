@@ -7,9 +7,11 @@ namespace Pryvd.Specs.Crontabs;
 internal static partial class CrontabParser
 {
     /// <summary>Whether the first line that is not a comment or a variable is a crontab entry.</summary>
-    public static bool IsCrontab(string text) =>
-        Lines(text).FirstOrDefault(line => line.Length > 0 && line[0] != '#' && !Variable().IsMatch(line)) is { } first
-        && Entry().IsMatch(first);
+    public static bool IsCrontab(string text) => FirstStatement(text) is { } first && Entry().IsMatch(first);
+
+    /// <summary>Returns the first line that is not blank, a comment or a variable, or null if there is none.</summary>
+    public static string? FirstStatement(string text) =>
+        Lines(text).FirstOrDefault(line => line.Length > 0 && line[0] != '#' && !Variable().IsMatch(line));
 
     /// <summary>Returns the entries, and the numbers of the lines that cannot be parsed.</summary>
     public static (IReadOnlyList<CronEntry> Entries, IReadOnlyList<int> Unknown) Read(string text)

@@ -139,6 +139,8 @@ public static class UnitFiles
         ImportNotes notes
     )
     {
+        settings = UnitSections.Effective(settings, "Service", notes);
+        timer = timer is null ? null : UnitSections.Effective(timer, "Timer", notes);
         if (Text(settings, "ExecStart") is not { } start)
         {
             return null;

@@ -81,8 +81,8 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
         {
             'i' => Instance,
             'I' => Unescaped(Instance),
-            'n' => unit,
-            'N' => _stem,
+            'n' => IsTemplate ? Template(Instance) : unit,
+            'N' => IsTemplate ? _stem + Instance : _stem,
             'p' => Prefix,
             'P' => Unescaped(Prefix),
             'j' => LastOf(Prefix),

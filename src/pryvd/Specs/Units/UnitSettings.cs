@@ -94,12 +94,7 @@ internal sealed class UnitSettings(IReadOnlyList<UnitSetting> all, UnitName name
     /// <summary>Adds notes for all unused keys. Keys with the same advice share one note.</summary>
     public void NoteUnusedKeys()
     {
-        var unused = all.Where(setting =>
-                !_taken.Contains(setting.Key)
-                && !setting.Section.StartsWith("X-", StringComparison.Ordinal)
-                && !setting.Key.StartsWith("X-", StringComparison.Ordinal)
-                && setting.Value.Length > 0
-            )
+        var unused = all.Where(setting => !_taken.Contains(setting.Key) && setting.Value.Length > 0)
             .Select(setting => (Setting: setting, Advice: UnitAdvice.For(setting.Key)))
             .Where(item => item.Advice is not null);
         foreach (var same in unused.GroupBy(item => (item.Setting.File, item.Advice)))

@@ -11,12 +11,13 @@ namespace Pryvd.Specs.Yaml;
 internal sealed class YamlTreeReader
 {
     /// <summary>Maximum file length. The limit also bounds the parse time, which is quadratic in the nesting depth.</summary>
-    public const int MaxCharacters = 128 * 1024;
+    public const int MaxCharacters = 512 * 1024;
 
     public const int MaxDocuments = 64;
 
+    private const int MaxNodes = 65_536;
+
     private readonly int _maxDepth = 8;
-    private readonly int _maxNodes = 8_192;
     private readonly YamlAliases? _aliases;
     private readonly YamlParser _parser;
     private readonly List<YamlNode> _documents = [];
@@ -30,7 +31,7 @@ internal sealed class YamlTreeReader
         _parser = new YamlParser(text);
         if (hasAliases)
         {
-            (_maxDepth, _maxNodes, _aliases) = (16, 65_536, new YamlAliases());
+            (_maxDepth, _aliases) = (16, new YamlAliases());
         }
     }
 
@@ -136,9 +137,9 @@ internal sealed class YamlTreeReader
     private void Count(int values, SourcePosition at)
     {
         _nodes += values;
-        if (_nodes > _maxNodes)
+        if (_nodes > MaxNodes)
         {
-            throw new YamlStructureException(at, $"the file holds more than {_maxNodes} values");
+            throw new YamlStructureException(at, $"the file holds more than {MaxNodes} values");
         }
     }
 

@@ -224,7 +224,7 @@ public sealed class ComposeFileTests
         "environment: { VIRTUAL_HOST: 'a.example,b.example', VIRTUAL_PORT: 81 }",
         "environment:\n  VIRTUAL_HOST: \"a.example,b.example\"\n  VIRTUAL_PORT: 81\nports:\n  tcp-81: 81\nroutes:\n  a.example: tcp-81\n  b.example: tcp-81\n"
     )]
-    [InlineData("environment: [VIRTUAL_HOST=]", "environment:\n  VIRTUAL_HOST: \"\"\nports:\n  http: 80\n")]
+    [InlineData("environment: [VIRTUAL_HOST=]", "environment:\n  VIRTUAL_HOST: \"\"\n")]
     [InlineData(
         "volumes: ['./www.example:/srv/www.example', './conf:/etc/web.conf', './Webfile:/etc/Webfile']",
         "data: [/srv/www.example]\n"
