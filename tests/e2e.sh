@@ -24,6 +24,7 @@ classes() {
 
 case $1 in
   net) summarize Category=Net ;;
+  network) summarize "$(classes EndToEnd.Network.)" ;;
   update) summarize "$(classes UpdateUnderLoadTests)" ;;
   https) summarize "$(classes HttpsTests DoorTests)" ;;
   many) MANY=${MANY:-1000} summarize "$(classes ManyInstancesTests)" ;;
@@ -51,7 +52,7 @@ case $1 in
     export PRYVD_DOCKER=$out/docker
     run Pryvd.Tests Category=Containers
     export -f run
-    unshare --net bash -c 'ip link set lo up && run EndToEnd "$1"' - "$(classes Components.ContainerTests Components.PartsTests)"
+    unshare --net bash -c 'ip link set lo up && run EndToEnd "$1"' - "$(classes Components.ContainerTests Components.PartsTests ContainerNetworkTests)"
     ;;
   parts) run EndToEnd "$(classes Components.PartsTests Components.TakeOverTests Components.ProjectChangesTests)" ;;
   places) run EndToEnd "$(classes PlaceTests)" ;;

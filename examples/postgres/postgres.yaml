@@ -9,7 +9,7 @@ user: postgres
 environment:
   PGPASSWORD: ${var.postgres.password}
   SYNCHRONOUS: ANY 1 (*)           # a commit waits for one follower, so no acknowledged write is lost; "" disables the wait
-ports: { pg: auto }
+ports: { pg: { internal: 5432 } }  # with the private network: postgres.internal:5432, and followers.postgres.internal for reading
 checks:
   - command: [./replica.sh, ready] # queries PostgreSQL, and checks that a follower is replicating
     every: 1s

@@ -2,7 +2,7 @@
 component: redis-container
 image: redis:7
 command: [redis-server, --port, "${PRYVD_PORT_REDIS}", --save, ""]
-ports: { redis: auto }
+ports: { redis: { internal: 6379 } }   # with the private network: redis-container.internal:6379
 checks:
   - command: [sh, -c, 'redis-cli -p "$PRYVD_PORT_REDIS" ping | grep -q PONG']
     every: 5s

@@ -1,7 +1,7 @@
 # Debian's redis-server as a cache, without persistent data. Requires: apt-get install redis-server
 component: redis
 command: [sh, -c, 'exec redis-server --bind "$PRYVD_BIND" --port "$PRYVD_PORT_REDIS" --dir "$PRYVD_DATA" --save "" --protected-mode no']
-ports: { redis: auto }
+ports: { redis: { internal: 6379 } }   # with the private network: redis.internal:6379
 checks:
   - command: [sh, -c, 'redis-cli -h "$PRYVD_BIND" -p "$PRYVD_PORT_REDIS" ping | grep -q PONG']   # a hung server would pass a TCP check
     every: 1s

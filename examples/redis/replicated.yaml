@@ -4,7 +4,7 @@ component: store
 replicas: 3
 artifact: replica.sh
 command: [./replica.sh]
-ports: { redis: auto }
+ports: { redis: { internal: 6379 } }   # with the private network: store.internal:6379
 checks:
   - command: [./replica.sh, ready]   # a hung server would pass a TCP check
     every: 1s

@@ -28,6 +28,10 @@ Requires: libc.so.6(GLIBC_2.28)(64bit)
 Recommends: dbus
 Recommends: restic
 Recommends: tzdata
+Recommends: conntrack-tools
+Recommends: iproute
+Recommends: nftables
+Recommends: wireguard-tools
 Recommends: libsystemd.so.0()(64bit)
 Packager: The pryvd authors <maintainers@pryvd.invalid>
 AutoReq: no

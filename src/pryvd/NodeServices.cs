@@ -65,6 +65,7 @@ internal sealed class NodeServices : IAsyncDisposable
     {
         var warnings = HostWarnings
             .Collect(Host.Session, Agent.Context, dashboardCertificateExpiry)
+            .Concat(Agent.Context?.Network.Warnings ?? [])
             .Concat(Agent.Returned.Select(project => project.Warning));
         return _driver.OtherRelease is { } release
             ? warnings.Append(new NodeWarning(NodeWarningKind.GuardOutdated, release))

@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using Pryvd.Agent;
+using Pryvd.Agent.Networking;
 using Pryvd.Api;
 using Pryvd.Discovery;
 using Pryvd.Leader;
@@ -40,6 +41,7 @@ internal sealed class SessionTasks(
         new ComponentPlans(_leaderLoop).Register(leader);
         NodeInfoReporter.Register(leader, host);
         DataReports.Register(leader, host);
+        NetworkKeyReporter.Register(leader, host);
         new ReceiverCalls(host, leader, CommandRunner).Register();
         host.Started += Start;
     }

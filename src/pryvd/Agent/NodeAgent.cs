@@ -11,11 +11,13 @@ using Pryvd.Agent.Files;
 using Pryvd.Agent.HostInfo;
 using Pryvd.Agent.Images;
 using Pryvd.Agent.Monitoring;
+using Pryvd.Agent.Networking;
 using Pryvd.Agent.Runner;
 using Pryvd.Agent.Traffic;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Pryvd.Store;
@@ -76,6 +78,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>The agent's dependencies. Null between sessions.</summary>
     public AgentContext? Context => _runner?.Context;
 
+    private NetworkTools NetworkTools => new(driver, Path.GetFullPath(Path.Combine(host.Folder.Path, "network")));
+
     /// <summary>Runs until the session ends. Instances keep running afterwards.</summary>
     public async Task RunAsync(ClusterSession session)
     {
@@ -86,7 +90,18 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             using var fetcher = new ArtifactFetcher(artifacts, sha256 => AgentContext.PeersFor(session, sha256));
             var self = Self(session);
             RestrictLogFolder(self.Paths);
-            AgentSelf SelfNow() => self with { Address = HostOf(host.Address), Bind = $"{host.OwnAddress.Local}" };
+            AgentSelf SelfNow()
+            {
+                var privateAddress = session.Store.Read().State.AddressOf(AddressKeys.Node(self.Node));
+                return self with
+                {
+                    Address = privateAddress?.ToString() ?? HostOf(host.Address),
+                    Bind = $"{host.OwnAddress.Local}",
+                    HasPrivateNetwork = privateAddress is not null,
+                };
+            }
+
+            using var network = new NodeNetwork(session, leader, NetworkTools, () => SelfNow().Bind, () => images.Engine);
             var context = new AgentContext
             {
                 GetSelf = SelfNow,
@@ -100,6 +115,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                         VersionRetentionPolicy.RetentionOf(session.Store.Read().State.Running, component, content),
                 },
                 Images = images,
+                Network = network,
                 Counts = Counts,
                 Work = new WorkJournal(local),
                 Restarts = new RestartHistory(local, host.Clock),
@@ -122,6 +138,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             var run = runner.RunAsync();
             await Task.WhenAll(
                 run,
+                network.RunAsync(run),
                 session.Faults.RunWithRestartAsync(
                     "reading the logs of proxies",
                     () => new TrafficCollector(context, local, Traffic).RunAsync(run),
@@ -182,6 +199,15 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => BackupRepositoryCheck(Context, cancel);
 
+    public Task<NetworkNode> MeasureNetworkAsync(CancellationToken cancel) =>
+        RequireRunner().Context.Network.MeasureAsync(cancel);
+
+    public Task<TestNodeNetworkReply> TestNetworkAsync(TestNodeNetworkRequest request, CancellationToken cancel)
+    {
+        var session = host.RequireSession();
+        return NetworkPreflight.RunAsync(NetworkTools, session.Store.Read().State, session.NodeName, request, cancel);
+    }
+
     public IReadOnlyList<HostTraffic> ReadTraffic() => Traffic.Read();
 
     public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys() => Context?.Standbys.All ?? [];
@@ -218,6 +244,12 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             {
                 await StopRunAsync(run, assignments.GetValueOrDefault(run.Instance)?.Stop ?? StopPolicy.Default, timeout.Token);
             }
+
+            await NodeNetwork.RemoveAsync(NetworkTools, CancellationToken.None);
+        }
+        catch (NetworkException failure)
+        {
+            host.Logger.LogWarning("The private network could not be removed from this machine: {Reason}", failure.Message);
         }
         catch (Exception failure)
             when (failure is IOException or DriverException or GuardLostException or OperationCanceledException or StoreException)

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 using Pryvd.Specs;
 
 namespace Pryvd.Api;
@@ -73,7 +74,7 @@ internal static class ComponentMessages
             Detail = isOutdated && detail.Length == 0 ? OutdatedDetail : detail,
             SinceMs = status?.SinceMs ?? 0,
             Ports = { assignment.Ports.ToDictionary() },
-            Address = node?.Host ?? "",
+            Address = node is null ? "" : state.InstanceHostOf(node),
             Reason = PlacementReason.Describe(state, assignment),
             Leased = assignment.IsLeased,
             Home = (

@@ -118,6 +118,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
         }
 
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));
+        reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteFor(input.State, spec)).OfType<string>());
         reply.Notes.AddRange(StandbyNotices.ForNewComponents(input.State, specs));
         reply.Notes.AddRange(
             specs

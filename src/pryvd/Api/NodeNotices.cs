@@ -60,6 +60,7 @@ internal static class NodeNotices
             .Concat(DeliveryNotices(cluster))
             .Concat(SilenceNotices(cluster, nowMs))
             .Concat(MachineNotices.Collect(cluster, nowMs))
+            .Concat(NetworkAlerts.Collect(cluster))
             .Concat(DataProtectionAlerts.From(cluster, nowMs, downtime))
             .Concat(StandbyNotices.Collect(cluster))
             .Concat(TakeoverNotices.Collect(cluster, nowMs))

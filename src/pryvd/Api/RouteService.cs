@@ -124,7 +124,9 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
 
     /// <summary>Returns whether the inputs of the route table are unchanged.</summary>
     private static bool IsSame(ClusterState before, ClusterState after) =>
-        ReferenceEquals(before.Running, after.Running) && ReferenceEquals(before.Nodes, after.Nodes);
+        ReferenceEquals(before.Running, after.Running)
+        && ReferenceEquals(before.Nodes, after.Nodes)
+        && ReferenceEquals(before.Addresses, after.Addresses);
 
     private static ListRoutesReply Reply(ReadView view, IReadOnlyList<Route> table) =>
         new() { Routes = { table.Select(ComponentMessages.ToProto) }, AppliedIndex = view.Position.Index.Value };

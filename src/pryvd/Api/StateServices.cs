@@ -19,6 +19,7 @@ internal sealed class StateServices
     private readonly ComponentService _components;
     private readonly RouteService _routes;
     private readonly MetricsService _metrics;
+    private readonly NetworkService _network;
     private readonly LogService _logs;
     private readonly ExecService _exec;
     private readonly JobService _jobs;
@@ -48,6 +49,7 @@ internal sealed class StateServices
         _components = new ComponentService(host, leader, reads, writes, watches, new RollbackArtifacts(host, artifacts), Audit);
         _routes = new RouteService(host, watches);
         _metrics = new MetricsService(host);
+        _network = new NetworkService(host, reads, writes);
         _logs = new LogService(host, watches);
         _exec = new ExecService(host, Audit);
         _jobs = new JobService(host, leader, reads, writes, watches, _logs);
@@ -66,6 +68,7 @@ internal sealed class StateServices
         _tokens.Register();
         _nodes.Register();
         _vars.Register();
+        _network.Register();
         _components.Register();
         _jobs.Register();
         _users.Register();
@@ -83,6 +86,7 @@ internal sealed class StateServices
             .AddSingleton(_components)
             .AddSingleton(_routes)
             .AddSingleton(_metrics)
+            .AddSingleton(_network)
             .AddSingleton(_logs)
             .AddSingleton(_exec)
             .AddSingleton(_jobs)
@@ -101,6 +105,7 @@ internal sealed class StateServices
         app.MapGrpcService<ComponentService>();
         app.MapGrpcService<RouteService>();
         app.MapGrpcService<MetricsService>();
+        app.MapGrpcService<NetworkService>();
         app.MapGrpcService<LogService>();
         app.MapGrpcService<ExecService>();
         app.MapGrpcService<JobService>();

@@ -1,6 +1,7 @@
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 using Pryvd.Model.Users;
 using User = Pryvd.Model.Users.User;
 
@@ -51,7 +52,7 @@ internal static class UserMessages
         {
             (home.Node, home.Address, home.Generation, home.Healthy) = (
                 node.Name,
-                node.Host,
+                state.InstanceHostOf(node),
                 assignment.Generation,
                 RouteTable.IsServing(state, assignment, node)
             );

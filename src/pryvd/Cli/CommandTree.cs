@@ -30,6 +30,7 @@ internal static class CommandTree
         ("component", Components),
         ("user", Users),
         ("route", Routes),
+        ("network", Networks),
         ("traffic", TrafficVerb.Create),
         ("logs", LogsVerb.Create),
         ("exec", ExecVerb.Create),
@@ -156,6 +157,15 @@ internal static class CommandTree
 
     private static Verb Routes(GlobalOptions globals) =>
         Noun("route", "Routes from host names to healthy instances", RouteList.Create(globals), RouteWatch.Create(globals));
+
+    private static Verb Networks(GlobalOptions globals) =>
+        Noun(
+            "network",
+            "The private network between the nodes",
+            NetworkStatus.Create(globals),
+            NetworkEnable.Create(globals),
+            NetworkDisable.Create(globals)
+        );
 
     private static Verb Events(GlobalOptions globals) =>
         Noun("event", "What changed, when, by whom and why", EventList.Create(globals), EventWatch.Create(globals));

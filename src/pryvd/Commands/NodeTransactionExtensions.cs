@@ -1,5 +1,6 @@
 using Pryv.Internal.V1;
 using Pryvd.Model;
+using Pryvd.Model.Networking;
 using Pryvd.Model.Rows;
 using Certificate = Pryvd.Model.Certificate;
 
@@ -35,6 +36,7 @@ internal static class NodeTransactionExtensions
         }
 
         transaction.Put(Tables.Nodes, next);
+        transaction.UpdateAddresses(AddressKeys.For(old), AddressKeys.For(next));
         transaction.Emit(kind, Subject(next.Name), old is null ? "" : NodeRow.Show(old), NodeRow.Show(next));
         return next;
     }

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
@@ -15,6 +16,7 @@ internal sealed partial class StateTransaction
     {
         var old = State.Running.Components.GetValueOrDefault(component.Name);
         Put(Tables.Components, component);
+        this.UpdateAddresses(AddressKeys.For(old), AddressKeys.For(component));
         if (old is not null && old.Version != component.Version && IsInUse(old.Name, old.Version))
         {
             _changes.Put(Tables.Specs, SpecRow.Key(old.Name, old.Version), SpecRow.Write(old.Spec), isNew: true);
@@ -28,6 +30,7 @@ internal sealed partial class StateTransaction
     public void Remove(Component component, DeletedComponent deleted)
     {
         Remove(Tables.Components, component);
+        this.UpdateAddresses(AddressKeys.For(component), []);
         Put(Tables.DeletedComponents, deleted);
     }
 
@@ -44,6 +47,7 @@ internal sealed partial class StateTransaction
         var old = State.Running.Assignments.Find(item.Instance);
         State = State with { Running = State.Running with { Assignments = State.Running.Assignments.Put(item) } };
         _changes.Put(Tables.Assignments, item.Instance.ToString(), AssignmentRow.Write(item), isNew: false);
+        this.UpdateAddresses(AddressKeys.For(old), AddressKeys.For(item));
         if (old is not null && old.SpecVersion != item.SpecVersion)
         {
             RemoveSpecIfUnused(old);
@@ -54,6 +58,7 @@ internal sealed partial class StateTransaction
     {
         State = State with { Running = State.Running with { Assignments = State.Running.Assignments.Remove(item.Instance) } };
         _changes.Delete(Tables.Assignments, item.Instance.ToString());
+        this.UpdateAddresses(AddressKeys.For(item), []);
         RemoveSpecIfUnused(item);
     }
 

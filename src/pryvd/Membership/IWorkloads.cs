@@ -35,6 +35,12 @@ public interface IWorkloads
     /// <returns>The error, or an empty string on success.</returns>
     Task<string> CheckBackupRepositoryAsync(CancellationToken cancel);
 
+    /// <summary>Measures this node's connections in the private network.</summary>
+    Task<NetworkNode> MeasureNetworkAsync(CancellationToken cancel);
+
+    /// <summary>Checks whether this node can join the private network.</summary>
+    Task<TestNodeNetworkReply> TestNetworkAsync(TestNodeNetworkRequest request, CancellationToken cancel);
+
     /// <summary>Returns the request statistics of the proxies on this node.</summary>
     IReadOnlyList<HostTraffic> ReadTraffic();
 

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Pryv.Consensus;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Model;
 
@@ -30,4 +31,7 @@ public sealed record ClusterInfo
 
     /// <summary>The value to which the cluster time was last set back, in Unix milliseconds, or 0 if it never was.</summary>
     public long TimeSetBackMs { get; init; }
+
+    /// <summary>Null while the private network is off.</summary>
+    public PrivateNetwork? Network { get; init; }
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Networking;
 using Pryvd.Model.Receivers;
 using Pryvd.Model.Users;
 
@@ -21,6 +22,9 @@ public sealed record ClusterState
     public NodeTable Nodes { get; init; } = NodeTable.Empty;
 
     public VarTable Vars { get; init; } = VarTable.Empty;
+
+    /// <summary>Empty while the private network is off.</summary>
+    public AddressTable Addresses { get; init; } = AddressTable.Empty;
 
     public Settings Settings { get; init; } = Settings.Default;
 

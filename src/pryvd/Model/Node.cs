@@ -66,6 +66,9 @@ public sealed record Node
     /// <summary>SubjectPublicKeyInfo of the key with which secrets for this node are encrypted.</summary>
     public required ByteString SealingKey { get; init; }
 
+    /// <summary>The node's public WireGuard key in base64, or empty if the node has not reported one.</summary>
+    public string NetworkKey { get; init; } = "";
+
     /// <summary>The impairment that the node reports, such as a full disk, or null.</summary>
     public NodeCondition? Condition { get; init; }
 

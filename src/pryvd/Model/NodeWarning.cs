@@ -23,6 +23,12 @@ public enum NodeWarningKind
     /// <summary>The guard was not restarted after an upgrade. <c>Subject</c> contains the guard's release.</summary>
     GuardOutdated,
 
+    /// <summary>The private network cannot be set up. <c>Subject</c> contains the reason.</summary>
+    NetworkSetupFailed,
+
+    /// <summary>Another node is not reachable through the private network. <c>Subject</c> contains its name.</summary>
+    NetworkLinkBroken,
+
     /// <summary>A clone of the machine was started. <c>Subject</c> contains the clone's address.</summary>
     Cloned,
 

@@ -225,6 +225,21 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         return BackupService.FindHereAsync(host, request, context.CancellationToken);
     }
 
+    public override Task<Pryv.V1.NetworkNode> ReadNetwork(Pryv.V1.GetNetworkRequest request, ServerCallContext context)
+    {
+        access.RequireNode(context);
+        return host.Workloads.MeasureNetworkAsync(context.CancellationToken);
+    }
+
+    public override Task<Pryv.V1.TestNodeNetworkReply> TestNodeNetwork(
+        Pryv.V1.TestNodeNetworkRequest request,
+        ServerCallContext context
+    )
+    {
+        access.RequireOperator(context, request);
+        return host.Workloads.TestNetworkAsync(request, context.CancellationToken);
+    }
+
     public override Task<Pryv.V1.GetTrafficReply> ReadTraffic(Pryv.V1.GetTrafficRequest request, ServerCallContext context)
     {
         access.RequireNode(context);

@@ -24,6 +24,8 @@ namespace Pryv.V1
 {
     public sealed partial class SetVarsRequest : IIdentifiedRequest;
 
+    public sealed partial class SetNetworkRequest : IIdentifiedRequest;
+
     public sealed partial class DeleteVarRequest : IIdentifiedRequest;
 
     public sealed partial class RollbackVarRequest : IIdentifiedRequest;

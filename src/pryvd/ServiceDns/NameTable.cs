@@ -60,7 +60,7 @@ internal sealed class NameTable
                 var target in route.Targets.Count > 0 ? route.Targets : route.AllTargets.DistinctBy(target => target.Instance)
             )
             {
-                Add(host, target, state.Running.Assignments.Find(target.Instance)?.Spec, addresses[target.Address]);
+                Add(host, target, state.Running.Assignments.Find(target.Instance)?.Spec, addresses[target.NodeHost]);
             }
 
             if (HostPattern.IsPerUser(route.Host))
@@ -81,7 +81,7 @@ internal sealed class NameTable
                 foreach (var target in route.AllTargets)
                 {
                     _homes.TryAdd(target.Instance.First, new Entry());
-                    _homes[target.Instance.First].Addresses.UnionWith(addresses[target.Address]);
+                    _homes[target.Instance.First].Addresses.UnionWith(addresses[target.NodeHost]);
                 }
             }
         }

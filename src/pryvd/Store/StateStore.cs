@@ -127,8 +127,8 @@ public sealed class StateStore : IDisposable
     }
 
     /// <summary>
-    /// Completes when the nodes or the workloads change, or the store fails. Get this task before reading the state. Changes to
-    /// variables, users and events do not complete it.
+    /// Completes when the nodes, the workloads or the network change, or the store fails. Get this task before reading the state.
+    /// Changes to variables, users and events do not complete it.
     /// </summary>
     public Task WorkloadChanged => _running.Next;
 
@@ -309,7 +309,11 @@ public sealed class StateStore : IDisposable
         var (before, now) = (_published.State, _live.Published.State);
         _published = _live.Published;
         _signal.Raise();
-        if (!ReferenceEquals(before.Running, now.Running) || !ReferenceEquals(before.Nodes, now.Nodes))
+        if (
+            !ReferenceEquals(before.Running, now.Running)
+            || !ReferenceEquals(before.Nodes, now.Nodes)
+            || before.Cluster?.Network != now.Cluster?.Network
+        )
         {
             _running.Raise();
         }

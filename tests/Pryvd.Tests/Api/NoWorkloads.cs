@@ -31,6 +31,11 @@ internal sealed class NoWorkloads : IWorkloads
 
     public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => Task.FromResult("");
 
+    public Task<NetworkNode> MeasureNetworkAsync(CancellationToken cancel) => throw NoComponents();
+
+    public Task<TestNodeNetworkReply> TestNetworkAsync(TestNodeNetworkRequest request, CancellationToken cancel) =>
+        throw NoComponents();
+
     public IReadOnlyList<HostTraffic> ReadTraffic() => [];
 
     public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys() => [];

@@ -188,6 +188,7 @@ public sealed class UsageTests
             "job show",
             "job watch",
             "logs",
+            "network status",
             "node list",
             "node plan",
             "node show",

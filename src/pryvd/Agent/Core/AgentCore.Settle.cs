@@ -250,12 +250,15 @@ public sealed partial class AgentCore
         );
     }
 
+    private bool HasClients(ComponentSpec spec) => spec.Routes.Count > 0 || (_self.HasPrivateNetwork && spec.Ports.Count > 0);
+
     private bool IsDraining(InstanceRuntime runtime, long run)
     {
         if (
             _stopsAtMs is not null
             || IsUnhealthy(runtime, run)
-            || runtime is not { Assignment.Spec.Routes.Count: > 0, Alive.Count: 1 }
+            || runtime is not { Assignment: not null, Alive.Count: 1 }
+            || !HasClients(runtime.Assignment.Spec)
             || HasStoppedWrites(runtime.Assignment)
             || HasSiblingStopped(runtime)
         )

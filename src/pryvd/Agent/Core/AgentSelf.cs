@@ -23,6 +23,9 @@ public sealed record AgentSelf(
     /// <summary>The IP address at which peers reach programs on this machine.</summary>
     public string Bind { get; init; } = Address;
 
+    /// <summary>Whether clients may reach instances through the private network, even without a route.</summary>
+    public bool HasPrivateNetwork { get; init; }
+
     /// <summary>Name of the user that the daemon runs as.</summary>
     public string User { get; init; } = "root";
 

@@ -1,6 +1,7 @@
 using Pryvd.Agent.Core;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Agent.Files;
 
@@ -81,6 +82,7 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
     public bool IsCurrentFor(ClusterState other) =>
         ReferenceEquals(state.Vars, other.Vars)
         && ReferenceEquals(state.Nodes, other.Nodes)
+        && ReferenceEquals(state.Addresses, other.Addresses)
         && ReferenceEquals(state.Running, other.Running);
 
     private TemplateInstance? ToTemplateInstance(Assignment assignment) =>
@@ -92,7 +94,7 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
                 assignment.Instance.Ordinal,
                 node.Name,
                 node.Datacenter,
-                node.Host,
+                state.InstanceHostOf(node),
                 (state.Running.StatusOf(assignment)?.State ?? InstanceState.Pending).Word(),
                 RouteTable.IsServing(state, assignment, node),
                 assignment.Ports,

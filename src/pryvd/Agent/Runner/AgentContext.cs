@@ -8,6 +8,7 @@ using Pryvd.Agent.Exec;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.HostInfo;
 using Pryvd.Agent.Images;
+using Pryvd.Agent.Networking;
 using Pryvd.Agent.Traffic;
 using Pryvd.Membership;
 using Pryvd.Model;
@@ -37,6 +38,8 @@ internal sealed record AgentContext
     public required VersionInstaller Versions { get; init; }
 
     public required NodeImages Images { get; init; }
+
+    public required NodeNetwork Network { get; init; }
 
     public required HomeFolders Folders { get; init; }
 

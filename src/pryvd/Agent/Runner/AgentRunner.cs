@@ -265,6 +265,8 @@ internal sealed class AgentRunner(
                 continue;
             }
 
+            // Turning the private network on changes the address, and the restarts that follow must use the new one.
+            await PostAddressIfChangedAsync();
             var assignments = NodeAssignments.FromState(view.State, self, session.Epoch, view.Position.Index) with
             {
                 Unverified = unverified,
@@ -316,13 +318,18 @@ internal sealed class AgentRunner(
         }
     }
 
-    private async Task MeasureAsync()
+    private async Task PostAddressIfChangedAsync()
     {
         if (context.Self is var self && (self.Address, self.Bind) != (_reportedSelf.Address, _reportedSelf.Bind))
         {
             _reportedSelf = self;
             await PostAsync(new AgentEvent.AddressChanged(self));
         }
+    }
+
+    private async Task MeasureAsync()
+    {
+        await PostAddressIfChangedAsync();
 
         // Scanning many data folders on a busy disk is slow, so the scan must not block the small thread pool.
         var homes = await Task.Factory.StartNew(

@@ -2,6 +2,7 @@ using System.Net;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Agent.Traffic;
 
@@ -31,6 +32,7 @@ internal sealed class TrafficNames
                 [
                     node.Name,
                     node.Host,
+                    state.InstanceHostOf(node),
                     .. addresses.TryGetValue(node.Host, out var address) ? [address.ToString()] : Array.Empty<string>(),
                 ];
                 foreach (var port in assignment.Ports.Values)

@@ -96,6 +96,8 @@ internal sealed class Connection : IDisposable
 
     public Routes.RoutesClient Routes => new(_channel);
 
+    public Networks.NetworksClient Network => new(_channel);
+
     public Figures.FiguresClient Metrics => new(_channel);
 
     public ProgramStreams.ProgramStreamsClient Streams => new(_channel);

@@ -11,7 +11,7 @@ internal static class RootHelp
     [
         ("Begin", ["dev", "init", "join", "leave", "token"]),
         ("Look", ["status", "alert", "top", "ui", "node", "event", "job"]),
-        ("Workloads", ["component", "route", "traffic", "user", "logs", "exec"]),
+        ("Workloads", ["component", "route", "network", "traffic", "user", "logs", "exec"]),
         ("Set", ["var", "notify"]),
         ("Back up and repair", ["data", "backup", "snapshot", "raft"]),
         ("The daemon and this tool", ["context", "run", "guard", "check-config", "completion", "version"]),

@@ -103,6 +103,33 @@ public sealed record AlertCode(
         "journalctl -u pryvd"
     );
 
+    public static readonly AlertCode NetworkLinkBroken = Register(
+        "network_link_broken",
+        NoticeKind.Cluster,
+        AlertSeverity.Critical,
+        "A node cannot reach another running node through the private network, or large packets are lost.",
+        "Instances on {name} cannot reach the instances on these nodes.",
+        "pryvd network status"
+    );
+
+    public static readonly AlertCode NetworkSetupFailed = Register(
+        "network_setup_failed",
+        NoticeKind.Cluster,
+        AlertSeverity.Critical,
+        "A node cannot set up its part of the private network.",
+        "Instances on {name} may be unreachable, and may not reach other instances.",
+        "pryvd network status"
+    );
+
+    public static readonly AlertCode PortExposed = Register(
+        "port_exposed",
+        NoticeKind.Cluster,
+        AlertSeverity.Warning,
+        "The private network is off, and a port that is not marked as public is open on a public address.",
+        "Strangers may be able to connect to {name}.",
+        "pryvd network status"
+    );
+
     public static readonly AlertCode RejectedByPeer = Register(
         "rejected_by_peer",
         NoticeKind.Cluster,

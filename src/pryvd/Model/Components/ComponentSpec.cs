@@ -147,6 +147,9 @@ public sealed record ComponentSpec
     /// <summary>For a container part: additional host names under which other parts reach it.</summary>
     public IReadOnlyList<string> Names { get; init; } = [];
 
+    /// <summary>Containers find the parts of other components by name if they share one of these names.</summary>
+    public IReadOnlyList<string> Networks { get; init; } = [];
+
     /// <summary>Additional container engine options, named as in <see cref="ContainerSettings"/>.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>> Container { get; init; } =
         new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);

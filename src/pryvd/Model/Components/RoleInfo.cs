@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Model.Components;
 
@@ -52,7 +53,7 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
                 : new PrimaryInfo(
                     primary!.Instance,
                     node.Name,
-                    node.Host,
+                    state.InstanceHostOf(node),
                     primary.Ports,
                     primary.Generation,
                     RouteTable.IsServing(state, primary, node)

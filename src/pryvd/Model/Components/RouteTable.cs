@@ -1,3 +1,5 @@
+using Pryvd.Model.Networking;
+
 namespace Pryvd.Model.Components;
 
 /// <summary>
@@ -15,7 +17,7 @@ public static class RouteTable
         var hosts = new SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>>(StringComparer.Ordinal);
         foreach (var component in state.Running.Components.Values.Where(item => !item.Deleting))
         {
-            foreach (var route in component.Spec.Routes)
+            foreach (var route in component.Spec.Routes.Where(route => !route.IsPrivate))
             {
                 NamesOf(state, component, route).ToList().ForEach(host => GetOrAddTargets(hosts, host, route.Path));
             }
@@ -60,20 +62,22 @@ public static class RouteTable
         }
 
         // An instance has the routes of its assigned spec, which may be older than the component's.
-        foreach (
-            var route in assignment.Spec.Routes.Where(route => route.ToFollowers == (assignment.Role == InstanceRole.Follower))
-        )
+        var isFollower = assignment.Role == InstanceRole.Follower;
+        foreach (var route in assignment.Spec.Routes.Where(route => route.ToFollowers == isFollower && !route.IsPrivate))
         {
+            // A port that is published at chosen addresses of the node is not reachable at the node's private address.
+            var hasAddress = assignment.Spec.Ports.Any(port => port.Name == route.Port && port.Address.Length > 0);
             GetOrAddTargets(hosts, HostPattern.ForInstance(route.Host, assignment.Instance), route.Path)
                 .Add(
                     new RouteTarget(
                         assignment.Instance,
                         node.Name,
-                        node.Host,
+                        hasAddress ? node.Host : state.InstanceHostOf(node),
                         assignment.Ports[route.Port],
                         assignment.Generation
                     )
                     {
+                        NodeHost = node.Host,
                         IsHttps = assignment.Spec.ProcessSpecs.Any(process =>
                             process.Checks.Any(check => check.Kind == CheckKind.Https && check.Port == route.Port)
                         ),
@@ -135,11 +139,14 @@ public sealed record RoutePath(string Path, IReadOnlyList<RouteTarget> Targets)
 
 /// <summary>An instance that serves a route.</summary>
 /// <param name="Node">Name of the instance's node.</param>
-/// <param name="Address">Host of the node, without the port.</param>
+/// <param name="Address">Host at which other nodes reach the instance, without the port.</param>
 /// <param name="Generation">The fencing token. If an instance has two targets, only the target with the higher generation is
 /// valid.</param>
 public sealed record RouteTarget(InstanceId Instance, string Node, string Address, int Port, long Generation)
 {
+    /// <summary>Host of the node outside the private network.</summary>
+    public string NodeHost { get; init; } = Address;
+
     /// <summary>True if the port serves HTTPS, as inferred from an HTTPS check on it.</summary>
     public bool IsHttps { get; init; }
 }

@@ -29,6 +29,8 @@ public static class RuntimeSpec
     private static ComponentSpec RuntimeFieldsOf(ComponentSpec spec, bool withFiles) =>
         SpecFields.WithoutHotReloadable(spec) with
         {
+            // The node's firewall follows these two settings while the process runs.
+            Ports = [.. spec.Ports.Select(port => port with { Internal = null, Exposure = PortExposure.Default })],
             // An image is identified by its id, not by its name or source file.
             Artifact = spec.Image is null ? spec.Artifact : null,
             Image = spec.Image is { } image ? image with { Name = "" } : null,

@@ -90,6 +90,31 @@ public sealed record PortSpec(string Name, int? Fixed)
     public string Address { get; init; } = "";
 
     public PortProtocol Protocol { get; init; }
+
+    /// <summary>The port's number at the component's address in the private network, or null for the default.</summary>
+    public int? Internal { get; init; }
+
+    public PortExposure Exposure { get; init; }
+
+    /// <summary>The number by which the component file knows the port, or null if the file has none.</summary>
+    public int? NamedNumber => Internal ?? Inside ?? Fixed;
+
+    /// <summary>
+    /// Whether the port stays open outside the cluster while the private network is on. By default, that is so only for a
+    /// container port that is published at a chosen number or address, as in a compose file.
+    /// </summary>
+    public bool IsPublic =>
+        Exposure == PortExposure.Default
+            ? Inside is not null && !IsLocal && (Fixed is not null || Address.Length > 0)
+            : Exposure == PortExposure.Public;
+}
+
+/// <summary>The value of a port's key <c>public</c>.</summary>
+public enum PortExposure
+{
+    Default,
+    Public,
+    Private,
 }
 
 public enum PortProtocol
@@ -244,6 +269,9 @@ public sealed record RouteSpec(string Host, string Port, bool ToFollowers = fals
 {
     /// <summary>The path prefix of the route, such as /api. Empty matches all paths that no other route matches.</summary>
     public string Path { get; init; } = "";
+
+    /// <summary>If true, the host name exists only in the private network, and proxies and DNS do not learn of it.</summary>
+    public bool IsPrivate { get; init; }
 }
 
 /// <summary>How much output of an instance is kept on its node.</summary>

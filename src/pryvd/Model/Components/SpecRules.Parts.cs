@@ -17,6 +17,7 @@ public static partial class SpecRules
             .. Parts(spec, hasVars),
             .. Ports(spec),
             .. PortsOfParts(spec),
+            .. PrivateNetworkKeys(spec),
             .. Addresses(spec),
             .. Placement(spec),
             .. Update(spec),

@@ -80,6 +80,7 @@ public static partial class SpecRules
                 .. Environment(spec, hasVars),
                 .. Files(spec, hasVars),
                 .. Ports(spec),
+                .. PrivateNetworkKeys(spec),
                 .. Checks(spec, hasVars),
                 .. Placement(spec),
                 .. Policies(spec),

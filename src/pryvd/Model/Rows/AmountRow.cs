@@ -4,7 +4,7 @@ namespace Pryvd.Model.Rows;
 
 /// <summary>
 /// Serializes rows that consist of a name and a number. Used by the tables 'graces' (keyed by node id), 'user_counts' (keyed by
-/// instance) and 'backups' (time of the last backup, keyed by the backed-up object).
+/// instance), 'backups' (time of the last backup, keyed by the backed-up object) and 'addresses' (keyed by their owner).
 /// </summary>
 public static class AmountRow
 {
@@ -14,6 +14,11 @@ public static class AmountRow
         Write("instance", users.Key.ToString(), "users", users.Value);
 
     public static byte[] Write(KeyValuePair<string, long> backup) => Write("subject", backup.Key, "time_ms", backup.Value);
+
+    public static byte[] Write(KeyValuePair<string, int> address) => Write("owner", address.Key, "offset", address.Value);
+
+    public static KeyValuePair<string, int> ReadAddress(string key, string json) =>
+        RowReader.Read(key, json, row => KeyValuePair.Create(row.Text("owner"), row.Int("offset")));
 
     public static KeyValuePair<NodeId, long> ReadGrace(string key, string json) =>
         RowReader.Read(key, json, row => KeyValuePair.Create(new NodeId(row.Text("node")), row.Number("grace_ms")));

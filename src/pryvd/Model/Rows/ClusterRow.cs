@@ -1,4 +1,5 @@
 using Pryv.Consensus;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Model.Rows;
 
@@ -18,6 +19,9 @@ public static class ClusterRow
             .Bytes("recovery_public_key", cluster.RecoveryPublicKey)
             .Number("former_dead_timeout_ms", cluster.PreviousDeadTimeoutMs)
             .OptionalNumber("time_set_back_ms", cluster.TimeSetBackMs)
+            .OptionalText("network_range", cluster.Network?.Range ?? "")
+            .OptionalNumber("network_port", cluster.Network?.Port ?? 0)
+            .OptionalNumber("network_mtu", cluster.Network?.Mtu ?? 0)
             .End();
 
     public static ClusterInfo Read(string key, string json) => RowReader.Read(key, json, row => new ClusterInfo
@@ -31,5 +35,14 @@ public static class ClusterRow
             RecoveryPublicKey = row.Bytes("recovery_public_key"),
             PreviousDeadTimeoutMs = row.Int("former_dead_timeout_ms"),
             TimeSetBackMs = row.OptionalNumber("time_set_back_ms"),
+            Network = PrivateNetwork.ParseRange(row.OptionalText("network_range")) is { } first
+                ? new PrivateNetwork(first, row.Int("network_port"), row.Int("network_mtu"))
+                : null,
         });
+
+    /// <summary>Formats the settings of the network for an event.</summary>
+    public static string Show(PrivateNetwork? network) =>
+        network is null
+            ? ""
+            : new CanonicalJson().Text("range", network.Range).Number("port", network.Port).Number("mtu", network.Mtu).EndText();
 }

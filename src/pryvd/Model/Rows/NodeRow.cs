@@ -38,6 +38,7 @@ public static class NodeRow
             ReportedTags = row.Tags("reported_tags"),
             Certificate = ReadCertificate(row.Object("certificate")),
             SealingKey = row.Bytes("sealing_key"),
+            NetworkKey = row.OptionalText("network_key"),
             Transitions = row.Number("transitions"),
             Changed = row.Index("changed"),
             Cordoned = row.Flag("cordoned"),
@@ -72,6 +73,7 @@ public static class NodeRow
             .Text("group", node.Group)
             .Text("version", node.Version)
             .Number("command_version", node.CommandVersion)
+            .OptionalText("network_key", node.NetworkKey)
             .OptionalText("trouble", node.Condition?.Kind.Word() ?? "")
             .OptionalText("trouble_text", node.Condition?.Text ?? "");
 

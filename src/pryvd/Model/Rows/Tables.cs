@@ -181,6 +181,15 @@ public static class Tables
         (state, replica) => state with { UserReplicas = state.UserReplicas.Remove(replica) }
     );
 
+    public static readonly Table<KeyValuePair<string, int>> Addresses = InMemory(
+        "addresses",
+        address => address.Key,
+        AmountRow.Write,
+        AmountRow.ReadAddress,
+        (state, address) => state with { Addresses = state.Addresses.Put(address.Key, address.Value) },
+        (state, address) => state with { Addresses = state.Addresses.Remove(address.Key, address.Value) }
+    );
+
     public static readonly Table UserTombstones = OnDisk("former_users");
 
     public static readonly Table<NotificationState> Notifications = InMemory(

@@ -15,7 +15,7 @@ internal static class PlacementCodecs
     private static readonly ValueSchema Port = new EitherSchema(
         NodePort,
         new ObjectSchema(
-            new SchemaKey("part", Codecs.Word.Schema, "The part that listens on the port.", IsRequired: true),
+            new SchemaKey("part", Codecs.Word.Schema, "The part that listens on the port; required if there are parts."),
             new SchemaKey("port", new NumberSchema(1, SpecLimits.MaxPort), "The port number inside the container."),
             new SchemaKey(
                 "node",
@@ -32,6 +32,16 @@ internal static class PlacementCodecs
                 "address",
                 Codecs.WordList("a list of IP addresses").Schema,
                 "The IP address of the node on which the port is published, or a list of addresses (default all)."
+            ),
+            new SchemaKey(
+                "internal",
+                new NumberSchema(1, SpecLimits.MaxPort),
+                "The port's number at NAME.internal in the private network (default the number in the container, or on the node)."
+            ),
+            new SchemaKey(
+                "public",
+                new BooleanSchema(),
+                "Whether the port stays open outside the cluster while the private network is on (default only for a container port with a number or address on the node)."
             )
         )
     );
@@ -44,7 +54,8 @@ internal static class PlacementCodecs
                 "role",
                 new KeywordSchema([InstanceRole.Primary.Word(), InstanceRole.Follower.Word()]),
                 "With replicas: whether the route leads to primaries (default) or to followers, for reading."
-            )
+            ),
+            new SchemaKey("private", new BooleanSchema(), "Whether the name exists only in the private network (default false).")
         )
     );
 
@@ -114,7 +125,14 @@ internal static class PlacementCodecs
                 (p, protocol) => p with { Protocol = protocol },
                 since: 3
             )
-            .AddStored("address", Codecs.Word, p => p.Address, (p, address) => p with { Address = address }, since: 4),
+            .AddStored("address", Codecs.Word, p => p.Address, (p, address) => p with { Address = address }, since: 4)
+            .AddStored(
+                "internal",
+                Codecs.NumberOrNone(1, SpecLimits.MaxPort),
+                p => p.Internal,
+                (p, number) => p with { Internal = number }
+            )
+            .AddStored("exposure", Codecs.Choice<PortExposure>(), p => p.Exposure, (p, value) => p with { Exposure = value }),
         new MapSchema(Port, "a map of port names to auto or a number"),
         ReadPort,
         port => (port.Name, WritePort(port))
@@ -134,17 +152,21 @@ internal static class PlacementCodecs
             .AddStored("path", Codecs.Word, r => r.Path, (r, path) => r with { Path = path }, since: 3)
             // Host patterns are stored with a flag, so that they are never sent to older nodes, which would treat them as literal
             // host names.
-            .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, since: 3),
+            .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, since: 3)
+            .AddStored("private", Codecs.Flag, r => r.IsPrivate, (r, isPrivate) => r with { IsPrivate = isPrivate }),
         new MapSchema(Route, "a map of host names to port names"),
         ReadRoute,
-        route =>
-            (
-                route.Host + route.Path,
-                route.ToFollowers
-                    ? YamlNodes.Map(("port", YamlNodes.From(route.Port)), ("role", YamlNodes.From(InstanceRole.Follower.Word())))
-                    : YamlNodes.From(route.Port)
-            )
+        route => (route.Host + route.Path, WriteRoute(route))
     );
+
+    private static YamlNode WriteRoute(RouteSpec route) =>
+        route is { ToFollowers: false, IsPrivate: false }
+            ? YamlNodes.From(route.Port)
+            : YamlNodes.Map(
+                ("port", YamlNodes.From(route.Port)),
+                ("role", route.ToFollowers ? YamlNodes.From(InstanceRole.Follower.Word()) : null),
+                ("private", route.IsPrivate ? YamlNodes.From(true) : null)
+            );
 
     private static YamlNode? Values(TagConstraint constraint) =>
         constraint.Values switch
@@ -166,6 +188,13 @@ internal static class PlacementCodecs
                 Protocol = ComponentEnumNames.TryParse<PortProtocol>(map.Text("protocol"), out var protocol)
                     ? protocol
                     : PortProtocol.Tcp,
+                Internal = NumberSchema.TryRead(map.Text("internal"), out var number) ? (int)number : null,
+                Exposure = map.Text("public") switch
+                {
+                    "true" => PortExposure.Public,
+                    "false" => PortExposure.Private,
+                    _ => PortExposure.Default,
+                },
             };
 
     private static int? NumberOrAuto(YamlNode node) =>
@@ -174,15 +203,17 @@ internal static class PlacementCodecs
     private static YamlNode WritePort(PortSpec port)
     {
         var number = port.Fixed is { } fixedPort ? YamlNodes.From(fixedPort) : YamlNodes.From("auto");
-        return port.Part.Length == 0
+        return port == new PortSpec(port.Name, port.Fixed)
             ? number
             : YamlNodes.Map(
-                ("part", YamlNodes.From(port.Part)),
+                ("part", port.Part.Length > 0 ? YamlNodes.From(port.Part) : null),
                 ("port", port.Inside is { } inside ? YamlNodes.From(inside) : null),
                 ("node", port.Fixed is null ? null : number),
                 ("protocol", port.Protocol == PortProtocol.Tcp ? null : YamlNodes.From(port.Protocol.Word())),
                 ("local", port.IsLocal ? YamlNodes.From(true) : null),
-                ("address", WriteAddress(port.Address))
+                ("address", WriteAddress(port.Address)),
+                ("internal", port.Internal is { } internalNumber ? YamlNodes.From(internalNumber) : null),
+                ("public", port.Exposure == PortExposure.Default ? null : YamlNodes.From(port.Exposure == PortExposure.Public))
             );
     }
 
@@ -205,7 +236,11 @@ internal static class PlacementCodecs
         var slash = name.IndexOf('/', StringComparison.Ordinal);
         var (host, path) = slash < 0 ? (name, "") : (name[..slash], name[slash..].TrimEnd('/'));
         return node is YamlMap map
-            ? new RouteSpec(host, map.Text("port"), map.Text("role") == InstanceRole.Follower.Word()) { Path = path }
+            ? new RouteSpec(host, map.Text("port"), map.Text("role") == InstanceRole.Follower.Word())
+            {
+                Path = path,
+                IsPrivate = map.Text("private") == "true",
+            }
             : new RouteSpec(host, ((YamlText)node).Value) { Path = path };
     }
 }

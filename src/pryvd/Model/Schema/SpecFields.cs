@@ -240,7 +240,7 @@ internal static class SpecFields
                 PlacementCodecs.Ports,
                 s => s.Ports,
                 (s, ports) => s with { Ports = ports },
-                "port names, each with a number or `auto` to let the cluster assign a number",
+                "port names, each with a number or `auto` to let the cluster assign a number, or with `{ node, internal, public }` for the [private network](network.md#ports)",
                 always: 1,
                 scope: KeyScope.Component
             )
@@ -588,6 +588,14 @@ internal static class SpecFields
                 (s, isEach) => s with { EachBoot = isEach },
                 isHotReloadable: true,
                 since: 4
+            )
+            .Add(
+                "networks",
+                Codecs.WordList("a list of names"),
+                s => s.Networks,
+                (s, names) => s with { Networks = names },
+                "containers find the programs of other components under their short names if both list the same name here, [see network.md](network.md#names)",
+                isHotReloadable: true
             )
             .Add(
                 "address",

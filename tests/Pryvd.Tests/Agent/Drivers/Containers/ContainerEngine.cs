@@ -18,6 +18,7 @@ public abstract class ContainerEngine : IDisposable
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     private readonly string? _networkNamespace;
+    private string[]? _enter;
     private Process? _service;
 
     /// <param name="disk">Disk limit for images and containers, in MiB; null for no limit.</param>
@@ -36,6 +37,7 @@ public abstract class ContainerEngine : IDisposable
             _networkNamespace = Path.GetFileName(Folder);
             Execute("ip", "netns", "add", _networkNamespace);
             Execute("ip", "-n", _networkNamespace, "link", "set", "lo", "up");
+            _enter = ["nsenter", $"--net=/run/netns/{_networkNamespace}", "--"];
         }
     }
 
@@ -67,7 +69,7 @@ public abstract class ContainerEngine : IDisposable
 
     public int ServicePid => _service!.Id;
 
-    protected bool IsIsolated => _networkNamespace is not null;
+    protected bool IsIsolated => _enter is not null;
 
     /// <summary>Arguments of the command that removes a running container immediately.</summary>
     protected abstract string[] RemoveArguments { get; }
@@ -75,12 +77,14 @@ public abstract class ContainerEngine : IDisposable
     protected string Folder { get; } = Directory.CreateTempSubdirectory("pryvd-engine-").FullName;
 
     /// <param name="registry">Address of a registry without TLS; null for none.</param>
+    /// <param name="enter">The command prefix that enters existing namespaces in which the engine is to run.</param>
     /// <inheritdoc cref="ContainerEngine(int?, bool)"/>
-    public static ContainerEngine New(int? disk = null, string? registry = null, bool isIsolated = false)
+    public static ContainerEngine New(int? disk = null, string? registry = null, bool isIsolated = false, string[]? enter = null)
     {
         ContainerEngine engine = Docker.BinFolder is null
             ? new Podman(disk, registry, isIsolated)
             : new Docker(disk, registry, isIsolated);
+        engine._enter ??= enter;
         engine.Start();
         return engine;
     }
@@ -211,14 +215,14 @@ public abstract class ContainerEngine : IDisposable
 
     private ProcessStartInfo InNamespace(ProcessStartInfo start)
     {
-        if (_networkNamespace is not null)
+        if (_enter is not null)
         {
-            foreach (var argument in ((string[])[start.FileName, "--", $"--net=/run/netns/{_networkNamespace}"]))
+            foreach (var argument in _enter.Skip(1).Append(start.FileName).Reverse())
             {
                 start.ArgumentList.Insert(0, argument);
             }
 
-            start.FileName = "nsenter";
+            start.FileName = _enter[0];
         }
 
         return start;

@@ -1,0 +1,157 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Pryvd.Agent.Drivers;
+using Pryvd.Guard;
+using Pryvd.Guard.Containers;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
+using Pryvd.Network;
+using Pryvd.Sessions;
+
+namespace Pryvd.Agent.Networking;
+
+/// <summary>
+/// Follows this node's containers: learns their addresses, and keeps the names of the network in their hosts files. This runs
+/// apart from the table, so that an engine that hangs does not delay a failover.
+/// </summary>
+/// <param name="changed">Called when the addresses of containers have changed.</param>
+internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine, Action changed)
+{
+    private const string ExtraHosts = "extra_hosts";
+
+    private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(15);
+
+    /// <summary>How long the engine is polled for a container whose start was requested.</summary>
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The time of each pending start, and the id of the container that it replaces.</summary>
+    private readonly ConcurrentDictionary<InstanceId, (long At, string? Replaced)> _starting = new();
+
+    private volatile List<RunningContainer> _running = [];
+    private volatile Published _published = new(ClusterState.Empty, []);
+    private Published? _written;
+    private long _listedAt;
+
+    public IReadOnlyDictionary<InstanceId, Ipv4> Addresses =>
+        WithAddress.DistinctBy(item => item.Instance).ToDictionary(item => item.Instance, item => item.Address!.Value);
+
+    public IReadOnlyDictionary<Ipv4, int> Pids =>
+        WithAddress.DistinctBy(item => item.Address).ToDictionary(item => item.Address!.Value, item => item.Pid);
+
+    private IEnumerable<RunningContainer> WithAddress => _running.Where(container => container.Address is not null);
+
+    private TimeProvider Clock => session.Context.Clock;
+
+    /// <summary>Sets the names that containers get from now on. The table must already translate their addresses.</summary>
+    public void Publish(ClusterState state, IReadOnlyList<NetworkName> names) => _published = new Published(state, names);
+
+    /// <summary>
+    /// Passes names to the engine, so that a container has them from its first instruction. The numbered instances of other
+    /// components would make the request too large, and follow a moment later.
+    /// </summary>
+    public StartRequest AddNames(StartRequest request, ClusterState state)
+    {
+        if (request.Container is not { } container)
+        {
+            return request;
+        }
+
+        var (instance, replaced) = (request.Instance, _running.Find(item => item.Instance == request.Instance));
+        _starting[instance] = (Clock.GetTimestamp(), replaced?.Id);
+        if (container.Network is { Mode.Length: > 0 })
+        {
+            return request;
+        }
+
+        var names = NetworkNames
+            .All(state)
+            .Where(name => !name.IsInstance || name.Spec.Name == instance.Component)
+            .Concat(NetworkNames.Aliases(state, instance.Component, instance.Part));
+        var settings = container.Settings.ToDictionary(StringComparer.Ordinal);
+        settings[ExtraHosts] = [.. settings.GetValueOrDefault(ExtraHosts, []), .. names.Select(n => $"{n.Name}:{n.Address}")];
+        return request with { Container = container with { Settings = settings } };
+    }
+
+    public async Task RefreshAsync()
+    {
+        var (published, before) = (_published, _running);
+        if (!_starting.IsEmpty || Clock.GetElapsedTime(_listedAt) > ListInterval)
+        {
+            await ListAsync();
+        }
+
+        foreach (var container in ReferenceEquals(published, _written) ? _running.Except(before) : _running)
+        {
+            Write(container, published);
+        }
+
+        _written = published;
+    }
+
+    private async Task ListAsync()
+    {
+        var own = session.Store.Read().State.Running.Assignments.On(new NodeId(session.NodeId));
+        var hasContainers = own.Any(assignment => assignment.Spec.ProcessSpecs.Any(process => process.Image is not null));
+        _listedAt = Clock.GetTimestamp();
+        try
+        {
+            var found = hasContainers ? await ListOnThreadAsync() : [];
+            if (!found.SequenceEqual(_running))
+            {
+                _running = found;
+                changed();
+            }
+        }
+        catch (GuardException failure)
+        {
+            // The containers keep their last known addresses. The agent reports an engine that does not answer.
+            session.Context.Logger.LogDebug("The containers of this node could not be listed: {Reason}", failure.Message);
+        }
+
+        foreach (var start in _starting)
+        {
+            var hasStarted = _running.Exists(item => item.Instance == start.Key && item.Id != start.Value.Replaced);
+            if (hasStarted || Clock.GetElapsedTime(start.Value.At) > StartTimeout)
+            {
+                _starting.TryRemove(start);
+            }
+        }
+    }
+
+    private Task<List<RunningContainer>> ListOnThreadAsync() =>
+        Task.Factory.StartNew(
+            () => RunningContainers.List(engine(), _running),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
+
+    private void Write(RunningContainer container, Published published)
+    {
+        if (container is { SharesNetwork: true } or { HostsPath.Length: 0 } || published.State.Cluster is not { } cluster)
+        {
+            return;
+        }
+
+        try
+        {
+            var aliases = NetworkNames.Aliases(published.State, container.Instance.Component, container.Instance.Part);
+            HostsFile.Update(container.HostsPath, published.Names.Concat(aliases), cluster.Network);
+        }
+        catch (Exception gone) when (gone is FileNotFoundException or DirectoryNotFoundException)
+        {
+            // The container was removed since it was listed.
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            session.Context.Logger.LogWarning(
+                "{Instance} does not learn of new names in the private network: {Reason}",
+                container.Instance,
+                failure.Message
+            );
+        }
+    }
+
+    private sealed record Published(ClusterState State, IReadOnlyList<NetworkName> Names);
+}

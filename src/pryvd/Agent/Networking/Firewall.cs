@@ -1,0 +1,96 @@
+using System.Globalization;
+using Pryvd.Model.Networking;
+using Pryvd.Network;
+
+namespace Pryvd.Agent.Networking;
+
+/// <summary>Loads the node's nftables table, and resets the connections that it no longer allows.</summary>
+internal sealed class Firewall(NetworkTools tools)
+{
+    private const string DockerChain = "DOCKER-USER";
+    private const int SocketsPerCommand = 100;
+
+    /// <summary>Loads the whole table, or only its differences from the plan that is in effect.</summary>
+    public async Task LoadAsync(NetworkPlan? current, NetworkPlan plan, CancellationToken cancel)
+    {
+        var script = current is null ? Ruleset.Full(plan) : Ruleset.Difference(current, plan);
+        if (script.Length > 0)
+        {
+            await tools.RunAsync(["nft", "-f", "-"], cancel, script);
+        }
+    }
+
+    /// <summary>Whether the table still has its rules.</summary>
+    public async Task<bool> IsIntactAsync(CancellationToken cancel)
+    {
+        var (output, _) = await tools.TryAsync(["nft", "--terse", $"list chain {Ruleset.Table} {Ruleset.IngressChain}"], cancel);
+        return output.Contains($"@{Ruleset.Closed}", StringComparison.Ordinal);
+    }
+
+    public async Task RemoveAsync(string range, CancellationToken cancel)
+    {
+        await tools.RunAsync(["nft", "-f", "-"], cancel, Ruleset.Removal);
+        if (range.Length > 0 && NetworkTools.Find("iptables") is not null)
+        {
+            // The command fails if docker is not installed, and there is nothing to remove then.
+            _ = await tools.TryAsync(DockerRule("-D", range), cancel);
+        }
+    }
+
+    /// <summary>
+    /// Lets connections of the private network reach container ports that docker does not publish. A drop in docker's table
+    /// overrides any rule of ours, so this takes one rule in the chain that docker provides for other programs.
+    /// </summary>
+    public async Task PassDockerAsync(string range, CancellationToken cancel)
+    {
+        if (
+            NetworkTools.Find("iptables") is not null
+            && (await tools.TryAsync(DockerRule("-C", range), cancel)).Error is not null
+            && (await tools.TryAsync(["iptables", "-w", "-S", DockerChain], cancel)).Error is null
+        )
+        {
+            await tools.RunAsync(DockerRule("-I", range), cancel);
+        }
+    }
+
+    /// <summary>
+    /// Ends the connections whose targets are gone. A client that only waits for a reply sends nothing that could be refused, so
+    /// its socket is closed. A client that is still connecting is left alone: its next attempt gets a new target.
+    /// </summary>
+    /// <param name="pids">A process in each container that has a network of its own, by the container's address.</param>
+    public async Task ResetAsync(NetworkPlan plan, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel)
+    {
+        var listed = await tools.RunAsync(["conntrack", "-L", "-f", "ipv4", "-d", plan.Network.ServiceRange], cancel);
+        var stale = listed.Split('\n').Select(Flow.Parse).OfType<Flow>().Where(flow => !plan.Allows(flow)).ToList();
+        var open = stale.Where(flow => flow is { IsAnswered: true, Service.Protocol: "tcp" });
+        foreach (var group in open.GroupBy(flow => pids.GetValueOrDefault(flow.Client.Address)))
+        {
+            string[] prefix = group.Key == 0 ? [] : ["nsenter", "--net", "--target", Text(group.Key)];
+            foreach (var flows in group.Chunk(SocketsPerCommand))
+            {
+                // The command fails if the container has just exited, which has closed its sockets.
+                _ = await tools.TryAsync([.. prefix, "ss", "-K", "-tn", string.Join(" or ", flows.Select(SocketFilter))], cancel);
+            }
+        }
+
+        foreach (var (service, target) in stale.Select(flow => (flow.Service, flow.Target)).Distinct())
+        {
+            // The command fails if the entries are gone already.
+            _ = await tools.TryAsync(
+                [
+                    .. (string[])["conntrack", "-D", "-p", service.Protocol, "-d", $"{service.Address}"],
+                    .. (string[])["--dport", Text(service.Port), "-r", $"{target.Address}", "--reply-port-src", Text(target.Port)],
+                ],
+                cancel
+            );
+        }
+    }
+
+    private static string SocketFilter(Flow flow) =>
+        $"( src {flow.Client.Address}:{Text(flow.Client.Port)} and dst {flow.Service.Address}:{Text(flow.Service.Port)} )";
+
+    private static string[] DockerRule(string action, string range) =>
+        ["iptables", "-w", action, DockerChain, .. $"-m conntrack --ctstate DNAT --ctorigdst {range} -j ACCEPT".Split(' ')];
+
+    private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,39 @@
+using System.Text;
+using Pryvd.Model.Networking;
+using Pryvd.Network;
+
+namespace Pryvd.Agent.Networking;
+
+/// <summary>Writes the names of the private network into the hosts file of the machine or of a container.</summary>
+internal static class HostsFile
+{
+    public const string MachinePath = "/etc/hosts";
+
+    /// <summary>A container can write its own hosts file, so the size is checked.</summary>
+    private const int MaxBytes = 64 << 20;
+
+    /// <summary>
+    /// Changes the file in place, because it may be mounted into a container. The write starts at the first changed byte, so a
+    /// crash cannot damage the lines before it.
+    /// </summary>
+    /// <inheritdoc cref="HostsText.Update" path="/param"/>
+    /// <exception cref="IOException">The file cannot be changed.</exception>
+    public static void Update(string path, IEnumerable<NetworkName> names, PrivateNetwork? owner = null)
+    {
+        if (new FileInfo(path).Length > MaxBytes)
+        {
+            throw new IOException($"{path} is larger than {MaxBytes >> 20} MiB");
+        }
+
+        // Latin-1 maps every byte to one character, so lines in any encoding are preserved.
+        var old = File.ReadAllBytes(path);
+        var now = Encoding.Latin1.GetBytes(HostsText.Update(Encoding.Latin1.GetString(old), names, owner));
+        var same = old.AsSpan().CommonPrefixLength(now);
+        if (same < Math.Max(old.Length, now.Length))
+        {
+            using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+            RandomAccess.Write(file, now.AsSpan(same), same);
+            RandomAccess.SetLength(file, now.Length);
+        }
+    }
+}

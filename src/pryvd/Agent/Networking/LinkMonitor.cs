@@ -1,0 +1,146 @@
+using System.Collections.Immutable;
+using Pryv.V1;
+using Pryvd.Model;
+using Pryvd.Model.Networking;
+using Pryvd.Network;
+using Node = Pryvd.Model.Node;
+
+namespace Pryvd.Agent.Networking;
+
+/// <summary>Watches the tunnels to the other nodes, and explains why one does not work.</summary>
+internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock)
+{
+    /// <summary>Limits the probes of one round. In a larger cluster, successive rounds take turns.</summary>
+    private const int MaxPeers = 100;
+
+    private const int FailuresForAlert = 3;
+    private const int MaxReportedPeers = 10;
+    private const int SmallPacketBytes = 100;
+    private const int LargePacketAttempts = 2;
+
+    /// <summary>WireGuard renews a session that is in use after two minutes, and gives it up after three.</summary>
+    private static readonly TimeSpan SessionLifetime = TimeSpan.FromMinutes(3);
+
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.5);
+
+    private volatile ImmutableSortedDictionary<string, int> _failures = ImmutableSortedDictionary<string, int>.Empty;
+    private int _round;
+
+    /// <summary>The names of the nodes that are up, but that this node has repeatedly failed to reach through the tunnel.</summary>
+    public IEnumerable<string> Broken =>
+        _failures.Where(item => item.Value >= FailuresForAlert).Select(item => item.Key).Take(MaxReportedPeers);
+
+    /// <summary>
+    /// Returns the nodes with instances that neither report nor answer. A node whose daemon is merely stopped still answers, and
+    /// its instances keep their connections.
+    /// </summary>
+    public async Task<HashSet<NodeId>> FindDownAsync(ClusterState state, CancellationToken cancel)
+    {
+        var silent = Peers(state).Where(node => node.IsUnresponsive && state.Running.Assignments.On(node.Id).Any()).ToList();
+        var answers = await Task.WhenAll(silent.Take(MaxPeers).Select(node => RoundTripAsync(state, node, cancel)));
+        return [.. silent.Where((_, position) => answers.ElementAtOrDefault(position) is null).Select(node => node.Id)];
+    }
+
+    /// <summary>Runs one round of probes. Links that failed before are probed in every round.</summary>
+    public async Task WatchAsync(ClusterState state, CancellationToken cancel)
+    {
+        var peers = Peers(state).Where(node => !node.IsUnresponsive && node.NetworkKey.Length > 0).ToList();
+        var turns = peers.Chunk(MaxPeers).ToList();
+        var turn = turns.Count == 0 ? [] : turns[_round++ % turns.Count];
+        var due = peers.Where(node => _failures.ContainsKey(node.Name)).Take(MaxPeers).Union(turn).ToList();
+        var results = await Task.WhenAll(
+            due.Select(async node => await RoundTripAsync(state, node, cancel) is not null && await FitsAsync(state, node, cancel))
+        );
+        _failures = due.Where((_, position) => !results[position])
+            .ToImmutableSortedDictionary(node => node.Name, node => _failures.GetValueOrDefault(node.Name) + 1);
+    }
+
+    /// <summary>Measures the links to the other nodes now.</summary>
+    public async Task<NetworkLink[]> MeasureAsync(ClusterState state, CancellationToken cancel)
+    {
+        var peers = Peers(state).OrderBy(node => !_failures.ContainsKey(node.Name)).Take(MaxPeers).ToList();
+        var links = await Task.WhenAll(peers.Select(node => MeasureAsync(state, node, cancel)));
+        var handshakes = await tunnel.ReadHandshakesAsync(cancel);
+        foreach (var (node, link) in peers.Zip(links))
+        {
+            var age = handshakes.TryGetValue(node.NetworkKey, out var last) ? clock.GetUtcNow() - last : (TimeSpan?)null;
+            link.HandshakeAgeMs = age is { } known ? Math.Max(0, (long)known.TotalMilliseconds) : -1;
+            if (link.RoundTripUs < 0)
+            {
+                (link.State, link.Advice) = Diagnose(state.Cluster!.Network!, node, age < SessionLifetime);
+            }
+        }
+
+        return links;
+    }
+
+    private static (string State, string Advice) Diagnose(PrivateNetwork network, Node peer, bool hasSession)
+    {
+        var udp = $"a firewall probably drops UDP port {network.Port} between the two nodes ('ufw allow {network.Port}/udp', "
+            + $"'firewall-cmd --add-port={network.Port}/udp', or the provider's firewall)";
+        if (peer.NetworkKey.Length == 0)
+        {
+            return ("no_key", $"{peer.Name} has not joined the network yet");
+        }
+
+        if (peer.IsUnresponsive)
+        {
+            return ("no_handshake", $"{peer.Name} is {peer.State.Word()}");
+        }
+
+        return hasSession
+            ? (
+                "blocked",
+                $"the tunnel was established, so a firewall on {peer.Name} probably drops packets from {Ruleset.Tunnel} "
+                    + $"('ufw allow in on pryvd+', or 'firewall-cmd --zone=trusted --add-source={network.Range}'); if not, {udp}"
+            )
+            : ("no_handshake", udp);
+    }
+
+    private static async Task<NetworkLink> MeasureAsync(ClusterState state, Node node, CancellationToken cancel)
+    {
+        // The first probe may have to wait for a handshake, so the second one is the measurement.
+        var first = await RoundTripAsync(state, node, cancel);
+        var roundTrip = first is null ? null : await RoundTripAsync(state, node, cancel) ?? first;
+        var link = new NetworkLink
+        {
+            Peer = node.Name,
+            State = "ok",
+            RoundTripUs = (long?)roundTrip?.TotalMicroseconds ?? -1,
+        };
+        if (roundTrip is not null && !await FitsAsync(state, node, cancel))
+        {
+            link.State = "mtu";
+            link.Advice =
+                $"small packets arrive, but those of {state.Cluster!.Network!.Mtu} bytes are lost; lower the MTU, for example "
+                + "with 'pryvd network enable --mtu 1200'";
+        }
+
+        return link;
+    }
+
+    /// <summary>
+    /// Whether packets of the tunnel's MTU arrive. A node may suppress the answers to all datagrams, so a loss counts only if a
+    /// small datagram is answered.
+    /// </summary>
+    private static async Task<bool> FitsAsync(ClusterState state, Node node, CancellationToken cancel)
+    {
+        var address = state.AddressOf(AddressKeys.Node(node.Id))!.Value;
+        for (var attempt = 0; attempt < LargePacketAttempts; attempt++)
+        {
+            if (await LinkProbe.CarriesAsync(address, state.Cluster!.Network!.Mtu, ProbeTimeout, cancel))
+            {
+                return true;
+            }
+        }
+
+        return !await LinkProbe.CarriesAsync(address, SmallPacketBytes, ProbeTimeout, cancel);
+    }
+
+    private static async Task<TimeSpan?> RoundTripAsync(ClusterState state, Node node, CancellationToken cancel) =>
+        node.NetworkKey.Length > 0 && state.AddressOf(AddressKeys.Node(node.Id)) is { } address
+            ? await LinkProbe.RoundTripAsync(address, ProbeTimeout, cancel)
+            : null;
+
+    private IEnumerable<Node> Peers(ClusterState state) => state.Nodes.Active.Where(node => node.Id != self);
+}

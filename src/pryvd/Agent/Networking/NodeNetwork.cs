@@ -1,0 +1,458 @@
+using System.Collections.Concurrent;
+using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging;
+using Pryv.Consensus;
+using Pryv.V1;
+using Pryvd.Agent.Drivers;
+using Pryvd.Guard.Containers;
+using Pryvd.Hosting;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
+using Pryvd.Network;
+using Pryvd.Sessions;
+using Pryvd.Store;
+
+namespace Pryvd.Agent.Networking;
+
+/// <summary>
+/// Keeps this node's tunnel, table and names in line with its copy of the state, for one session. When the session ends they
+/// stay as they are, so traffic continues without the daemon. On a node whose network was never on, this class only waits.
+/// </summary>
+internal sealed partial class NodeNetwork : IDisposable
+{
+    private static readonly TimeSpan VerifyInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LookupInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>The pause after each pass, which lets the changes of a busy cluster accumulate.</summary>
+    private static readonly TimeSpan PassInterval = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>How long the ports of a removed assignment stay closed, in addition to its grace period.</summary>
+    private static readonly TimeSpan DepartureMargin = TimeSpan.FromSeconds(10);
+
+    private readonly ClusterSession _session;
+    private readonly NetworkTools _tools;
+    private readonly Func<string> _bind;
+    private readonly Tunnel _tunnel;
+    private readonly Firewall _firewall;
+    private readonly LinkMonitor _links;
+    private readonly NetworkKeyReporter _keyReporter;
+    private readonly ContainerNames _containers;
+    private readonly SemaphoreSlim _wakeUp = new(0);
+    private readonly ConcurrentDictionary<Assignment, long> _departed = new(ReferenceEqualityComparer.Instance);
+    private List<Assignment> _assigned = [];
+    private volatile IReadOnlySet<NodeId> _down = new HashSet<NodeId>();
+    private volatile NetworkPlan? _plan;
+    private volatile string _error = "";
+    private ClusterState? _plannedState;
+    private volatile string _hostsError = "";
+    private (ClusterState State, DateTime HostsWritten)? _named;
+
+    /// <summary>Completed while the network is set up.</summary>
+    private TaskCompletionSource _on = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The table closes the ports of all assignments up to this log index.</summary>
+    private long _protectedIndex;
+    private long _verifiedAt;
+    private long _lookedUpAt;
+
+    /// <param name="bind">Returns the address on which instances listen.</param>
+    public NodeNetwork(ClusterSession session, LeaderCalls leader, NetworkTools tools, Func<string> bind, Func<Engine> engine)
+    {
+        (_session, _tools, _bind) = (session, tools, bind);
+        _keyReporter = new NetworkKeyReporter(session, leader);
+        _tunnel = new Tunnel(tools);
+        _firewall = new Firewall(tools);
+        _links = new LinkMonitor(_tunnel, Self, Clock);
+        _containers = new ContainerNames(session, engine, WakeUp);
+    }
+
+    public IEnumerable<NodeWarning> Warnings
+    {
+        get
+        {
+            if (Problem is { Length: > 0 } problem)
+            {
+                return [new NodeWarning(NodeWarningKind.NetworkSetupFailed, problem)];
+            }
+
+            return _plan is null ? [] : _links.Broken.Select(peer => new NodeWarning(NodeWarningKind.NetworkLinkBroken, peer));
+        }
+    }
+
+    private string Problem => new[] { _error, _keyReporter.Rejection, _hostsError }.FirstOrDefault(text => text.Length > 0, "");
+
+    private bool IsLookupDue => Clock.GetElapsedTime(_lookedUpAt) > LookupInterval;
+
+    private NodeId Self => new(_session.NodeId);
+
+    private TimeProvider Clock => _session.Context.Clock;
+
+    private ClusterState State => _session.Store.Read().State;
+
+    /// <summary>Removes everything that the network has set up on the machine, including the node's key.</summary>
+    /// <exception cref="NetworkException">A program failed.</exception>
+    public static async Task RemoveAsync(NetworkTools tools, CancellationToken cancel)
+    {
+        if (!Directory.Exists(tools.Folder))
+        {
+            return;
+        }
+
+        var recorded = File.Exists(RangePath(tools)) ? await File.ReadAllTextAsync(RangePath(tools), cancel) : "";
+        await new Tunnel(tools).RemoveAsync(cancel);
+        await new Firewall(tools).RemoveAsync(recorded, cancel);
+        HostsFile.Update(HostsFile.MachinePath, []);
+        Directory.GetFiles(tools.Folder).ToList().ForEach(File.Delete);
+        Directory.Delete(tools.Folder);
+    }
+
+    /// <summary>Runs until the given task completes.</summary>
+    public async Task RunAsync(Task ended)
+    {
+        using var stop = new CancellationTokenSource();
+        Task Supervise(string name, TimeSpan interval, Func<CancellationToken, Task> work) =>
+            _session.Faults.RunWithRestartAsync(
+                new PeriodicTask(name, interval, _ => UnlessStoppedAsync(work, stop.Token)),
+                ended
+            );
+
+        await CatchUpAsync(ended);
+        var all = Task.WhenAll(
+            Supervise("setting up the private network", PassInterval, FollowAsync),
+            Supervise("reporting this node's network key", PollInterval, WhenOn(_keyReporter.ReportAsync)),
+            Supervise("naming containers", PollInterval, WhenOn(_ => _containers.RefreshAsync())),
+            Supervise("probing silent nodes", PollInterval, WhenOn(FindDownAsync)),
+            Supervise("probing the private network", ProbeInterval, WhenOn(WatchLinksAsync))
+        );
+        await Task.WhenAny(ended, all);
+        await stop.CancelAsync();
+        await all;
+    }
+
+    /// <summary>Waits until the ports of an instance are closed, and gives a container the names that exist so far.</summary>
+    /// <exception cref="DriverException">The instance has ports that would be open to everybody.</exception>
+    public async Task<StartRequest> PrepareAsync(StartRequest request, CancellationToken cancel)
+    {
+        var view = _session.Store.Read();
+        if (view.State.Cluster?.Network is null)
+        {
+            return request;
+        }
+
+        var startedAt = Clock.GetTimestamp();
+        WakeUp();
+        while (!IsProtected(view.Position.Index) && Clock.GetElapsedTime(startedAt) < StartTimeout)
+        {
+            await Task.Delay(StartPollInterval, Clock, cancel);
+        }
+
+        var assignment = view.State.Running.Assignments.Find(request.Instance.Parent);
+        if (!IsProtected(view.Position.Index) && assignment is not null && NetworkPlanner.PrivatePorts(assignment).Any())
+        {
+            throw new DriverException(
+                "The instance was not started, because its ports would be open outside the cluster: this node has not set up "
+                    + $"the private network{(_error.Length > 0 ? $" ({_error})" : " yet")}. See 'pryvd network status'."
+            );
+        }
+
+        return _containers.AddNames(request, view.State);
+    }
+
+    /// <summary>Measures this node's connections.</summary>
+    public async Task<NetworkNode> MeasureAsync(CancellationToken cancel)
+    {
+        var state = State;
+        var node = new NetworkNode { Problem = Problem };
+        if (_plan is { } plan && plan.Network == state.Cluster?.Network)
+        {
+            node.Links.Add(await _links.MeasureAsync(state, cancel));
+        }
+        else if (node.Problem.Length == 0)
+        {
+            node.Problem = "the node has not set up the network yet";
+        }
+
+        return node;
+    }
+
+    public void Dispose() => _wakeUp.Dispose();
+
+    private static string RangePath(NetworkTools tools) => Path.Combine(tools.Folder, "range");
+
+    private static async Task UnlessStoppedAsync(Func<CancellationToken, Task> work, CancellationToken stop)
+    {
+        try
+        {
+            await work(stop);
+        }
+        catch (Exception end) when (end is OperationCanceledException or StoreException && stop.IsCancellationRequested)
+        {
+            // The session has ended.
+        }
+    }
+
+    private bool IsProtected(LogIndex index) => Volatile.Read(ref _protectedIndex) >= index.Value;
+
+    private void WakeUp()
+    {
+        if (_wakeUp.CurrentCount == 0)
+        {
+            _wakeUp.Release();
+        }
+    }
+
+    /// <summary>
+    /// Waits briefly for the latest state. The table in the kernel may be newer than the state that a restarted daemon loads.
+    /// </summary>
+    private async Task CatchUpAsync(Task ended)
+    {
+        var startedAt = Clock.GetTimestamp();
+        while (Directory.Exists(_tools.Folder) && !ended.IsCompleted && Clock.GetElapsedTime(startedAt) < CatchUpTimeout)
+        {
+            var read = _session.ReadIndexAsync();
+            await Task.WhenAny(read, ended, Task.Delay(CatchUpTimeout, Clock));
+            if (!read.IsCompletedSuccessfully || await read is not null)
+            {
+                return;
+            }
+
+            await Task.Delay(PassInterval, Clock);
+        }
+    }
+
+    private Func<CancellationToken, Task> WhenOn(Func<CancellationToken, Task> work) =>
+        async cancel =>
+        {
+            await Volatile.Read(ref _on).Task.WaitAsync(cancel);
+            await work(cancel);
+        };
+
+    private async Task FindDownAsync(CancellationToken cancel)
+    {
+        var down = await _links.FindDownAsync(State, cancel);
+        if (!down.SetEquals(_down))
+        {
+            _down = down;
+            WakeUp();
+        }
+    }
+
+    private Task WatchLinksAsync(CancellationToken cancel) =>
+        State is { Cluster.Network: not null } state ? _links.WatchAsync(state, cancel) : Task.CompletedTask;
+
+    /// <summary>Makes one pass, and waits for a reason to make the next one.</summary>
+    private async Task FollowAsync(CancellationToken cancel)
+    {
+        var changed = _session.Store.WorkloadChanged;
+        var view = _session.Store.Read();
+        try
+        {
+            await ApplyAsync(view, cancel);
+            _error = "";
+        }
+        catch (Exception failure) when (failure is NetworkException or IOException or UnauthorizedAccessException)
+        {
+            if (_error != failure.Message)
+            {
+                _session.Context.Logger.LogWarning("The private network could not be set up: {Reason}", failure.Message);
+            }
+
+            (_error, _plan) = (failure.Message, null);
+            await Task.Delay(VerifyInterval, Clock, cancel);
+            return;
+        }
+
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var woken = _wakeUp.WaitAsync(VerifyInterval, waiting.Token);
+        await Task.WhenAny(changed, woken);
+        await waiting.CancelAsync();
+        _plannedState = woken.IsCompletedSuccessfully ? null : _plannedState;
+    }
+
+    private async Task ApplyAsync(ReadView view, CancellationToken cancel)
+    {
+        var state = view.State;
+        if (state.Nodes.Find(Self) is not { } node)
+        {
+            // The node is still catching up, so its state does not say whether the network is on.
+            return;
+        }
+
+        if (state.Cluster?.Network is null || node.IsRemoved)
+        {
+            await TurnOffAsync(cancel);
+            return;
+        }
+
+        if (NetworkChecks.IsLoopback(node.Host))
+        {
+            throw new NetworkException("the node has a loopback address");
+        }
+
+        await VerifyAsync(cancel);
+        if (_plan is null || !HasSameInputs(state) || !_departed.IsEmpty || IsLookupDue)
+        {
+            var plan = NetworkPlanner.Plan(state, ReadLocal(state))
+                ?? throw new NetworkException("the range of the network has no address left for this node");
+            await ApplyAsync(plan, view.Position.Index, cancel);
+            _plannedState = state;
+        }
+
+        Volatile.Write(ref _protectedIndex, view.Position.Index.Value);
+        WriteNames(state);
+    }
+
+    /// <summary>Writes the names if they have changed, or if another program has written the machine's hosts file.</summary>
+    private void WriteNames(ClusterState state)
+    {
+        var isCurrent =
+            _named?.State is { } named
+            && ReferenceEquals(named.Addresses, state.Addresses)
+            && ReferenceEquals(named.Running.Components, state.Running.Components);
+        if (isCurrent && _hostsError.Length == 0 && _named?.HostsWritten == File.GetLastWriteTimeUtc(HostsFile.MachinePath))
+        {
+            return;
+        }
+
+        var names = NetworkNames.All(state);
+        _containers.Publish(state, names);
+        try
+        {
+            HostsFile.Update(HostsFile.MachinePath, names);
+            _hostsError = "";
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            _hostsError = $"its names cannot be written: {failure.Message}";
+        }
+
+        _named = (state, File.GetLastWriteTimeUtc(HostsFile.MachinePath));
+    }
+
+    private bool HasSameInputs(ClusterState state) =>
+        _plannedState is { } planned
+        && ReferenceEquals(planned.Running, state.Running)
+        && ReferenceEquals(planned.Nodes, state.Nodes)
+        && ReferenceEquals(planned.Cluster, state.Cluster);
+
+    private async Task TurnOffAsync(CancellationToken cancel)
+    {
+        if (_on.Task.IsCompleted)
+        {
+            Volatile.Write(ref _on, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        }
+
+        (_plan, _named, _hostsError, _keyReporter.Key) = (null, null, "", "");
+        await RemoveAsync(_tools, cancel);
+    }
+
+    /// <summary>Discards the plan in effect if another program has removed the table or an interface.</summary>
+    private async Task VerifyAsync(CancellationToken cancel)
+    {
+        if (_plan is null || Clock.GetElapsedTime(_verifiedAt) < VerifyInterval)
+        {
+            return;
+        }
+
+        _verifiedAt = Clock.GetTimestamp();
+        if (!Tunnel.IsUp() || !await _firewall.IsIntactAsync(cancel))
+        {
+            _session.Context.Logger.LogWarning("Another program removed rules or interfaces of the private network; restoring them");
+            _plan = null;
+        }
+    }
+
+    private async Task ApplyAsync(NetworkPlan plan, LogIndex index, CancellationToken cancel)
+    {
+        var current = _plan is { } old && (old.Network, old.Address) == (plan.Network, plan.Address) ? old : null;
+        if (current is null)
+        {
+            await BeginAsync(plan, cancel);
+        }
+
+        // The table comes first, so that ports are closed even if the tunnel cannot be set up.
+        await _firewall.LoadAsync(current, plan, cancel);
+        Volatile.Write(ref _protectedIndex, index.Value);
+        if (current is null)
+        {
+            _keyReporter.Key = await _tunnel.LoadKeyAsync(cancel);
+            await _tunnel.SetUpAsync(plan, cancel);
+        }
+
+        var isLookupDue = IsLookupDue;
+        await _tunnel.UpdatePeersAsync(plan, isLookupDue, cancel);
+        _plan = plan;
+        _on.TrySetResult();
+        if (current is null || plan.Revokes(current))
+        {
+            await _firewall.ResetAsync(plan, _containers.Pids, cancel);
+        }
+
+        if (_containers.Addresses.Count > 0 && (current is null || isLookupDue || !current.Elements.SetEquals(plan.Elements)))
+        {
+            await _firewall.PassDockerAsync(plan.Network.Range, cancel);
+        }
+
+        _lookedUpAt = isLookupDue ? Clock.GetTimestamp() : _lookedUpAt;
+    }
+
+    /// <summary>Records that the machine has something to remove later, and removes what an earlier range has left.</summary>
+    private async Task BeginAsync(NetworkPlan plan, CancellationToken cancel)
+    {
+        if (NetworkTools.DescribeMissing() is { } missing)
+        {
+            throw new NetworkException(missing);
+        }
+
+        if (await _tunnel.HasOtherAddressAsync(plan.Address, cancel))
+        {
+            _tools.CreateFolder();
+            await RemoveAsync(_tools, cancel);
+        }
+
+        _tools.CreateFolder();
+        if (!File.Exists(RangePath(_tools)))
+        {
+            await File.WriteAllTextAsync(RangePath(_tools), plan.Network.Range, cancel);
+        }
+    }
+
+    private LocalNetwork ReadLocal(ClusterState state)
+    {
+        var assigned = state.Running.Assignments.On(Self).ToList();
+        foreach (var assignment in _assigned.Where(old => !HasSamePorts(old, state.Running.Assignments.Find(old.Instance))))
+        {
+            _departed[assignment] = Clock.GetTimestamp();
+        }
+
+        _assigned = assigned;
+        foreach (var (assignment, since) in _departed)
+        {
+            if (Clock.GetElapsedTime(since) > DepartureMargin + TimeSpan.FromMilliseconds(assignment.Spec.MaxStopMs))
+            {
+                _departed.TryRemove(assignment, out _);
+            }
+        }
+
+        return new LocalNetwork(Self, Ipv4.Parse(_bind()))
+        {
+            Containers = _containers.Addresses,
+            Bridges = [.. Tunnel.InterfaceNames().Where(name => EngineBridge().IsMatch(name))],
+            Down = _down,
+            Departed = [.. _departed.Keys],
+        };
+    }
+
+    private static bool HasSamePorts(Assignment old, Assignment? now) =>
+        now is not null && now.Node == old.Node && !old.Ports.Values.Except(now.Ports.Values).Any();
+
+    [GeneratedRegex(@"^(docker\d+|br-[0-9a-f]{12}|podman\d+|cni-podman\d+)$")]
+    private static partial Regex EngineBridge();
+}

@@ -1,0 +1,190 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Pryvd.Hosting;
+using Pryvd.Model.Networking;
+using Pryvd.Network;
+
+namespace Pryvd.Agent.Networking;
+
+/// <summary>Sets up the node's WireGuard interface, its peers, and the mirror.</summary>
+internal sealed class Tunnel(NetworkTools tools)
+{
+    private const string UserspaceProgram = "wireguard-go";
+
+    /// <summary>Both ends of the mirror have this address and no ARP, so each accepts the frames of the other.</summary>
+    private const string MirrorMac = "02:70:72:79:76:64";
+
+    private const int PeersPerCommand = 100;
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>The peers that the interface has, by key.</summary>
+    private readonly Dictionary<string, (WireGuardPeer Peer, IPAddress? Address)> _peers = new(StringComparer.Ordinal);
+
+    private string KeyPath => Path.Combine(tools.Folder, "private.key");
+
+    /// <summary>Whether the interfaces are up and have their routes.</summary>
+    public static bool IsUp()
+    {
+        var routes = File.ReadAllText("/proc/net/route");
+        return routes.Contains($"\n{Ruleset.Tunnel}\t", StringComparison.Ordinal)
+            && routes.Contains($"\n{Ruleset.MirrorA}\t", StringComparison.Ordinal);
+    }
+
+    public static List<string> InterfaceNames() =>
+        [.. File.ReadLines("/proc/net/dev").Skip(2).Select(line => line[..line.IndexOf(':', StringComparison.Ordinal)].Trim())];
+
+    /// <summary>Returns the node's public key. Creates the private key if there is none.</summary>
+    public async Task<string> LoadKeyAsync(CancellationToken cancel)
+    {
+        if (!File.Exists(KeyPath))
+        {
+            var created = await tools.RunAsync(["wg", "genkey"], cancel);
+            DurableFile.Write(KeyPath, Encoding.ASCII.GetBytes(created), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        }
+
+        return (await tools.RunAsync(["wg", "pubkey"], cancel, await File.ReadAllTextAsync(KeyPath, cancel))).Trim();
+    }
+
+    /// <summary>Returns why this machine cannot have a WireGuard interface, or null if it can.</summary>
+    public async Task<string?> FindObstacleAsync(CancellationToken cancel)
+    {
+        const string trial = "pryvd9";
+        var (_, error) = await tools.TryAsync(["ip", "-batch", "-"], cancel, $"link add {trial} type wireguard\nlink del {trial}\n");
+        return error is null || NetworkTools.Find(UserspaceProgram) is not null
+            ? null
+            : $"the kernel cannot create a WireGuard interface ({error.TrimEnd('.')}); install the package {UserspaceProgram}";
+    }
+
+    /// <summary>Creates and configures the interfaces. Existing ones are kept, so that their traffic continues.</summary>
+    public async Task SetUpAsync(NetworkPlan plan, CancellationToken cancel)
+    {
+        var existing = InterfaceNames();
+        if (!existing.Contains(Ruleset.Tunnel))
+        {
+            await CreateAsync(cancel);
+        }
+
+        // The key is passed on standard input, because some distributions confine wg to its own configuration folder.
+        var port = plan.Network.Port.ToString(CultureInfo.InvariantCulture);
+        var key = await File.ReadAllTextAsync(KeyPath, cancel);
+        await tools.RunAsync(["wg", "set", Ruleset.Tunnel, "private-key", "/dev/stdin", "listen-port", port], cancel, key);
+
+        var mirror = $"link add {Ruleset.MirrorA} address {MirrorMac} type veth peer name {Ruleset.MirrorB} address {MirrorMac}";
+        var script = string.Create(
+            CultureInfo.InvariantCulture,
+            $"""
+            {(existing.Contains(Ruleset.MirrorA) ? "" : mirror)}
+            link set {Ruleset.MirrorA} arp off up
+            link set {Ruleset.MirrorB} arp off up
+            address replace {plan.Address}/{PrivateNetwork.PrefixBits} dev {Ruleset.Tunnel}
+            link set {Ruleset.Tunnel} mtu {plan.Network.Mtu} up
+            route replace {plan.Network.Mirror} src {plan.Address} nexthop dev {Ruleset.MirrorA} nexthop dev {Ruleset.MirrorB}
+
+            """
+        );
+        await tools.RunAsync(["ip", "-batch", "-"], cancel, script);
+
+        // Existing peers are recorded without settings, so that the next update rewrites or removes each of them.
+        _peers.Clear();
+        foreach (var peer in Lines(await tools.RunAsync(["wg", "show", Ruleset.Tunnel, "peers"], cancel)))
+        {
+            _peers[peer] = (new WireGuardPeer("", ""), null);
+        }
+    }
+
+    /// <summary>Whether the interface exists with another address, from an earlier range or an earlier cluster.</summary>
+    public async Task<bool> HasOtherAddressAsync(Ipv4 address, CancellationToken cancel)
+    {
+        var (output, _) = await tools.TryAsync(["ip", "-4", "-o", "address", "show", "dev", Ruleset.Tunnel], cancel);
+        return Lines(output).Any(line => !line.Contains($" {address}/", StringComparison.Ordinal));
+    }
+
+    /// <summary>Adds, changes and removes peers.</summary>
+    /// <param name="resolvesAgain">Whether to look up the host names of unchanged peers, too.</param>
+    public async Task UpdatePeersAsync(NetworkPlan plan, bool resolvesAgain, CancellationToken cancel)
+    {
+        var removed = _peers.Keys.Where(key => !plan.Peers.ContainsKey(key)).ToList();
+        var changes = removed.ConvertAll(key => (string[])["peer", key, "remove"]);
+        removed.ForEach(key => _peers.Remove(key));
+        var due = plan.Peers.Where(item => resolvesAgain || _peers.GetValueOrDefault(item.Key).Peer != item.Value).ToList();
+        var addresses = await Task.WhenAll(due.Select(item => ResolveAsync(item.Value.Host, cancel)));
+        foreach (var ((key, peer), address) in due.Zip(addresses))
+        {
+            var old = _peers.GetValueOrDefault(key);
+
+            // An unchanged endpoint is not written again, because WireGuard may have learned a newer one from the peer itself.
+            string[] endpoint =
+                address is null || address.Equals(old.Address) ? [] : ["endpoint", $"{new IPEndPoint(address, plan.Network.Port)}"];
+            if (old.Peer != peer || endpoint.Length > 0)
+            {
+                changes.Add(["peer", key, .. endpoint, "allowed-ips", peer.Addresses]);
+                _peers[key] = (peer, address ?? old.Address);
+            }
+        }
+
+        foreach (var chunk in changes.Chunk(PeersPerCommand))
+        {
+            await tools.RunAsync(["wg", "set", Ruleset.Tunnel, .. chunk.SelectMany(arguments => arguments)], cancel);
+        }
+    }
+
+    /// <summary>Returns the time of the last handshake with each peer that had one, by key.</summary>
+    public async Task<Dictionary<string, DateTimeOffset>> ReadHandshakesAsync(CancellationToken cancel)
+    {
+        var (output, _) = await tools.TryAsync(["wg", "show", Ruleset.Tunnel, "latest-handshakes"], cancel);
+        return Lines(output)
+            .Select(line => line.Split('\t'))
+            .Where(fields => fields is [_, not "0"])
+            .ToDictionary(
+                fields => fields[0],
+                fields => DateTimeOffset.FromUnixTimeSeconds(long.Parse(fields[1], CultureInfo.InvariantCulture))
+            );
+    }
+
+    /// <summary>Deletes the interfaces. wireguard-go exits when its interface is gone.</summary>
+    public async Task RemoveAsync(CancellationToken cancel)
+    {
+        foreach (var name in InterfaceNames().Intersect([Ruleset.Tunnel, Ruleset.MirrorA]))
+        {
+            await tools.RunAsync(["ip", "link", "delete", name], cancel);
+        }
+    }
+
+    /// <summary>Returns null if a host name cannot be resolved at the moment.</summary>
+    public static async Task<IPAddress?> ResolveAsync(string host, CancellationToken cancel)
+    {
+        try
+        {
+            return IPAddress.TryParse(host, out var address)
+                ? address
+                : (await Dns.GetHostAddressesAsync(host, cancel).WaitAsync(LookupTimeout, cancel))
+                    .OrderBy(found => found.AddressFamily)
+                    .ThenBy(found => found.ToString(), StringComparer.Ordinal)
+                    .FirstOrDefault();
+        }
+        catch (Exception failure) when (failure is SocketException or TimeoutException or ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    private async Task CreateAsync(CancellationToken cancel)
+    {
+        var (_, error) = await tools.TryAsync(["ip", "link", "add", Ruleset.Tunnel, "type", "wireguard"], cancel);
+        if (error is null)
+        {
+            return;
+        }
+
+        var program = NetworkTools.Find(UserspaceProgram)
+            ?? throw new NetworkException($"the kernel has no WireGuard ({error}); install the package {UserspaceProgram}");
+
+        // The program must outlive this command and the guard. It therefore gets a session of its own, and loses the variable by
+        // which the guard finds the processes of its commands.
+        await tools.RunAsync(["setsid", "--wait", "env", "-i", program, Ruleset.Tunnel], cancel);
+    }
+
+    private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+}

@@ -1,0 +1,74 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>Validation of the keys that concern the private network.</summary>
+public static partial class SpecRules
+{
+    private const int MaxNetworks = 32;
+
+    private static IEnumerable<SpecError> PrivateNetworkKeys(ComponentSpec spec)
+    {
+        foreach (var port in spec.Ports)
+        {
+            if (ValidateExposure(spec, port) is { } message)
+            {
+                yield return new SpecError($"ports.{port.Name}", message);
+            }
+        }
+
+        foreach (var route in spec.Routes.Where(route => route.IsPrivate))
+        {
+            if (route.Path.Length > 0 || HostPattern.IsPattern(route.Host))
+            {
+                yield return new SpecError(
+                    $"routes.{route.Host}{route.Path}",
+                    "a private route must be a whole host name, without a path or a pattern"
+                );
+            }
+        }
+
+        foreach (var process in spec.ProcessSpecs)
+        {
+            var path = spec.Parts.Count > 0 ? $"parts.{process.Name}.networks" : "networks";
+            if (process.Networks.Count > MaxNetworks)
+            {
+                yield return TooMany(path, process.Networks.Count, MaxNetworks);
+            }
+
+            if (process.Networks.FirstOrDefault(name => !Names.IsName(name)) is { } invalid)
+            {
+                yield return new SpecError(
+                    path,
+                    $"'{Clip.To(invalid, 64)}' is not a valid name of a network; use letters, digits and ._-"
+                );
+            }
+        }
+    }
+
+    private static string? ValidateExposure(ComponentSpec spec, PortSpec port)
+    {
+        if (port.Part.Length == 0 && (port.Inside is not null || port.IsLocal || port.Address.Length > 0))
+        {
+            return "'port', 'local' and 'address' are for the ports of parts; write the number on the node as 'node', "
+                + "and the number in the private network as 'internal'";
+        }
+
+        if (port is { IsLocal: true, Exposure: PortExposure.Public })
+        {
+            return "a local port cannot be public; remove either local or public";
+        }
+
+        if (port.Internal is not { } number)
+        {
+            return null;
+        }
+
+        if (IsOutOfRange(number, 1, SpecLimits.MaxPort))
+        {
+            return $"{number} is not a valid port; use a number from 1 to {SpecLimits.MaxPort}";
+        }
+
+        return spec.Ports.Any(other => other.Name != port.Name && other.NamedNumber == number)
+            ? $"another port also has the number {number} in the private network; change 'internal'"
+            : null;
+    }
+}

@@ -1,0 +1,68 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Model.Networking;
+
+/// <summary>Names everything that has an address in the private network. The keys are stored, so they must not change.</summary>
+public static class AddressKeys
+{
+    private const string NodePrefix = "node/";
+    private const string ContainerPrefix = "container/";
+
+    public static string Node(NodeId node) => NodePrefix + node.Value;
+
+    public static string Component(string component) => $"component/{component}";
+
+    public static string Followers(string component) => $"followers/{component}";
+
+    public static string Part(string component, string part) => $"part/{component}/{part}";
+
+    public static string Instance(InstanceId instance) => $"instance/{instance.First}";
+
+    /// <summary>
+    /// The address to which other nodes send the packets for one container. The key includes the node, so that connections to
+    /// the container's previous node can be told apart after a move.
+    /// </summary>
+    public static string Container(Assignment assignment, string part) =>
+        $"{ContainerPrefix}{assignment.Instance}/{part}/{assignment.Node.Value}";
+
+    /// <summary>Whether the key stands for a stable address, which nodes translate to that of an instance.</summary>
+    public static bool IsService(string key) =>
+        !key.StartsWith(NodePrefix, StringComparison.Ordinal) && !key.StartsWith(ContainerPrefix, StringComparison.Ordinal);
+
+    public static IEnumerable<string> For(Node? node) => node is { IsRemoved: false } ? [Node(node.Id)] : [];
+
+    public static IEnumerable<string> For(Components.Component? component)
+    {
+        if (component is null)
+        {
+            return [];
+        }
+
+        var keys = component.Spec.Parts.Select(part => Part(component.Name, part.Name)).Prepend(Component(component.Name));
+        return component.Spec.IsReplicated ? keys.Append(Followers(component.Name)) : keys;
+    }
+
+    public static IEnumerable<string> For(Assignment? assignment)
+    {
+        if (assignment is null)
+        {
+            return [];
+        }
+
+        var keys = assignment.Spec.Parts.Where(HasOwnNetwork).Select(part => Container(assignment, part.Name));
+        return assignment.Instance.Copy == 0 ? keys.Prepend(Instance(assignment.Instance)) : keys;
+    }
+
+    /// <summary>Whether the part is a container with an address of its own in the network of its instance.</summary>
+    public static bool HasOwnNetwork(ComponentSpec part) => part is { Image: not null, Network.Length: 0 };
+
+    /// <summary>Returns the address for a key, or null if it has none or the network is off.</summary>
+    public static Ipv4? AddressOf(this ClusterState state, string key) =>
+        state.Cluster?.Network is { } network && state.Addresses.ByKey.TryGetValue(key, out var offset)
+            ? network.At(offset)
+            : null;
+
+    /// <summary>Returns the host at which instances on other nodes reach the instances on this node.</summary>
+    public static string InstanceHostOf(this ClusterState state, Node node) =>
+        state.AddressOf(Node(node.Id))?.ToString() ?? node.Host;
+}

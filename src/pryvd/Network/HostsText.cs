@@ -1,0 +1,89 @@
+using Pryvd.Model.Networking;
+
+namespace Pryvd.Network;
+
+/// <summary>
+/// Edits the text of a hosts file. Programs read the file while it is being written, so a line that stays never changes its
+/// position: an outdated line is blanked, and a new line fills a blank one or is appended.
+/// </summary>
+public static class HostsText
+{
+    private const string Tag = " # pryvd";
+
+    /// <summary>Returns the text with exactly these names. Lines that pryvd did not write are left as they are.</summary>
+    /// <param name="owner">For a container, the network. The engine wrote some of its names into the file, without a tag.</param>
+    public static string Update(string text, IEnumerable<NetworkName> names, PrivateNetwork? owner = null)
+    {
+        var wanted = names.Select(name => $"{name.Address} {name.Name}").ToList();
+        var missing = wanted.ToHashSet(StringComparer.Ordinal);
+        var lines = text.Split('\n').ToList();
+        if (lines[^1].Length == 0)
+        {
+            lines.RemoveAt(lines.Count - 1);
+        }
+
+        var blanks = new List<int>();
+        var hasOwnLines = false;
+        for (var i = 0; i < lines.Count; i++)
+        {
+            if (EntryOf(lines[i], owner) is not { } entry)
+            {
+                continue;
+            }
+
+            hasOwnLines = true;
+            if (!missing.Remove(entry))
+            {
+                lines[i] = Tag.PadLeft(lines[i].Length);
+                blanks.Add(i);
+            }
+        }
+
+        if (wanted.Count == 0)
+        {
+            return hasOwnLines ? Join(lines.Where(line => !IsBlank(line))) : text;
+        }
+
+        foreach (var entry in wanted.Where(missing.Contains))
+        {
+            Place(lines, blanks, entry);
+        }
+
+        return Join(lines.Take(lines.FindLastIndex(line => !IsBlank(line)) + 1));
+    }
+
+    private static void Place(List<string> lines, List<int> blanks, string entry)
+    {
+        var fitting = blanks.FindIndex(line => lines[line].Length >= entry.Length + Tag.Length);
+        if (fitting < 0)
+        {
+            lines.Add(entry + Tag);
+            return;
+        }
+
+        var line = blanks[fitting];
+        blanks.RemoveAt(fitting);
+        lines[line] = entry.PadRight(lines[line].Length - Tag.Length) + Tag;
+    }
+
+    /// <summary>Returns "ADDRESS NAME" for a line of pryvd, an empty string for a blanked line, and null for any other line.</summary>
+    private static string? EntryOf(string line, PrivateNetwork? owner)
+    {
+        if (line.EndsWith(Tag, StringComparison.Ordinal))
+        {
+            return line[..^Tag.Length].Trim();
+        }
+
+        return
+            owner is not null
+            && line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries) is [var first, var name]
+            && Ipv4.Parse(first) is { } address
+            && owner.Contains(address)
+            ? $"{first} {name}"
+            : null;
+    }
+
+    private static bool IsBlank(string line) => EntryOf(line, null) is "";
+
+    private static string Join(IEnumerable<string> lines) => string.Concat(lines.Select(line => line + "\n"));
+}

@@ -1,0 +1,89 @@
+using System.Globalization;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
+
+namespace Pryvd.Network;
+
+/// <summary>A host name in the private network.</summary>
+/// <param name="Spec">The component to which the name leads.</param>
+public sealed record NetworkName(string Name, Ipv4 Address, ComponentSpec Spec)
+{
+    /// <summary>The part to which the name leads, or null for the whole component.</summary>
+    public ComponentSpec? Part { get; init; }
+
+    /// <summary>Whether the name leads to one numbered instance.</summary>
+    public bool IsInstance { get; init; }
+}
+
+/// <summary>Lists the host names of the private network. If two things claim a name, the one that is listed first keeps it.</summary>
+public static class NetworkNames
+{
+    private const string Suffix = ".internal";
+
+    /// <summary>Returns the names that every program on every node can use.</summary>
+    public static IReadOnlyList<NetworkName> All(ClusterState state)
+    {
+        var specs = state.Running.Components.Values.Select(component => component.Spec).ToList();
+        var components = specs.Select(spec => Create(state, spec.Name + Suffix, AddressKeys.Component(spec.Name), spec));
+        return Distinct(components.Concat(specs.SelectMany(spec => FurtherNames(state, spec))));
+    }
+
+    /// <summary>Returns the short names of the programs in other components that share one of a container's networks.</summary>
+    /// <param name="part">The container's part, or an empty string.</param>
+    public static IReadOnlyList<NetworkName> Aliases(ClusterState state, string component, string part)
+    {
+        var own = state.Running.Components.GetValueOrDefault(component)?.Spec;
+        var process = part.Length == 0 ? own : own?.PartProcesses.FirstOrDefault(item => item.Name == part).Part;
+        if (process is not { Networks.Count: > 0 })
+        {
+            return [];
+        }
+
+        var ownHosts = process.Container.GetValueOrDefault("extra_hosts", []).Select(entry => entry.Split(':', '=')[0]);
+        var taken = own!.Parts.SelectMany(ShortNamesOf).Concat(ownHosts).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        return Distinct(
+            from other in state.Running.Components.Values
+            where other.Name != component
+            from target in other.Spec.ProcessSpecs
+            where target.Networks.Intersect(process.Networks, StringComparer.Ordinal).Any()
+            let key = other.Spec.Parts.Count > 0 ? AddressKeys.Part(other.Name, target.Name) : AddressKeys.Component(other.Name)
+            from name in ShortNamesOf(target)
+            where !taken.Contains(name)
+            select Create(state, name, key, other.Spec)
+        );
+    }
+
+    private static IEnumerable<NetworkName?> FurtherNames(ClusterState state, ComponentSpec spec)
+    {
+        var domain = spec.Name + Suffix;
+        foreach (var part in spec.Parts)
+        {
+            var name = Create(state, $"{part.Name}.{domain}", AddressKeys.Part(spec.Name, part.Name), spec);
+            yield return name is null ? null : name with { Part = part };
+        }
+
+        yield return Create(state, $"followers.{domain}", AddressKeys.Followers(spec.Name), spec);
+        foreach (var route in spec.Routes.Where(route => route.IsPrivate))
+        {
+            var key = route.ToFollowers ? AddressKeys.Followers(spec.Name) : AddressKeys.Component(spec.Name);
+            yield return Create(state, route.Host, key, spec);
+        }
+
+        foreach (var assignment in state.Running.Assignments.ForComponent(spec.Name).Where(item => item.Instance.Copy == 0))
+        {
+            var text = string.Create(CultureInfo.InvariantCulture, $"{assignment.Instance.Ordinal}.{domain}");
+            var name = Create(state, text, AddressKeys.Instance(assignment.Instance), spec);
+            yield return name is null ? null : name with { IsInstance = true };
+        }
+    }
+
+    private static IEnumerable<string> ShortNamesOf(ComponentSpec process) =>
+        process.Names.Prepend(process.Name).Where(Names.IsName);
+
+    private static NetworkName? Create(ClusterState state, string name, string key, ComponentSpec spec) =>
+        state.AddressOf(key) is { } address ? new NetworkName(name.ToLowerInvariant(), address, spec) : null;
+
+    private static List<NetworkName> Distinct(IEnumerable<NetworkName?> names) =>
+        [.. names.OfType<NetworkName>().DistinctBy(name => name.Name, StringComparer.Ordinal)];
+}

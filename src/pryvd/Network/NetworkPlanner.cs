@@ -1,0 +1,280 @@
+using System.Globalization;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
+
+namespace Pryvd.Network;
+
+/// <summary>Computes the plan of one node from its own copy of the state.</summary>
+public sealed class NetworkPlanner
+{
+    private readonly ClusterState _state;
+    private readonly LocalNetwork _local;
+    private readonly PrivateNetwork _network;
+    private readonly Dictionary<NodeId, (Node Node, Ipv4 Address, List<Ipv4> Containers)> _nodes = [];
+    private readonly Dictionary<Service, Candidates> _services = [];
+    private readonly HashSet<TableElement> _elements = [];
+
+    private NetworkPlanner(ClusterState state, LocalNetwork local, PrivateNetwork network) =>
+        (_state, _local, _network) = (state, local, network);
+
+    /// <summary>How well an instance can take a new connection, from best to worst.</summary>
+    private enum Readiness
+    {
+        Healthy,
+
+        /// <summary>It was healthy, and its machine answers, but its daemon does not report.</summary>
+        Unconfirmed,
+
+        /// <summary>It should run, but it is starting or fails its checks.</summary>
+        Unhealthy,
+
+        /// <summary>It only keeps the connections that it has.</summary>
+        Leaving,
+    }
+
+    /// <summary>Returns null if the network is off, or if the node does not belong to it.</summary>
+    public static NetworkPlan? Plan(ClusterState state, LocalNetwork local) =>
+        state.AddressOf(AddressKeys.Node(local.Node)) is { } address
+            ? new NetworkPlanner(state, local, state.Cluster!.Network!).Build(address)
+            : null;
+
+    /// <summary>Returns an assignment's ports that are reachable only within the cluster, with their numbers on the node.</summary>
+    public static IEnumerable<(PortSpec Port, int Number)> PrivatePorts(Assignment assignment) =>
+        PortsOf(assignment).Where(item => item.Port is { IsPublic: false, IsLocal: false });
+
+    public static IEnumerable<(PortSpec Port, int Number)> PortsOf(Assignment assignment) =>
+        assignment
+            .Spec.Ports.Where(port => assignment.Ports.ContainsKey(port.Name))
+            .Select(port => (port, assignment.Ports[port.Name]));
+
+    private NetworkPlan Build(Ipv4 address)
+    {
+        AddNodes();
+        foreach (var component in _state.Running.Components.Values)
+        {
+            AddComponent(component.Spec);
+        }
+
+        AddOwnPorts();
+        _elements.UnionWith(_local.Bridges.Select(name => new TableElement(Ruleset.Bridges, $"\"{name}\"")));
+        _elements.UnionWith(_local.Containers.Values.Select(own => new TableElement(Ruleset.Containers, $"{own}")));
+        var peers = _nodes
+            .Values.Where(item => item.Node.Id != _local.Node)
+            .ToDictionary(
+                item => item.Node.NetworkKey,
+                item => new WireGuardPeer(item.Node.Host, string.Join(',', item.Containers.Prepend(item.Address))),
+                StringComparer.Ordinal
+            );
+        var services = _services.ToDictionary(item => item.Key, item => item.Value.ToTargets());
+        return new NetworkPlan(_network, address, peers, services, _elements);
+    }
+
+    private void AddNodes()
+    {
+        foreach (var node in _state.Nodes.Active.Where(node => node.NetworkKey.Length > 0 || node.Id == _local.Node))
+        {
+            if (_state.AddressOf(AddressKeys.Node(node.Id)) is not { } address)
+            {
+                continue;
+            }
+
+            _nodes[node.Id] = (node, address, []);
+            if (!node.MayOperate())
+            {
+                _elements.Add(new TableElement(Ruleset.Restricted, $"{address}"));
+            }
+        }
+    }
+
+    private void AddComponent(ComponentSpec spec)
+    {
+        var ports = ServicePorts.For(spec).ToList();
+        var primaries = Declare(AddressKeys.Component(spec.Name), ports, Readiness.Unconfirmed);
+        var followers = Declare(AddressKeys.Followers(spec.Name), ports, Readiness.Unconfirmed);
+        var parts = spec.Parts.Select(part => DeclarePart(spec, part)).ToList();
+        foreach (var assignment in _state.Running.Assignments.ForComponent(spec.Name))
+        {
+            // The members of a clustered program must find each other before any of them is healthy.
+            var worst = spec.IsReplicated ? Readiness.Unconfirmed : Readiness.Unhealthy;
+            var instance = Declare(AddressKeys.Instance(assignment.Instance), ports, worst);
+            var containers = AddContainers(assignment);
+            if (ReadinessOf(assignment) is not { } readiness)
+            {
+                continue;
+            }
+
+            if (assignment.Role == InstanceRole.Follower)
+            {
+                Offer(followers, assignment, readiness);
+                continue;
+            }
+
+            Offer(primaries, assignment, readiness);
+            Offer(instance, assignment, readiness);
+            foreach (var (container, allPorts, declared) in parts)
+            {
+                Offer(declared, assignment, readiness);
+                if (containers.TryGetValue(container, out var address))
+                {
+                    allPorts?.Add(new Target(address, 0), readiness);
+                }
+            }
+        }
+    }
+
+    /// <summary>
+    /// Declares the address of a part. The cluster knows only the health of the whole instance, so a part also takes connections
+    /// while another part makes the instance unhealthy.
+    /// </summary>
+    /// <returns>The part whose container has the address, and the candidates for all ports or for the declared ones.</returns>
+    private (string Container, Candidates? AllPorts, List<(string, Candidates)> Declared) DeclarePart(
+        ComponentSpec spec,
+        ComponentSpec part
+    )
+    {
+        var key = AddressKeys.Part(spec.Name, part.Name);
+        if (!ServicePorts.HasAllPorts(part))
+        {
+            return ("", null, Declare(key, [.. ServicePorts.For(spec, part.Name)], Readiness.Unhealthy));
+        }
+
+        var allPorts = _state.AddressOf(key) is { } address ? GetOrAdd(Service.AllPorts(address), Readiness.Unhealthy) : null;
+        return (part.Network.Length > 0 ? part.Network : part.Name, allPorts, []);
+    }
+
+    /// <summary>Adds the services at one stable address. Returns each with the name of its port.</summary>
+    private List<(string Port, Candidates Candidates)> Declare(string key, List<(PortSpec, int)> ports, Readiness worst)
+    {
+        var declared = new List<(string, Candidates)>();
+        if (ports.Count > 0 && _state.AddressOf(key) is { } address)
+        {
+            foreach (var (port, number) in ports)
+            {
+                foreach (var protocol in ServicePorts.ProtocolsOf(port))
+                {
+                    declared.Add((port.Name, GetOrAdd(new Service(address, protocol, number), worst)));
+                }
+            }
+        }
+
+        return declared;
+    }
+
+    private Candidates GetOrAdd(Service service, Readiness worst)
+    {
+        if (!_services.TryGetValue(service, out var candidates))
+        {
+            _services[service] = candidates = new Candidates(worst);
+        }
+
+        return candidates;
+    }
+
+    private void Offer(List<(string Port, Candidates Candidates)> services, Assignment assignment, Readiness readiness)
+    {
+        var address = assignment.Node == _local.Node ? _network.Mirror : _nodes[assignment.Node].Address;
+        foreach (var (port, candidates) in services)
+        {
+            if (assignment.Ports.TryGetValue(port, out var number))
+            {
+                candidates.Add(new Target(address, number), readiness);
+            }
+        }
+    }
+
+    /// <summary>Routes the addresses of an instance's containers. Returns the address at which this node reaches each part.</summary>
+    private Dictionary<string, Ipv4> AddContainers(Assignment assignment)
+    {
+        var reachable = new Dictionary<string, Ipv4>(StringComparer.Ordinal);
+        foreach (var part in assignment.Spec.Parts.Where(AddressKeys.HasOwnNetwork))
+        {
+            if (
+                _state.AddressOf(AddressKeys.Container(assignment, part.Name)) is not { } address
+                || !_nodes.TryGetValue(assignment.Node, out var node)
+            )
+            {
+                continue;
+            }
+
+            if (assignment.Node != _local.Node)
+            {
+                node.Containers.Add(address);
+                reachable[part.Name] = address;
+            }
+            else if (_local.Containers.TryGetValue(assignment.Instance with { Part = part.Name }, out var own))
+            {
+                _elements.Add(new TableElement(Ruleset.Deliveries, $"{address}", $"{own}"));
+                reachable[part.Name] = own;
+            }
+        }
+
+        return reachable;
+    }
+
+    /// <summary>Returns null if the instance's connections must be reset.</summary>
+    private Readiness? ReadinessOf(Assignment assignment)
+    {
+        if (!_nodes.TryGetValue(assignment.Node, out var found))
+        {
+            return null;
+        }
+
+        if (found.Node.IsUnresponsive && _local.Down.Contains(assignment.Node))
+        {
+            return found.Node.State == NodeState.Dead ? null : Readiness.Leaving;
+        }
+
+        if (_state.Running.IsServing(assignment))
+        {
+            return found.Node.IsUnresponsive ? Readiness.Unconfirmed : Readiness.Healthy;
+        }
+
+        return assignment.Wanted ? Readiness.Unhealthy : Readiness.Leaving;
+    }
+
+    /// <summary>Closes this node's private ports, and leads from its private address to the address on which programs listen.</summary>
+    private void AddOwnPorts()
+    {
+        var assigned = _state.Running.Assignments.On(_local.Node).ToList();
+        var closed = assigned.Concat(_local.Departed).SelectMany(PrivatePorts).SelectMany(KeysOf);
+        var open = assigned.SelectMany(PortsOf).Where(item => item.Port.IsPublic).SelectMany(KeysOf);
+        _elements.UnionWith(closed.Except(open).Select(key => new TableElement(Ruleset.Closed, key)));
+        if (_local.Bind is { } bind)
+        {
+            // The engine itself translates the ports that it publishes.
+            var direct = assigned.Concat(_local.Departed).SelectMany(PortsOf).Where(item => item.Port.Inside is null);
+            var published = assigned.SelectMany(PortsOf).Where(item => item.Port.Inside is not null);
+            var keys = direct.SelectMany(KeysOf).Except(published.SelectMany(KeysOf));
+            _elements.UnionWith(keys.Select(key => new TableElement(Ruleset.Listeners, key, $"{bind}")));
+        }
+    }
+
+    private static IEnumerable<string> KeysOf((PortSpec Port, int Number) item) =>
+        ServicePorts.ProtocolsOf(item.Port).Select(name => string.Create(CultureInfo.InvariantCulture, $"{name} . {item.Number}"));
+
+    /// <summary>Collects the instances behind one service. New connections go to those with the best readiness.</summary>
+    private sealed class Candidates(Readiness worst)
+    {
+        private readonly List<Target> _active = [];
+        private readonly List<Target> _allowed = [];
+        private Readiness _best = worst;
+
+        public void Add(Target target, Readiness readiness)
+        {
+            _allowed.Add(target);
+            if (readiness < _best)
+            {
+                _active.Clear();
+                _best = readiness;
+            }
+
+            if (readiness == _best)
+            {
+                _active.Add(target);
+            }
+        }
+
+        public Targets ToTargets() => new([.. _active], [.. _allowed]);
+    }
+}

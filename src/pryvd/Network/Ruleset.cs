@@ -1,0 +1,194 @@
+using System.Globalization;
+using System.Text;
+
+namespace Pryvd.Network;
+
+/// <summary>
+/// Writes a plan as a script for nft. The rules are constant, and everything that depends on instances is an element of a set or
+/// a map, so a change of the plan only adds and deletes a few elements. DESIGN.md follows a packet through the rules.
+/// </summary>
+public static class Ruleset
+{
+    public const string Table = "inet pryvd";
+
+    /// <summary>The WireGuard interface.</summary>
+    public const string Tunnel = "pryvd0";
+
+    /// <summary>The two ends of the veth pair through which a node reaches its own instances.</summary>
+    public const string MirrorA = "pryvd1";
+    public const string MirrorB = "pryvd2";
+
+    /// <summary>The discard port. Nodes connect to it to measure the tunnel, and a refusal counts as an answer.</summary>
+    public const int ProbePort = 9;
+
+    /// <summary>The entries of a service with several targets. The number divides evenly among up to six targets.</summary>
+    public const int Slots = 60;
+
+    /// <summary>The chain whose rules show that the table is intact.</summary>
+    public const string IngressChain = "ingress_filter";
+
+    public const string Bridges = "bridges";
+    public const string Closed = "closed";
+    public const string Containers = "containers";
+    public const string Deliveries = "deliveries";
+    public const string Listeners = "listeners";
+    public const string Restricted = "restricted";
+
+    /// <summary>Deletes the table. Declaring it first avoids an error if it does not exist.</summary>
+    public const string Removal = $"table {Table}\ndelete table {Table}\n";
+
+    /// <summary>Returns a script that replaces the whole table in one transaction.</summary>
+    public static string Full(NetworkPlan plan)
+    {
+        var script = new StringBuilder(Removal).Append(Rules(plan));
+        var elements = plan.Services.SelectMany(item => ElementsOf(plan, item.Key, item.Value));
+        Append(script, "add", plan.Elements.Concat(elements));
+        return script.ToString();
+    }
+
+    /// <summary>Returns a script that turns one plan's table into the other's, or an empty string if they are equal.</summary>
+    public static string Difference(NetworkPlan before, NetworkPlan after)
+    {
+        var (old, now) = (before.Elements.ToHashSet(), after.Elements.ToHashSet());
+        old.UnionWith(ChangedElements(before, after));
+        now.UnionWith(ChangedElements(after, before));
+        var script = new StringBuilder();
+        Append(script, "delete", old.Where(element => !now.Contains(element)).Select(element => element with { Value = "" }));
+        Append(script, "add", now.Where(element => !old.Contains(element)));
+        return script.ToString();
+    }
+
+    private static IEnumerable<TableElement> ChangedElements(NetworkPlan plan, NetworkPlan other) =>
+        plan
+            .Services.Where(item =>
+                !other.Services.TryGetValue(item.Key, out var targets) || !targets.Active.AsSpan().SequenceEqual(item.Value.Active)
+            )
+            .SelectMany(item => ElementsOf(plan, item.Key, item.Value));
+
+    private static IEnumerable<TableElement> ElementsOf(NetworkPlan plan, Service service, Targets targets)
+    {
+        var (prefix, key) =
+            service.Port == 0
+                ? ("part", $"{service.Address}")
+                : ("port", Text($"{service.Address} . {service.Protocol} . {service.Port}"));
+        var active = targets.Active;
+
+        // Each node starts at another target, so that the nodes together use all targets even if there are more than slots.
+        var first = (int)(plan.Address.Value % int.MaxValue / 2);
+        return active.Length switch
+        {
+            0 => [new TableElement($"{prefix}_waiting", key)],
+            1 => [new TableElement($"{prefix}_single", key, ValueOf(active[0]))],
+            _ => Enumerable
+                .Range(0, Slots)
+                .Select(slot => new TableElement(
+                    $"{prefix}_balanced",
+                    Text($"{key} . {slot}"),
+                    ValueOf(active[(first + slot) % active.Length])
+                )),
+        };
+    }
+
+    private static string ValueOf(Target target) =>
+        target.Port == 0 ? $"{target.Address}" : Text($"{target.Address} . {target.Port}");
+
+    private static void Append(StringBuilder script, string verb, IEnumerable<TableElement> elements)
+    {
+        foreach (var set in elements.GroupBy(element => element.Set))
+        {
+            script.Append(verb).Append($" element {Table} ").Append(set.Key).Append(" {\n");
+            foreach (var element in set)
+            {
+                script.Append(element.Key).Append(element.Value.Length > 0 ? " : " : "").Append(element.Value).Append(",\n");
+            }
+
+            script.Append("}\n");
+        }
+    }
+
+    private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+
+    private static string Rules(NetworkPlan plan)
+    {
+        var (own, range, services) = (plan.Address, plan.Network.Range, plan.Network.ServiceRange);
+        const string service = "ip daddr . meta l4proto . th dport";
+        return Text(
+            $$"""
+            table {{Table}} {
+              map port_single { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }
+              map port_balanced { typeof {{service}} . numgen random mod {{Slots}} : ip daddr . th dport; }
+              set port_waiting { type ipv4_addr . inet_proto . inet_service; }
+              map part_single { type ipv4_addr : ipv4_addr; }
+              map part_balanced { typeof ip daddr . numgen random mod {{Slots}} : ip daddr; }
+              set part_waiting { type ipv4_addr; }
+              map {{Listeners}} { type inet_proto . inet_service : ipv4_addr; }
+              map {{Deliveries}} { type ipv4_addr : ipv4_addr; }
+              set {{Closed}} { type inet_proto . inet_service; }
+              set {{Containers}} { type ipv4_addr; }
+              set {{Restricted}} { type ipv4_addr; }
+              set {{Bridges}} { type ifname; }
+
+              chain mirror {
+                type filter hook prerouting priority -300;
+                iifname { "{{MirrorA}}", "{{MirrorB}}" } ip saddr set {{plan.Network.Mirror}} ip daddr set {{own}}
+              }
+              chain {{IngressChain}} {
+                type filter hook prerouting priority -150;
+                ct direction reply ct original ip daddr {{services}} jump hide_refusal
+                iifname "{{Tunnel}}" goto from_tunnel
+                iifname { "lo", "{{MirrorA}}", "{{MirrorB}}" } accept
+                iifname @{{Bridges}} accept
+                ip daddr {{range}} drop
+                ip saddr {{range}} drop
+                ct direction reply accept
+                meta l4proto . th dport @{{Closed}} fib daddr type local drop
+                ip daddr @{{Containers}} fib daddr . iif oif missing drop
+              }
+              chain hide_refusal {
+                tcp flags & rst == rst ct status & dnat == dnat ct status & assured == 0 drop
+              }
+              chain from_tunnel {
+                ct direction reply accept
+                ip daddr != {{range}} drop
+                ip daddr {{services}} drop
+                ip daddr {{own}} meta l4proto { tcp, udp } th dport {{ProbePort}} accept
+                ip saddr @{{Restricted}} drop
+              }
+
+              chain translate {
+                tcp flags & syn == 0 return
+                meta l4proto { tcp, udp } dnat ip to {{service}} map @port_single
+                meta l4proto { tcp, udp } dnat ip to {{service}} . numgen random mod {{Slots}} map @port_balanced
+                dnat ip to ip daddr map @part_single
+                dnat ip to ip daddr . numgen random mod {{Slots}} map @part_balanced
+                dnat ip to ip daddr map @{{Deliveries}}
+                ip daddr {{own}} dnat ip to meta l4proto . th dport map @{{Listeners}}
+              }
+              chain translate_received { type nat hook prerouting priority -110; ip daddr {{range}} jump translate; }
+              chain translate_sent { type nat hook output priority -110; ip daddr {{range}} jump translate; }
+              chain translate_source {
+                type nat hook postrouting priority 90;
+                ct original ip daddr {{services}} snat ip to {{own}}
+                oifname "{{Tunnel}}" ip saddr != {{own}} snat ip to {{own}}
+              }
+
+              chain untranslated {
+                tcp flags & syn == 0 reject with tcp reset
+                {{service}} @port_waiting drop
+                ip daddr @part_waiting drop
+                meta l4proto tcp reject with tcp reset
+                reject
+              }
+              chain filter_sent { type filter hook output priority -10; ip daddr {{services}} goto untranslated; }
+              chain filter_forwarded {
+                type filter hook forward priority -10;
+                ip daddr {{services}} goto untranslated
+                iifname "{{Tunnel}}" oifname "{{Tunnel}}" drop
+                oifname "{{Tunnel}}" tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu
+              }
+            }
+
+            """
+        );
+    }
+}
