@@ -25,6 +25,12 @@ internal static class ComponentRequests
                 program => new ArtifactInfo(program.Artifact!.Sha256, program.Artifact.Size, program.Image?.Id ?? ""),
                 StringComparer.Ordinal
             );
+        var programs = state.Running.Components.Values.SelectMany(component => component.Spec.ProcessSpecs);
+        foreach (var bundle in programs.SelectMany(program => program.Bundles))
+        {
+            known.TryAdd(bundle.Sha256, new ArtifactInfo(bundle.Sha256, bundle.Size));
+        }
+
         var (specs, faults) = SpecFiles.Read([.. files.Select(file => ToSpecFile(file) with { ClusterArtifacts = known })]);
         return faults.Count == 0 ? specs : throw Errors.Invalid(string.Join('\n', faults));
     }

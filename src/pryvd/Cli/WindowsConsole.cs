@@ -44,10 +44,15 @@ internal sealed class WindowsConsole : IDisposable
         );
     }
 
-    /// <summary>Enables UTF-8 output and escape sequences for colours and cursor movement.</summary>
+    /// <summary>Enables UTF-8 for input and output, and escape sequences for colours and cursor movement.</summary>
     public static void Prepare()
     {
         Console.OutputEncoding = Encoding.UTF8;
+        if (GetMode(GetHandle(Input), out _))
+        {
+            Console.InputEncoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
+        }
+
         if (GetMode(GetHandle(Output), out var mode))
         {
             _ = SetMode(GetHandle(Output), mode | UnderstandsSequences);

@@ -168,6 +168,12 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
             );
     }
 
+    public IEnumerable<string> BundleSources() =>
+        ((document.Find("bundles") as YamlList)?.Items ?? [])
+            .OfType<YamlMap>()
+            .Select(bundle => bundle.Text("source"))
+            .Where(source => source.Length > 0);
+
     /// <summary>Whether the image is given as a file next to the component file, rather than as an image name.</summary>
     public static bool IsImageFile(string image) =>
         image.StartsWith('.')

@@ -57,19 +57,23 @@ public static class SpecFiles
                 .Documents.OfType<YamlMap>()
                 .Select(document => new SpecBuilder(document, NoTemplates))
                 .SelectMany(builder => builder.Parts().Prepend(builder))
-                .Select(builder =>
-                    builder.Artifact() is var (path, format)
-                        ? new ContentReference(
-                            path,
-                            format == ArtifactFormat.Image,
-                            format != ArtifactFormat.Image || SpecBuilder.IsImageFile(path),
-                            builder.Sha256
-                        )
-                        : null
-                )
-                .OfType<ContentReference>()
+                .SelectMany(ContentsOf)
                 .Distinct(),
         ];
+
+    private static IEnumerable<ContentReference> ContentsOf(SpecBuilder builder)
+    {
+        if (builder.Artifact() is var (path, format))
+        {
+            var isImage = format == ArtifactFormat.Image;
+            yield return new ContentReference(path, isImage, !isImage || SpecBuilder.IsImageFile(path), builder.Sha256);
+        }
+
+        foreach (var source in builder.BundleSources())
+        {
+            yield return new ContentReference(ContentReference.BundlePrefix + source, IsImage: false, IsFile: true);
+        }
+    }
 
     /// <summary>Lists the external templates that a file references, as far as it can be parsed.</summary>
     public static IReadOnlyList<string> TemplatePaths(string yaml) =>
@@ -198,7 +202,40 @@ public static class SpecFiles
             );
         }
 
-        return builder.Build(artifact, image, stopSignal, parts);
+        var spec = builder.Build(artifact, image, stopSignal, parts);
+        var bundles = new List<BundleSpec>();
+        foreach (var bundle in spec.Bundles)
+        {
+            var info = FindBundle(file, bundle);
+            if (info is null)
+            {
+                var error =
+                    bundle.Sha256.Length == 0
+                        ? $"'{Clip.To(bundle.Source, 128)}' was not provided; put it next to the component file"
+                        : $"no component in the cluster currently uses '{Clip.To(bundle.Source, 128)}' with this sha256; omit sha256 to use the files next to the component file";
+                faults.Add(Fault(file, positions.Find($"{path}bundles[{bundles.Count}]"), error));
+            }
+
+            // Only the last segment is stored, so that the spec does not depend on where the component file lies.
+            var name = bundle.Source.TrimEnd('/').Split('/')[^1];
+            bundles.Add(new BundleSpec(name, bundle.Mount, info?.Sha256 ?? new string('0', 64), info?.Size ?? 0));
+        }
+
+        return spec with
+        {
+            Bundles = bundles,
+        };
+    }
+
+    private static ArtifactInfo? FindBundle(SpecFile file, BundleSpec bundle)
+    {
+        if (file.ClusterArtifacts.TryGetValue(bundle.Sha256, out var stored))
+        {
+            return stored;
+        }
+
+        var local = file.Artifacts.GetValueOrDefault(ContentReference.BundlePrefix + bundle.Source);
+        return bundle.Sha256.Length == 0 || bundle.Sha256 == local?.Sha256 ? local : null;
     }
 
     /// <summary>Returns the first top-level key that belongs inside a part, if the document has parts.</summary>
@@ -301,7 +338,14 @@ public sealed record ArtifactInfo(string Sha256, long Size, string ImageId = "",
 /// <summary>An artifact or image that a component file references.</summary>
 /// <param name="IsFile">True for a path next to the file; false for an image in a container engine.</param>
 /// <param name="Sha256">The pinned content hash; empty to use the current content.</param>
-public sealed record ContentReference(string Name, bool IsImage, bool IsFile, string Sha256 = "");
+public sealed record ContentReference(string Name, bool IsImage, bool IsFile, string Sha256 = "")
+{
+    /// <summary>Precedes the path of a bundle in its name, because an artifact or an image may have the same path.</summary>
+    public const string BundlePrefix = "bundle:";
+
+    /// <summary>The path of a bundle, or null for other content.</summary>
+    public string? BundlePath => Name.StartsWith(BundlePrefix, StringComparison.Ordinal) ? Name[BundlePrefix.Length..] : null;
+}
 
 /// <summary>An error in a component file: what is wrong, where, and what to do. Line and column are 1-based.</summary>
 public sealed record SpecFault(string File, int Line, int Column, string Message)

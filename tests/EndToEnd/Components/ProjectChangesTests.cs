@@ -76,6 +76,44 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
         );
     }
 
+    [ContainerFact]
+    public async Task Folders_travel_with_the_project_and_data_is_found_after_edits()
+    {
+        await StartAsync();
+        var folder = Directory.CreateDirectory(Nodes[0].PathOf("one/docker")).FullName;
+        var other = Directory.CreateDirectory(Nodes[0].PathOf("two/docker")).FullName;
+        Directory.CreateDirectory($"{folder}/web");
+        await File.WriteAllBytesAsync($"{folder}/web/logo.png", [0x89, 0, 0xff]);
+        await File.WriteAllTextAsync($"{folder}/web/page", "welcome");
+        File.CreateSymbolicLink($"{folder}/web/index", "/html/page");
+        (await Apply(folder, "'./web:/html:ro', 'up:/html/up', './data/db:/db'", "up: ")).Ok();
+        await Run("echo picture >/html/up/file; echo row >/db/file");
+        Assert.Contains("0 changed", (await Apply(folder, "'./web:/html:ro', 'up:/html/up', './data/db:/db'", "up: ")).Ok().Out, StringComparison.Ordinal);
+
+        await File.WriteAllTextAsync($"{folder}/web/page", "hello ");
+        const string edited = "'./web:/html:ro', 'uploads:/html/up', './data:/all:ro'";
+        (await Apply(folder, edited, "uploads: { name: docker_up }")).Ok();
+        Assert.Equal("hello picture\nrow\n", await Run("test -s /html/logo.png && cat /html/index /html/up/file /all/db/file"));
+
+        Directory.CreateDirectory($"{other}/pg");
+        await File.WriteAllTextAsync($"{other}/pg/PG_VERSION", "16");
+        var stopped = await Apply(other, "'./pg:/db'", "");
+        Assert.Equal(1, stopped.ExitCode);
+        Assert.Contains("./pg", stopped.Error, StringComparison.Ordinal);
+        Assert.Contains($"last applied from {folder}", (await Apply(other, "'./pg:/db'", "", "--without-data")).Ok().Error, StringComparison.Ordinal);
+
+        async Task<CommandResult> Apply(string from, string mounts, string volumes, params string[] more)
+        {
+            await File.WriteAllTextAsync(
+                $"{from}/compose.yaml",
+                $"services:\n  web: {{ image: 'localhost/tiny:1', restart: always, stop_grace_period: 100ms, volumes: [{mounts}] }}\nvolumes: {{ {volumes} }}\nx-pryvd: {{ update: {{ healthy_for: 1s }} }}\n"
+            );
+            return await Nodes[0].Cli(["component", "apply", $"{from}/compose.yaml", "--yes", "--timeout", "120s", .. more]);
+        }
+
+        async Task<string> Run(string script) => (await PryvdProgram.RunAsync(["--socket", Nodes[0].Socket, "exec", "docker/web", "sh", "-c", script])).Ok().Out;
+    }
+
     private async Task<ContainerEngine> StartAsync()
     {
         var podman = Own(ContainerEngine.New());

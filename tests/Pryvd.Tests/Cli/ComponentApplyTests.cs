@@ -127,7 +127,7 @@ public sealed class ComponentApplyTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "component", "apply", _folder.In("compose.yaml"), "--yes", "--no-build");
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
         Assert.Contains("+ secret NEW_PASSWORD of web\n", run.Out.ToString(), StringComparison.Ordinal);
-        var set = Assert.Single(daemon.RequestsOf<SetVarsRequest>());
+        var set = Assert.Single(daemon.RequestsOf<SetVarsRequest>(), request => request.Vars[0].Secret);
         Assert.Equal(
             ["component/web NEW_PASSWORD \"geheim\" True", "component/web OPEN_PASSWORD \"open\" True"],
             set.Vars.Select(item => $"{item.Scope} {item.Key} {item.Json} {item.Secret}")
@@ -188,7 +188,7 @@ public sealed class ComponentApplyTests : IDisposable
         Assert.Equal("", await Applied("second", "first"));
         Assert.Equal("+ secret DB_PASSWORD_3 of web", await Applied("second", "third"));
         Assert.Equal("- secret DB_PASSWORD of web", await Applied("third"));
-        Assert.Equal(["DB_PASSWORD_2", "MAIL_TOKEN", "BY_HAND", "DB_PASSWORD_9", "DB_PASSWORD_3"], set.Select(item => item.Key));
+        Assert.Equal(["DB_PASSWORD_2", "MAIL_TOKEN", "BY_HAND", "DB_PASSWORD_9", "compose.project", "DB_PASSWORD_3"], set.Select(item => item.Key));
         Assert.Contains(
             "${var.DB_PASSWORD_3}",
             daemon.RequestsOf<ApplyComponentsRequest>()[^1].Files[0].Yaml,

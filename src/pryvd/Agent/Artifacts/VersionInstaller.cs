@@ -88,12 +88,18 @@ internal sealed class VersionInstaller(
             var artifact = spec.Artifact is { } reference
                 ? await fetcher.FetchAsync(reference, () => onStage(VersionStage.Fetching), cancel)
                 : null;
+            var bundles = new Dictionary<string, string>(StringComparer.Ordinal);
+            foreach (var bundle in spec.Bundles)
+            {
+                bundles[bundle.Sha256] = await fetcher.FetchAsync(bundle.Artifact, () => onStage(VersionStage.Fetching), cancel);
+            }
+
             if (spec.Image is not null)
             {
                 onStage(VersionStage.Preparing);
             }
 
-            await fetcher.Store.WithSpaceAsync(() => Task.Run(() => Unpack(folder, spec, artifact), cancel));
+            await fetcher.Store.WithSpaceAsync(() => Task.Run(() => Unpack(folder, spec, artifact, bundles), cancel));
             if (spec.Prepare.Count > 0)
             {
                 onStage(VersionStage.Preparing);
@@ -110,7 +116,8 @@ internal sealed class VersionInstaller(
         }
     }
 
-    private void Unpack(string folder, ComponentSpec spec, string? artifact)
+    /// <param name="bundles">The stored archives of the bundles, by hash.</param>
+    private void Unpack(string folder, ComponentSpec spec, string? artifact, Dictionary<string, string> bundles)
     {
         DurableFile.CreateFolder(self.Paths.Versions);
         DurableFile.CreateFolder(Path.GetDirectoryName(folder)!);
@@ -121,6 +128,10 @@ internal sealed class VersionInstaller(
         {
             DurableFile.CreateFolder(staging);
             Fill(staging, folder, spec, artifact);
+            foreach (var (sha256, archive) in bundles)
+            {
+                UnpackedBundle.Unpack(archive, sha256, staging);
+            }
         }
         catch (Exception failure) when (failure is ArtifactException or IOException or UnauthorizedAccessException)
         {

@@ -48,7 +48,7 @@ public static class StartRequestBuilder
             Unit =
             [
                 .. spec.Unit.SelectMany(setting =>
-                    setting.Value.Select(text => $"{setting.Key}={Interpolate(text, environment, configuration.Values)}")
+                    setting.Value.Select(text => UnitLine(setting.Key, text, environment, configuration.Values))
                 ),
             ],
             AutoPorts =
@@ -71,6 +71,22 @@ public static class StartRequestBuilder
     public static Redactor RedactorFor(Assignment assignment, AgentSelf self, Epoch epoch, Configuration configuration) =>
         Redactor.Create(assignment.Spec, EnvironmentOf(assignment, self, epoch, configuration), configuration);
 
+    /// <summary>Returns a line of a unit file. The values of variables stay text, although systemd reads the line again.</summary>
+    internal static string UnitLine(
+        string key,
+        string text,
+        IReadOnlyDictionary<string, string> environment,
+        IReadOnlyDictionary<string, string> variables
+    )
+    {
+        var filled = Placeholders.Expand(text, name =>
+            environment.TryGetValue(name, out var value) || variables.TryGetValue(name, out value)
+                ? SystemdText.Escape(key, value)
+                : $"${{{name}}}"
+        );
+        return $"{key}={filled}";
+    }
+
     private static ContainerRequest ContainerOf(Assignment assignment, ImageSpec image, AgentSelf self)
     {
         var files = assignment.Spec.Files.Count > 0 ? self.Paths.FilesOf(assignment.Instance) : null;
@@ -89,6 +105,8 @@ public static class StartRequestBuilder
                     .Spec.Files.Where(file => file.Mount.Length > 0)
                     .Select(file => new ContainerMount($"{files}/{file.Path}", file.Mount, IsReadOnly: true)),
             ],
+            ImageArchive = $"{self.Paths.Artifacts}/{assignment.Spec.Artifact?.Sha256}",
+            Bundles = assignment.Spec.Bundles,
             WritableFiles = [.. assignment.Spec.Files.Where(file => file.IsWritten).Select(file => file.Path)],
             Network = PartNetworks.For(assignment, self),
         };

@@ -34,6 +34,7 @@ public sealed record VersionKey(string Component, long Version, string Content)
             spec.UserAndGroup ?? "",
             .. spec.Prepare.SelectMany(step => step.Command.Append("").Append($"{step.TimeoutMs}")),
             "",
+            .. spec.Bundles.Select(bundle => bundle.Sha256),
             .. spec.Prepare.Count == 0
                 ? []
                 : spec.Environment.OrderBy(v => v.Key, StringComparer.Ordinal).SelectMany(v => new[] { v.Key, v.Value }),

@@ -85,6 +85,12 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     /// </summary>
     public IReadOnlyList<string> WritableFiles { get; init; } = [];
 
+    /// <summary>Path of the stored image, or empty if unknown.</summary>
+    public string ImageArchive { get; init; } = "";
+
+    /// <summary>The bundles, which are unpacked in the folder of the version.</summary>
+    public IReadOnlyList<BundleSpec> Bundles { get; init; } = [];
+
     /// <summary>The container's network, or null to use the node's network.</summary>
     public ContainerNetwork? Network { get; init; }
 

@@ -17,8 +17,7 @@ internal sealed class NodeImages(string? enginePath)
 
     private const int MaxErrorLength = 300;
 
-    /// <summary>Subfolder of the instance's data folder that stores the hash of each writable file's initial content.</summary>
-    private const string HashFolder = ".pryvd-files";
+    internal const UnixFileMode FolderMode = (UnixFileMode)0b111_101_101;
 
     private const string NoSpace = "no space left on device";
 
@@ -100,13 +99,7 @@ internal sealed class NodeImages(string? enginePath)
         var container = request.Container!;
         var image = ImageInfo.Read(container.Version)
             ?? throw new FileNotFoundException($"The image of {request.Instance} is not ready on this node.");
-        var readOnly = container.Settings.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
-
-        // Sort outer folders first, so that they are populated from the image before nested folders are created.
-        var mounts = Targets(container.Data, image.Volumes, container.Folders)
-            .OrderBy(target => container.HomePathOf(target).Length)
-            .Select(target => new ContainerMount(FolderOf(container, target, image), target, readOnly.Contains(target)))
-            .ToList();
+        var mounts = new ContainerFolders(container, image).Prepare();
         if (container.Files is { } files)
         {
             // The files may have been rendered before the image's user was known.
@@ -125,22 +118,22 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// Returns the container paths to mount: the component's data paths and the image's declared volumes. Nested paths are not
-    /// mounted separately, because the container could replace them with links that point outside the data folder.
+    /// Returns the container paths to mount: the component's data paths and the image's declared volumes. Every declared volume
+    /// needs a mount, because the engine would otherwise create a volume there that is removed with the container.
     /// </summary>
-    /// <param name="folders">Folder names by container path. A folder whose name is a path is shared with other parts, so it gets
-    /// its own mount.</param>
+    /// <param name="folders">Folder names by container path.</param>
     internal static IReadOnlyList<string> Targets(
         IEnumerable<string> data,
         IEnumerable<string> volumes,
         IReadOnlyDictionary<string, string> folders
     )
     {
-        var all = data.Concat(volumes.Select(path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path, "/"))))
+        var declared = volumes.Select(path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path, "/"))).ToList();
+        var all = data.Concat(declared)
             .Where(path => path != "/")
             .Distinct(StringComparer.Ordinal)
             .ToList();
-        return [.. all.Where(path => SpecRules.IsMount(path, all, folders))];
+        return [.. all.Where(path => declared.Contains(path) || SpecRules.IsMount(path, all, folders))];
     }
 
     /// <summary>
@@ -164,7 +157,7 @@ internal sealed class NodeImages(string? enginePath)
 
     // Prepares and returns the host folder for a container path, inside the instance's data folder. The container's user becomes
     // the owner of the files, regardless of who wrote them.
-    internal static string FolderOf(ContainerRequest container, string target, ImageInfo image)
+    internal static string FolderOf(ContainerRequest container, string target, ImageInfo image, bool isFilled = true)
     {
         var homePath = container.HomePathOf(target);
         RequireNoLink(container.Home, homePath, target);
@@ -172,7 +165,7 @@ internal sealed class NodeImages(string? enginePath)
         if (container.WritableFiles.Contains(homePath[1..], StringComparer.Ordinal))
         {
             EnsureParent(folder, image);
-            new WritableFile(folder, $"{container.Home}/{HashFolder}/{homePath[1..].Replace('/', '~')}").Update(
+            new WritableFile(folder, $"{container.Home}/{HomeState.Folder}/{homePath[1..].Replace('/', '~')}").Update(
                 $"{container.Files}{homePath}",
                 path => image.Account?.Chown(path, recursive: false)
             );
@@ -181,9 +174,14 @@ internal sealed class NodeImages(string? enginePath)
 
         var isNew = !Directory.Exists(folder);
         EnsureParent(folder, image);
-        if (isNew)
+        if (isNew && isFilled)
         {
-            ImageData.Fill(container.Version, image.Places?.GetValueOrDefault(target) ?? target, folder);
+            Fill(container, target, image, folder);
+        }
+        else if (isNew)
+        {
+            Directory.CreateDirectory(folder);
+            File.SetUnixFileMode(folder, FolderMode);
         }
 
         if (container.Folders.ContainsKey(target))
@@ -216,6 +214,33 @@ internal sealed class NodeImages(string? enginePath)
         return folder;
     }
 
+    /// <summary>
+    /// Populates a new folder from the image. Parts and versions with the same image share a version folder, which has only the
+    /// paths of the first one, so any other path is read from the image itself.
+    /// </summary>
+    private static void Fill(ContainerRequest container, string target, ImageInfo image, string folder)
+    {
+        if (image.Places?.ContainsKey(target) != false || !File.Exists(container.ImageArchive))
+        {
+            ImageData.Fill(container.Version, image.Places?.GetValueOrDefault(target) ?? target, folder);
+            return;
+        }
+
+        var layers = Directory.CreateDirectory($"{container.Version}/layers-{Path.GetRandomFileName()}").FullName;
+        try
+        {
+            ImageData.Fill(layers, ImageData.Collect(container.ImageArchive, [target], layers)[target], folder);
+        }
+        catch (ArtifactException failure)
+        {
+            throw new IOException(failure.Message, failure);
+        }
+        finally
+        {
+            Hosting.DirectoryTree.Delete(layers);
+        }
+    }
+
     /// <summary>Creates the parent folder if no part has created it yet.</summary>
     private static void EnsureParent(string homePath, ImageInfo image)
     {
@@ -231,7 +256,7 @@ internal sealed class NodeImages(string? enginePath)
     /// Rejects a mount path that passes through a symbolic link. A container can create links in its mounted folders, and
     /// mounting through such a link could expose any folder of the host.
     /// </summary>
-    private static void RequireNoLink(string home, string homePath, string target)
+    internal static void RequireNoLink(string home, string homePath, string target)
     {
         var at = home;
         foreach (var part in homePath.Split('/', StringSplitOptions.RemoveEmptyEntries))

@@ -31,6 +31,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         await new ArtifactUpload(call).Upload(files.Uploads);
         await files.Secrets.UploadAsync(call);
         var reply = await Apply(plan, ifVersion);
+        await (files.Secrets.Project?.SaveAsync(call) ?? Task.CompletedTask);
         if (yes)
         {
             Show(

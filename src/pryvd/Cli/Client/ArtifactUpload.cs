@@ -17,8 +17,8 @@ internal sealed class ArtifactUpload(Call call)
     {
         foreach (var (sha256, path) in uploads)
         {
-            var size = new FileInfo(path).Length;
-            if (await UploadIfMissing(sha256, path, sent => ShowProgress(path, sent, size)))
+            var size = 0L;
+            if (await UploadIfMissing(sha256, path, (sent, total) => ShowProgress(path, sent, size = total)))
             {
                 Print($"{Path.GetFileName(path)}: {size} bytes uploaded to this node.");
             }
@@ -27,7 +27,11 @@ internal sealed class ArtifactUpload(Call call)
 
     /// <summary>Returns false if the node already has the content.</summary>
     /// <param name="onProgress">Receives the number of bytes sent so far.</param>
-    public async Task<bool> UploadIfMissing(string sha256, string path, Action<long> onProgress)
+    public Task<bool> UploadIfMissing(string sha256, string path, Action<long> onProgress) =>
+        UploadIfMissing(sha256, path, (sent, _) => onProgress(sent));
+
+    /// <param name="onProgress">Receives the number of bytes sent so far, and the size of the content.</param>
+    private async Task<bool> UploadIfMissing(string sha256, string path, Action<long, long> onProgress)
     {
         var found = await call.Read(options =>
             call.Daemon.Artifacts.FindArtifactAsync(new FindArtifactRequest { Sha256 = sha256 }, options)
@@ -40,15 +44,15 @@ internal sealed class ArtifactUpload(Call call)
         return !found.Found;
     }
 
-    private async Task Upload(string sha256, string path, Action<long> onProgress)
+    private async Task Upload(string sha256, string path, Action<long, long> onProgress)
     {
-        await using var content = File.OpenRead(path);
+        await using var content = LocalBundle.OpenUpload(path);
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
         idle.CancelAfter(call.Timeout ?? _idleTimeout);
         try
         {
             using var stream = call.Daemon.Artifacts.PutArtifact(new CallOptions(cancellationToken: idle.Token));
-            await Send(stream.RequestStream, content, sha256, idle, onProgress);
+            await Send(stream.RequestStream, content, sha256, idle, sent => onProgress(sent, content.Length));
             await stream;
         }
         catch (Exception e)

@@ -78,7 +78,11 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             var file = new ComponentFile { Name = path, Yaml = yaml };
             foreach (var content in SpecFiles.Contents(file.Yaml))
             {
-                if (content.IsFile)
+                if (content.BundlePath is { } bundle)
+                {
+                    await LocalBundle.AddAsync(file, content.Name, ResolvePath(path, bundle), uploads, call.Stop);
+                }
+                else if (content.IsFile)
                 {
                     await Add(file, ResolvePath(path, content.Name), content, uploads, call.Stop);
                 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Pryvd.Cli.Parsing;
@@ -27,6 +28,7 @@ internal static class ComposeFolder
     )
     {
         var folder = file == "-" ? Directory.GetCurrentDirectory() : Path.GetDirectoryName(Path.GetFullPath(file))!;
+        var contents = new ConcurrentDictionary<string, LocalContent>(StringComparer.Ordinal);
         bool? IsFile(string path)
         {
             if (File.Exists(In(path)))
@@ -40,8 +42,10 @@ internal static class ComposeFolder
         return new ComposeEnvironment(variable, path => BoundedText.IfReadable(In(path), MaxBytes), IsFile)
         {
             Folder = ToComposePath(folder),
-            TimeZone = TimeZoneInfo.Local.Id,
+            TimeZone = ZoneName.For(TimeZoneInfo.Local),
             FilesIn = path => FilesIn(path, In(path)),
+            Inspect = path => contents.GetOrAdd(In(path), LocalBundle.Inspect),
+            Machine = Environment.MachineName,
             Glob = FilePattern.Find,
             ReadConfigFile = path => TextOf(In(path)),
             ModeOf = path =>
@@ -71,7 +75,7 @@ internal static class ComposeFolder
             [
                 .. Directory
                     .EnumerateFiles(folder, "*", options)
-                    .Take(SpecLimits.Files + 1)
+                    .Take(ComposeEnvironment.MaxEmbeddedFiles + 1)
                     .Order(StringComparer.Ordinal)
                     .Select(file => $"{path.TrimEnd('/')}/{ToComposePath(Path.GetRelativePath(folder, file))}"),
             ];

@@ -16,6 +16,9 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
 {
     public static readonly ExistingProject None = new([], []);
 
+    public ProjectRecord Record =>
+        Vars.FirstOrDefault(item => item.Key == AppliedProject.RecordKey) is { } stored ? AppliedProject.Read(stored) : ProjectRecord.None;
+
     /// <param name="component">Name of the project.</param>
     public static async Task<ExistingProject> LoadAsync(Call call, string component) =>
         new(await VarsAsync(call, component), await VersionsAsync(call, component));
@@ -75,6 +78,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         {
             StoredVariables = Vars.ToDictionary(item => item.Key, item => JsonText.Bare(item.Json), StringComparer.Ordinal),
             Versions = Versions,
+            Record = Record,
         };
 
     /// <summary>Returns whether the cluster already stores this value as a secret.</summary>

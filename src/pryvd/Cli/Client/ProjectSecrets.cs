@@ -16,6 +16,9 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
 {
     public static readonly ProjectSecrets None = new("", new Dictionary<string, string>());
 
+    /// <summary>The project that the secrets belong to; null if no compose file is applied.</summary>
+    public AppliedProject? Project { get; init; }
+
     /// <summary>One plan line for each new secret.</summary>
     public IEnumerable<string> Lines => Values.Keys.Select(key => $"+ secret {key} of {Component}");
 
@@ -40,6 +43,9 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
                 project.Name,
                 project.Secrets.Where(secret => !known.HasSecret(secret.Key, secret.Value)).ToDictionary(StringComparer.Ordinal)
             )
+            {
+                Project = new AppliedProject(project, known),
+            }
         );
     }
 

@@ -17,6 +17,10 @@ internal static class ComponentApply
             Description = "Check the registries for newer versions of the images in the files, and show which have changed",
         };
         var noBuild = ComponentArguments.NoBuild();
+        var withoutData = new Option<bool>("--without-data")
+        {
+            Description = "Apply a compose project even if a service would not see data that it sees in compose",
+        };
         var yes = Flags.Yes();
         return new Verb(
             "apply",
@@ -31,11 +35,17 @@ internal static class ComponentApply
             ifVersion,
             pull,
             noBuild,
+            withoutData,
             detach,
             yes,
         }.WithAction(globals, async call =>
         {
             var loaded = await ComponentFiles.Read(call, call.Value(files), call.Value(pull), isBuilt: !call.Value(noBuild));
+            if (loaded.Secrets.Project is { } project)
+            {
+                await project.ConfirmAsync(call, call.Value(yes), call.Value(withoutData));
+            }
+
             await new ApplyFlow(call, loaded).Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
         });
     }

@@ -90,6 +90,7 @@ internal static class ComponentDelete
             }
 
             VarSet.PrintNotes(call, reply.Notes);
+            await (isPurge ? AppliedProject.ForgetAsync(call, component) : Task.CompletedTask);
             await (call.Value(detach) ? Task.CompletedTask : new EndWait(call, component).Deleted());
             if (isPurge)
             {

@@ -28,6 +28,7 @@ internal static class ComponentPlan
             try
             {
                 var loaded = await ComponentFiles.Read(call, call.Value(files), isPulled: false, isBuilt: !call.Value(noBuild));
+                loaded.Secrets.Project?.Warn(call);
                 var plan = loaded.Secrets.RemoveResolvedWaits(
                     await call.Read(options =>
                         call.Daemon.Components.PlanComponentsAsync(

@@ -91,6 +91,7 @@ internal static class ComponentTakeOver
                     isLast ? copy.CopyFinalAsync(call.Stop) : copy.CopyLiveAsync(call.Stop)
                 )
                 .RunAsync(journal, call.Terminal.Clock);
+            await (input.Files.Secrets.Project?.SaveAsync(call) ?? Task.CompletedTask);
             call.Output.Print(
                 new JsonObject { ["component"] = spec.Name, ["project"] = name },
                 $"When you no longer need the old containers, remove them with 'docker compose -p {name} rm', and their volumes with 'docker volume rm'.",

@@ -13,6 +13,11 @@ internal static class UnitProperties
     // specifies. systemd then stops what is left, while the network is still up.
     private const string GuardUnit = "pryvd-guard.service";
 
+    private static readonly bool _hasSeLinux = File.Exists("/sys/fs/selinux/enforce");
+
+    // The folders whose programs SELinux lets systemd execute, each in the domain that the policy has for it.
+    private static readonly string[] _programFolders = ["/usr/", "/bin/", "/sbin/"];
+
     // Variables that systemd would add for a service with a user of its own.
     private static readonly string[] _implicitVariables = ["HOME", "USER", "LOGNAME", "SHELL", "LANG"];
 
@@ -22,6 +27,7 @@ internal static class UnitProperties
     public static void Append(BusMessage message, GuardUnitOrder unit, RunKey key, string environment, string slice)
     {
         var request = unit.Order;
+        var command = CommandOf(request.Command, _hasSeLinux);
         message.Array("(sv)", list =>
         {
             list.Property("Description", "s", v => v.Text($"{key} of pryvd"))
@@ -32,7 +38,7 @@ internal static class UnitProperties
                 .Property("ExecStart", "a(sasb)", v =>
                     v.Array("(sasb)", a =>
                         a.Struct("sasb", line =>
-                            line.Text(request.Command[0]).Strings(request.Command.Select(EscapeDollars)).Flag(false)
+                            line.Text(command[0]).Strings(command.Select(EscapeDollars)).Flag(false)
                         )
                     )
                 )
@@ -61,6 +67,15 @@ internal static class UnitProperties
             }
         });
     }
+
+    /// <summary>
+    /// SELinux forbids systemd to execute a file that is labelled as data, such as an artifact below /var/lib. Such a program is
+    /// started through nice, which systemd may execute, and which then runs as an unconfined service and changes nothing else.
+    /// </summary>
+    internal static IReadOnlyList<string> CommandOf(IReadOnlyList<string> command, bool hasSeLinux) =>
+        !hasSeLinux || _programFolders.Any(folder => command[0].StartsWith(folder, StringComparison.Ordinal))
+            ? command
+            : ["/usr/bin/nice", "-n", "0", "--", .. command];
 
     // Escapes dollar signs, because systemd would otherwise expand ${NAME} a second time. ExecStartEx with no-env-expand is not
     // an option: systemd 252 cannot reload that setting, so the unit would lose its slice and command after a daemon-reload.

@@ -55,6 +55,9 @@ public sealed record ComponentSpec
     /// <summary>Files rendered for each instance into the folder <see cref="InstanceVariables.Files"/>.</summary>
     public IReadOnlyList<FileSpec> Files { get; init; } = [];
 
+    /// <summary>For a container: folders and files that travel with the component.</summary>
+    public IReadOnlyList<BundleSpec> Bundles { get; init; } = [];
+
     public IReadOnlyList<PortSpec> Ports { get; init; } = [];
 
     public IReadOnlyList<CheckSpec> Checks { get; init; } = [];
@@ -190,7 +193,10 @@ public sealed record ComponentSpec
     public static string NameOfCopy(string part, int number) => string.Create(CultureInfo.InvariantCulture, $"{part}-{number}");
 
     /// <summary>All artifacts that a node needs to run the component.</summary>
-    public IEnumerable<ArtifactRef> Artifacts => ProcessSpecs.Select(process => process.Artifact).OfType<ArtifactRef>();
+    public IEnumerable<ArtifactRef> Artifacts =>
+        ProcessSpecs
+            .SelectMany(process => process.Bundles.Select(bundle => bundle.Artifact).Prepend(process.Artifact))
+            .OfType<ArtifactRef>();
 
     /// <summary>Maximum duration of a stop. Grace periods add up, because a part waits for the parts that depend on it.</summary>
     public int MaxStopMs => (int)Math.Min(int.MaxValue, ProcessSpecs.Sum(process => (long)process.Stop.GraceMs));

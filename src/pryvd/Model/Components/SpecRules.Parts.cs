@@ -83,6 +83,7 @@ public static partial class SpecRules
             .. Commands(part, hasVars),
             .. Environment(part, hasVars, isPart: true),
             .. Files(part, hasVars),
+            .. Bundles(part),
             .. Checks(part, hasVars),
             .. Limits(part),
             .. Policies(part),
@@ -187,19 +188,18 @@ public static partial class SpecRules
     private static bool IsFolderName(string name) =>
         name.Split('/') is [var top, ..]
         && IsFileName(top)
-        && top != PrivateFolders
+        && (top != PrivateFolders || name.Count(c => c == '/') >= 2)
         && (top.Length == name.Length || IsFolderPath($"/{name}"));
 
     /// <summary>
-    /// Returns true if a container path needs its own mount. A path below another data path needs no mount, unless the spec
-    /// explicitly maps the path to a subfolder of a named folder.
+    /// Returns true if a container path has its own place in the home. A path without a folder name that lies below another data
+    /// path is stored inside that path's folder.
     /// </summary>
     /// <param name="path">The path in the container.</param>
     /// <param name="all">All data paths.</param>
     /// <param name="folders">Folder names by path.</param>
     public static bool IsMount(string path, IEnumerable<string> all, IReadOnlyDictionary<string, string> folders) =>
-        folders.GetValueOrDefault(path, "").Contains('/', StringComparison.Ordinal)
-        || !all.Any(other => path.StartsWith(other + "/", StringComparison.Ordinal));
+        folders.ContainsKey(path) || !all.Any(other => path.StartsWith(other + "/", StringComparison.Ordinal));
 
     /// <summary>Checks that fixed addresses are unique and all in the same network.</summary>
     private static IEnumerable<SpecError> Addresses(ComponentSpec spec)

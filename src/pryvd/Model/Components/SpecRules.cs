@@ -79,6 +79,7 @@ public static partial class SpecRules
                 .. Commands(spec, hasVars),
                 .. Environment(spec, hasVars),
                 .. Files(spec, hasVars),
+                .. Bundles(spec),
                 .. Ports(spec),
                 .. PrivateNetworkKeys(spec),
                 .. Checks(spec, hasVars),

@@ -59,7 +59,10 @@ internal static class ContentCodecs
 
     public static readonly ValueSchema DataSchema = new EitherSchema(
         Codecs.WordList("a list of words").Schema,
-        new MapSchema(new StringSchema("a path in the container"), "names of folders with paths in the container")
+        new MapSchema(
+            new EitherSchema(new StringSchema("a path in the container"), new ListSchema(Codecs.Word.Schema, "a list of paths")),
+            "names of folders with paths in the container"
+        )
     );
 
     public static readonly RecordCodec<ArtifactRef> Artifact = new RecordCodec<ArtifactRef>(
@@ -184,7 +187,11 @@ internal static class ContentCodecs
             null => spec,
             YamlMap named => WithFolders(
                 spec,
-                [.. named.Entries.Select(entry => KeyValuePair.Create(((YamlText)entry.Value).Value, entry.Key.Value))]
+                [
+                    .. named.Entries.SelectMany(entry =>
+                        YamlNodes.Strings(entry.Value).Select(path => KeyValuePair.Create(path, entry.Key.Value))
+                    ),
+                ]
             ),
             YamlText name when spec.Image is null => spec with
             {
@@ -198,7 +205,7 @@ internal static class ContentCodecs
         {
             { Folders.Count: > 0, Image: null } => YamlNodes.From(spec.Folders.Values.First()),
             { Folders.Count: > 0, Image.Data: var paths } => YamlNodes.Map(
-                paths.Select(path => (spec.Folders[path], (YamlNode?)YamlNodes.From(path)))
+                paths.GroupBy(path => spec.Folders[path]).Select(same => (same.Key, (YamlNode?)Codecs.Strings.Write([.. same])))
             ),
             _ => spec.Image is null || spec.Image.Data.SequenceEqual(defaults.Image?.Data ?? [])
                 ? null

@@ -236,6 +236,13 @@ internal static class SpecFields
                 since: 2
             )
             .Add(
+                "bundles",
+                new ListCodec<BundleSpec>(BundleCodec.Bundle, "a list of folders or files, each with source and mount"),
+                s => s.Bundles,
+                (s, bundles) => s with { Bundles = bundles },
+                "with `image`: folders and files of any kind next to the component file that are sent to the nodes and mounted, [see below](#bundles)"
+            )
+            .Add(
                 "ports",
                 PlacementCodecs.Ports,
                 s => s.Ports,

@@ -58,13 +58,18 @@ internal sealed class ComponentFileWriter
     /// Writes a map on one line, such as <c>{ part: web, port: 80 }</c>, or as a block if it is too long. The value "true" is
     /// written as a Boolean.
     /// </summary>
-    public void Add(string key, IEnumerable<(string Key, string Value)> entries)
+    public void Add(string key, IEnumerable<(string Key, string Value)> entries) =>
+        Map(key, entries.Select(entry => (entry.Key, entry.Value == Yes ? Yes : YamlQuoting.Format(entry.Value))));
+
+    /// <summary>Writes a map in which a key with several values has a list.</summary>
+    public void Add(string key, ILookup<string, string> entries) =>
+        Map(key, entries.Select(same => (same.Key, OneOrList([.. same.Select(YamlQuoting.Format)]))));
+
+    private static string OneOrList(IReadOnlyList<string> values) => values is [var only] ? only : $"[{string.Join(", ", values)}]";
+
+    private void Map(string key, IEnumerable<(string Key, string Value)> formatted)
     {
-        var all = entries
-            .Select(entry =>
-                (Key: YamlQuoting.Format(entry.Key), Value: entry.Value == Yes ? Yes : YamlQuoting.Format(entry.Value))
-            )
-            .ToList();
+        var all = formatted.Select(entry => (Key: YamlQuoting.Format(entry.Key), entry.Value)).ToList();
         var inOneLine =
             $"{YamlQuoting.Format(key)}: {{ {string.Join(", ", all.Select(entry => $"{entry.Key}: {entry.Value}"))} }}";
         if (inOneLine.Length <= MaxLineLength)

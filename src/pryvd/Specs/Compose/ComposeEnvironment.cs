@@ -14,9 +14,18 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     public string Folder { get; init; } = "";
 
     /// <summary>
-    /// Lists the files below a folder in sorted order. The list is cut off at the file limit of a part plus one.
+    /// Lists the files below a folder in sorted order. The list is cut off when it has too many files to embed.
     /// </summary>
     public Func<string, IReadOnlyList<string>> FilesIn { get; init; } = _ => [];
+
+    /// <summary>Summarizes a folder or file. If null, <see cref="FilesIn"/> is used.</summary>
+    public Func<string, LocalContent>? Inspect { get; init; }
+
+    /// <summary>The host name of this machine.</summary>
+    public string Machine { get; init; } = "";
+
+    /// <summary>The record of earlier applications of the project.</summary>
+    public ProjectRecord Record { get; init; } = ProjectRecord.None;
 
     /// <summary>Lists the files that match an absolute pattern such as <c>/etc/app/*.env</c>, in sorted order.</summary>
     public Func<string, IReadOnlyList<string>> Glob { get; init; } = _ => [];
@@ -63,6 +72,12 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// The component versions stored in the cluster, current version first. The import reuses their folder names.
     /// </summary>
     public IReadOnlyList<ComponentSpec> Versions { get; init; } = [];
+
+    /// <summary>The largest number of files for which a folder is embedded in the component instead of sent as a bundle.</summary>
+    public const int MaxEmbeddedFiles = 32;
+
+    internal LocalContent ContentOf(string path) =>
+        Inspect?.Invoke(path) ?? new LocalContent(IsFile(path) == true ? 1 : FilesIn(path).Count);
 
     /// <summary>Normalizes a path: relative to the compose file if it is within that file's folder, otherwise absolute.</summary>
     internal string NormalizePath(string path)

@@ -60,10 +60,15 @@ public static partial class ComposeProject
             );
         }
 
+        if (!environment.IsApplied)
+        {
+            notes.MissingData.ForEach(notes.Add);
+        }
+
         ImportValidator.NoteRejections(name, component, ReferencedFiles(component, files, environment), root);
         return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null)
         {
-            Unset = interpolator.Unset,
+            Unset = interpolator.Unset, Record = project.Record, Services = project.Services, MissingData = [.. notes.MissingData.DistinctBy(note => note.Advice)],
             Builds = builds,
         };
     }

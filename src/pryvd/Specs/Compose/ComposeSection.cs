@@ -138,6 +138,10 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public void AddNote(SourcePosition at, string key, string advice) => notes.Add(at, key, advice);
 
+    /// <summary>Reports data that a service would not see.</summary>
+    public void AddMissingData(SourcePosition at, string advice) =>
+        notes.MissingData.Add(new ImportNote(at.File ?? notes.File, at.Line, "volumes", advice));
+
     public void AddNote(ServiceVariable variable, string advice) =>
         notes.Add(new ImportNote(variable.File ?? notes.File, variable.Line, variable.Name, advice));
 

@@ -4,34 +4,80 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Looks up the existing names of a project's data folders in the cluster. A new import must reuse these names, because the data
-/// is stored under them.
+/// Infers the folders of a project from its component in the cluster. This is needed for folders that the project's record does
+/// not have: those of version 0.4, and those of a component file that was imported and then applied.
 /// </summary>
 /// <param name="versions">See <see cref="ComposeEnvironment.Versions"/>.</param>
 internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versions)
 {
+    /// <summary>The parts of the current version.</summary>
+    public IReadOnlyList<ComponentSpec> Parts { get; } = versions is [var current, ..] ? current.Parts : [];
+
+    /// <summary>Returns the folder that a part currently has at a path, or null.</summary>
+    public string? FolderAt(string part, string target) =>
+        Parts.FirstOrDefault(known => known.Name == part)?.Folders.GetValueOrDefault(target);
+
     /// <summary>
     /// Returns the name of the existing data folder for a volume. Returns null for a new volume, even if another volume was
     /// previously mounted at the same path.
     /// </summary>
     /// <param name="path">The path from which a new name would be derived.</param>
-    public string? NameOf(Service service, ServiceVolume volume, string path)
+    /// <param name="isTaken">Whether a folder belongs to another source.</param>
+    public string? NameOf(Service service, ServiceVolume volume, string path, Func<string, bool> isTaken)
     {
         var names = versions
             .SelectMany(version => version.Parts)
             .Where(part => part.Name == service.Name && part.Folders.ContainsKey(volume.Target))
             .Select(part => (Name: part.Folders[volume.Target], IsWithin: IsWithin(part, volume.Target)))
+            .Where(known => IsFree(known.Name))
             .ToList();
         return names
             .Find(known =>
                 known.IsWithin
-                || known.Name == ProjectFolders.NameOf(path)
+                || known.Name == FolderNames.NameOf(path)
                 || $"/{known.Name}".EndsWith($"/{path}", StringComparison.Ordinal)
             )
             .Name
             ?? names.Find(known => MatchesName(known.Name, path)).Name
-            ?? UnmountedFolders(service).FirstOrDefault(name => MatchesName(name, path));
+            ?? UnmountedFolders(service).FirstOrDefault(name => IsFree(name) && MatchesName(name, path));
+
+        bool IsFree(string name) => !isTaken(name) && !IsPrivate(name);
     }
+
+    public static bool IsPrivate(string name) => ProjectPath.IsBelow(name, SpecRules.PrivateFolders);
+
+    /// <summary>Describes a folder by its use in the stored versions. Returns null if no version has the folder.</summary>
+    public RecordedFolder? Describe(string name)
+    {
+        var mounts = MountsByName[name].ToList();
+        if (mounts.Count == 0)
+        {
+            return null;
+        }
+
+        return new RecordedFolder(name)
+        {
+            IsWritten = mounts.Exists(mount =>
+                !mount.Part.Container.GetValueOrDefault(ContainerSettings.ReadOnlyData, []).Contains(mount.Target)
+            ),
+            IsDetached = !mounts.Exists(mount =>
+                mount.Part.Bundles.Any(bundle => bundle.Mount == mount.Target) || HasFilesBelow(mount.Part, mount.Target)
+            ),
+        };
+    }
+
+    /// <summary>Whether a part currently has the files of a folder embedded in the component.</summary>
+    public bool IsEmbedded(Service service, ServiceVolume volume) =>
+        Parts.Any(part => part.Name == service.Name && HasFilesBelow(part, volume.Target));
+
+    private static bool HasFilesBelow(ComponentSpec part, string target) =>
+        part.Files.Any(file => ProjectPath.IsBelow(file.Mount, target));
+
+    private ILookup<string, (ComponentSpec Part, string Target)> MountsByName =>
+        field ??= versions
+            .SelectMany(version => version.Parts)
+            .SelectMany(part => part.Folders.Select(folder => (Name: folder.Value, Mount: (part, folder.Key))))
+            .ToLookup(folder => folder.Name, folder => folder.Mount, StringComparer.Ordinal);
 
     /// <summary>
     /// Returns the existing folders whose mount path is no longer used by the service. These folders may now be mounted at
@@ -48,20 +94,13 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
 
     private static bool MatchesName(string known, string path) =>
         NumericSuffix().Replace(known, "") is var name
-        && (name == ProjectFolders.NameOf(path) || name == path[(path.LastIndexOf('/') + 1)..]);
+        && (name == FolderNames.NameOf(path) || name == path[(path.LastIndexOf('/') + 1)..]);
 
-    /// <summary>
-    /// Whether the data folder already exists in the current version and is not filled from the compose project. In that case the
-    /// program owns the files and may have changed them.
-    /// </summary>
-    /// <param name="name">The folder name.</param>
-    public bool IsPopulated(Service service, ServiceVolume volume, string name) =>
-        versions is [var current, ..]
-        && current.Parts.FirstOrDefault(part => part.Name == service.Name) is { } part
-        && part.Folders.GetValueOrDefault(volume.Target) == name
-        && !part.Files.Any(file =>
-            file.IsWritten ? file.Path == name && file.Template.Length > 0 : ProjectPath.IsBelow(file.Mount, volume.Target)
-        );
+    /// <summary>Whether a written file exists in the current version without initial content, as after a take-over.</summary>
+    /// <param name="name">The file's path in the home.</param>
+    public bool IsPopulated(string name) =>
+        Parts.Any(part => part.Folders.Values.Contains(name))
+        && !Parts.Any(part => part.Files.Any(file => file.IsWritten && file.Path == name && file.Template.Length > 0));
 
     /// <summary>Whether the folder is a subfolder of another folder that is mounted in the same container.</summary>
     private static bool IsWithin(ComponentSpec part, string target) =>

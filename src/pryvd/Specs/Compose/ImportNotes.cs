@@ -25,6 +25,9 @@ internal sealed class ImportNotes(string file, Func<string, string?> advice)
         }
     }
 
+    /// <summary>The reasons to stop before the project is applied.</summary>
+    public List<ImportNote> MissingData { get; } = [];
+
     public void Add(ImportNote note) => _notes.Add(note);
 
     /// <summary>Returns the notes, sorted by file and line.</summary>

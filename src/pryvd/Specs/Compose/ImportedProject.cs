@@ -19,6 +19,18 @@ public sealed record ImportedProject(
     /// <summary>Variables that the project references but that have neither a value nor a default.</summary>
     public IReadOnlyCollection<string> Unset { get; init; } = [];
 
+    /// <summary>The names of the services that become parts.</summary>
+    public IReadOnlyList<string> Services { get; init; } = [];
+
+    /// <summary>The record to store when the project is applied.</summary>
+    public ProjectRecord Record { get; init; } = ProjectRecord.None;
+
+    /// <summary>
+    /// The data that services would see in compose but not in pryvd, each with the way to keep it. These entries are among the
+    /// notes unless the project is being applied.
+    /// </summary>
+    public IReadOnlyList<ImportNote> MissingData { get; init; } = [];
+
     /// <summary>The images that the caller must build. Empty unless <see cref="ComposeEnvironment.BuildsImages"/>.</summary>
     public IReadOnlyList<ServiceBuild> Builds { get; init; } = [];
 }

@@ -1,13 +1,25 @@
+using System.Text.RegularExpressions;
 using Pryvd.Model.Components;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Converts the volumes of a service to data folders, embedded files, host mounts or network shares.</summary>
-internal sealed class PartVolumes
+/// <summary>Converts the volumes of a service to data folders, embedded files, bundles, host mounts or network shares.</summary>
+internal sealed partial class PartVolumes
 {
+    private const string HowToCopy =
+        "to keep the data, use 'pryvd component take-over' where the project runs, or copy it afterwards as docs/import.md explains";
+
+    /// <summary>A folder that loses more than half of its files, and at least this many, is probably an incomplete copy.</summary>
+    private const int MinSuspiciousLoss = 10;
+
     private readonly Service _service;
-    private readonly List<(string Key, string Value)> _data = [];
+    private readonly ProjectFolders _folders;
+    private readonly ProjectFiles _projectFiles;
+    private readonly ComposeEnvironment _environment;
+    private readonly List<(string Name, string Target)> _data = [];
     private readonly List<ProjectFiles.File> _files = [];
+    private readonly List<(string Source, string Mount)> _bundles = [];
     private readonly List<string> _hostMounts = [];
     private readonly List<string> _shares = [];
     private readonly List<string> _readOnly = [];
@@ -19,10 +31,14 @@ internal sealed class PartVolumes
     public PartVolumes(Service service, ProjectFolders folders, ProjectFiles files, ComposeEnvironment environment)
     {
         _service = service;
+        _folders = folders;
+        _projectFiles = files;
+        _environment = environment;
         var named = files.ConfigsAndSecretsOf(service).ToList();
         _namedFileCount = named.Count;
-        service.Volumes.Where(volume => !volume.IsTmpfs).ToList().ForEach(volume => Add(volume, folders, files, environment));
-        _files.AddRange(named);
+        service.Volumes.Where(volume => !volume.IsTmpfs).ToList().ForEach(Add);
+        _files.AddRange(named.Where(file => !file.IsBundle));
+        _bundles.AddRange(named.Where(file => file.IsBundle).Select(file => (file.Content, file.Mount)));
     }
 
     /// <summary>The container settings derived from the volumes, by name.</summary>
@@ -35,6 +51,9 @@ internal sealed class PartVolumes
         };
 
     private int RemainingFileCount => SpecLimits.Files - _namedFileCount - _files.Count;
+
+    /// <summary>Whether the user lists the service's bundles, which then replace those of the import.</summary>
+    private bool HasOwnBundles => (_service.Keys.Peek("x-pryvd") as YamlMap)?.Find("bundles") is not null;
 
     /// <summary>Whether a volume is the socket of a container engine.</summary>
     public static bool IsEngineSocket(ServiceVolume volume) =>
@@ -55,125 +74,257 @@ internal sealed class PartVolumes
     {
         if (_data.Count > 0)
         {
-            component.Add("data", _data);
+            component.Add("data", _data.ToLookup(folder => folder.Name, folder => folder.Target, StringComparer.Ordinal));
         }
 
         if (_files.Count > 0)
         {
             component.Group("files", () => _files.ForEach(file => file.Write(component)));
         }
+
+        if (_bundles.Count > 0)
+        {
+            component.Group("bundles", () => _bundles.ForEach(bundle => component.Item(() => WriteBundle(bundle))));
+        }
+
+        void WriteBundle((string Source, string Mount) bundle)
+        {
+            component.Add("source", _environment.FromComponent(bundle.Source));
+            component.Add("mount", bundle.Mount);
+        }
     }
 
-    private void Add(ServiceVolume volume, ProjectFolders folders, ProjectFiles files, ComposeEnvironment environment)
+    private void Add(ServiceVolume volume)
     {
         if (volume.Share.Length > 0)
         {
             _shares.Add(ComposeInterpolator.ForComponent(volume.Share));
-            _service.Keys.AddNote(
-                volume.At,
-                "volumes",
+            AddNote(
+                volume,
                 $"the engine mounts {volume.Source} for each container, as in compose; its data does not move with the instance and is not backed up"
             );
         }
-        else if (folders.IsHostMount(volume))
+        else if (_folders.IsHostMount(volume))
         {
-            _hostMounts.Add(FormatHostMount(volume, environment));
+            AddHostMount(volume);
         }
-        else if (folders.IsConfiguration(volume))
+        else if (_folders.IsConfiguration(volume))
         {
-            AddConfiguration(volume, folders, files);
+            AddConfiguration(volume);
         }
         else
         {
-            AddData(volume, folders, files);
+            AddData(volume);
+        }
+    }
+
+    private void AddHostMount(ServiceVolume volume)
+    {
+        _hostMounts.Add(FormatHostMount(volume, _environment));
+        if (_folders.ShowsOldData(volume))
+        {
+            AddNote(
+                volume,
+                $"{volume.Source} stays a folder of the machine, but the project's data is in the instance's home, so {_service.Name} does not see the live data at {volume.Target}; mount the volumes themselves, or use 'pryvd backup setup'"
+            );
+        }
+        else if (!volume.IsReadOnly && !RuntimePaths().IsMatch(volume.Source) && volume.Propagation.Length == 0)
+        {
+            AddNote(
+                volume,
+                $"{volume.Source} stays on the machine, so what {_service.Name} writes there does not move with the instance and is not backed up; use a volume for data, or add :ro"
+            );
+        }
+    }
+
+    /// <summary>Adds a folder or file that no service writes to. An empty folder becomes a data folder.</summary>
+    private void AddConfiguration(ServiceVolume volume)
+    {
+        var content = _environment.ContentOf(volume.Source);
+        var maxFiles = Math.Min(RemainingFileCount, ComposeEnvironment.MaxEmbeddedFiles);
+        var embedded = content.HasLinks ? null : _projectFiles.ReadVolume(volume, maxFiles);
+        if (embedded is { Count: > 0 } && IsBetterEmbedded(volume, embedded))
+        {
+            _files.AddRange(embedded);
+        }
+        else if (content is { Files: > 0, Obstacle: "" })
+        {
+            AddBundle(volume);
+        }
+        else if (volume.IsFile)
+        {
+            var reason = content.Obstacle.Length > 0 ? content.Obstacle : "is missing";
+            AddNote(volume, $"{volume.Source} was not imported because it {reason}; build an image that contains the file");
+            return;
+        }
+        else
+        {
+            AddData(volume);
+        }
+
+        if (!volume.IsReadOnly)
+        {
+            AddNote(volume, $"{volume.Source} is mounted read-only; if the program changes it, mount its folder instead, otherwise add :ro");
         }
     }
 
     /// <summary>
-    /// Embeds a read-only volume in the component as files. A folder that is too large to embed becomes a data folder.
+    /// Embedded files are readable in an imported component, and their secrets are stored as secrets. Otherwise a bundle is
+    /// closer to compose, because it replaces the image's whole folder.
     /// </summary>
-    private void AddConfiguration(ServiceVolume volume, ProjectFolders folders, ProjectFiles files)
+    private bool IsBetterEmbedded(ServiceVolume volume, IReadOnlyList<ProjectFiles.File> files) =>
+        volume.IsFile
+        || !_environment.IsApplied
+        || files.Any(file => file.Key == "template")
+        || _folders.Existing.IsEmbedded(_service, volume);
+
+    private void AddBundle(ServiceVolume volume)
     {
-        var known = files.ReadVolume(volume, RemainingFileCount);
-        if (known is { Count: > 0 })
+        _bundles.Add((volume.Source, volume.Target));
+        if (_environment.ContentOf(volume.Source).SecretFile is { Length: > 0 } secret)
         {
-            _files.AddRange(known);
-        }
-        else if (volume.IsFile)
-        {
-            _service.Keys.AddNote(
-                volume.At,
-                "volumes",
-                $"{volume.Source} was not imported because it is missing, not text, or too large; build an image that contains the file (FROM the image, COPY the file)"
+            AddNote(
+                volume,
+                $"{volume.Source} is stored unencrypted on the nodes, including {secret}; to store that file as a secret, move it out of the folder and list it under 'secrets'"
             );
         }
-        else if (TryMount(folders.Add(_service, volume), volume) && known is null)
+
+        if (!_environment.IsApplied)
         {
-            folders.NoteDataNotCopied(_service, volume);
+            AddNote(volume, $"{volume.Source} is sent to the nodes as a bundle each time the component is applied, so keep it at that path");
         }
     }
 
-    private void AddData(ServiceVolume volume, ProjectFolders folders, ProjectFiles files)
+    private void AddData(ServiceVolume volume)
     {
-        var name = folders.Add(_service, volume);
-        if (!TryMount(name, volume))
+        var name = _folders.Add(_service, volume);
+        Mount(name, volume.Target, volume.IsReadOnly);
+        foreach (var (folder, target) in _folders.DisplacedIn(_service, volume))
         {
+            if (folder.IsFile)
+            {
+                AddNote(volume, $"{_service.Name} does not see the live file at {target}; mount that file by itself");
+            }
+            else
+            {
+                Mount(folder.Name, target, volume.IsReadOnly);
+            }
+        }
+
+        if (volume.IsFile)
+        {
+            AddWrittenFile(volume, name);
+        }
+        else if (volume.IsPath)
+        {
+            AddLocalFiles(volume);
+        }
+        else if (volume.IsExternal && !_environment.IsTakenOver && !_folders.IsKnown(volume))
+        {
+            AddNote(volume, $"the data in {volume.Source} is not copied automatically; {HowToCopy}");
+        }
+    }
+
+    private void AddWrittenFile(ServiceVolume volume, string name)
+    {
+        var isPopulated = _environment.IsTakenOver || _folders.Existing.IsPopulated(name);
+        if (!_files.Exists(file => file.IsWritten && file.RelativePath == name))
+        {
+            _files.Add(_projectFiles.CreateSeedFile(volume, name, isPopulated));
+        }
+
+        if (!isPopulated && !_folders.IsKnown(volume) && _projectFiles.IsLeftBehind(volume))
+        {
+            _service.Keys.AddMissingData(volume.At, $"{volume.Source} is not text or is too large, so it would start empty; {HowToCopy}");
+        }
+    }
+
+    /// <summary>Lets the local files of a data folder travel as a bundle, or reports that they cannot.</summary>
+    private void AddLocalFiles(ServiceVolume volume)
+    {
+        var folder = _folders.RecordOf(volume);
+        if (_environment.IsTakenOver || folder.IsDetached || HasOwnBundles)
+        {
+            _folders.SetRecord(volume, folder with { IsDetached = folder.IsDetached || _environment.IsTakenOver });
+            if (folder.IsDetached && !_environment.IsTakenOver && ProjectFolders.IsConfigLocation(volume) && _environment.FilesIn(volume.Source).Count > 0)
+            {
+                AddNote(
+                    volume,
+                    $"the component already has its own copy of {volume.Source}, which its program may have changed; copy any new files into its home manually"
+                );
+            }
+
             return;
         }
 
-        var isPopulated = folders.IsPopulated(_service, volume, name);
-        if (volume.IsFile)
+        var content = _environment.ContentOf(volume.Source);
+        var obstacle = ObstacleOf(volume, content);
+        if (obstacle.Length == 0 && content.Files > 0)
         {
-            _files.Add(files.CreateSeedFile(volume, name, isPopulated));
+            NoteLostFiles(volume, content);
+            AddBundle(volume);
+            _folders.SetRecord(volume, folder with { Files = content.Files });
         }
-
-        // A read-only mount needs no note about uncopied data. The note is added for the service that writes to the folder.
-        var needsNoNote = isPopulated || (!volume.IsExternal && (!volume.IsPath || volume.IsReadOnly || files.IsEmpty(volume)));
-        var known =
-            needsNoNote || volume.IsFile || !ProjectFolders.IsConfigLocation(volume)
-                ? null
-                : files.ReadVolume(volume, RemainingFileCount);
-        _files.AddRange(known ?? []);
-        if (
-            isPopulated
-            && !folders.IsTakenOver
-            && volume is { IsPath: true, IsFile: false }
-            && ProjectFolders.IsConfigLocation(volume)
-            && !files.IsEmpty(volume)
-        )
+        else if (obstacle.Length > 0 && folder.Files > 0)
         {
-            _service.Keys.AddNote(
+            _service.Keys.AddMissingData(
                 volume.At,
-                "volumes",
-                $"the component already has its own copy of {volume.Source}, which its program may have changed; copy any new files into its home manually"
+                $"{volume.Source} {obstacle}, so its changes no longer reach {_service.Name}; move that out of the folder, or put 'x-pryvd: {{ bundles: [] }}' into the service to stop sending the folder"
             );
         }
-
-        if (!needsNoNote && known is null)
+        else if (obstacle.Length > 0 && !_folders.IsKnown(volume))
         {
-            folders.NoteDataNotCopied(_service, volume);
+            _service.Keys.AddMissingData(
+                volume.At,
+                $"the data in {volume.Source} is not copied automatically, because it {obstacle}; {HowToCopy}"
+            );
+            _folders.SetRecord(volume, folder with { IsDetached = true });
+        }
+        else if (volume.IsExternal && !_folders.IsKnown(volume))
+        {
+            AddNote(volume, $"the data in {volume.Source} is not copied automatically; {HowToCopy}");
         }
     }
 
-    /// <summary>Returns false if the folder is already mounted in the container.</summary>
-    private bool TryMount(string folder, ServiceVolume volume)
+    private static string ObstacleOf(ServiceVolume volume, LocalContent content)
     {
-        if (_data.Exists(known => known.Key == folder))
+        if (content.Files > 0 && !volume.Source.StartsWith('.'))
         {
-            _service.Keys.AddNote(
-                volume.At,
-                "volumes",
-                $"'{volume.Source}' is mounted twice in the container, but pryvd mounts a folder only once; {volume.Target} was left out"
-            );
-            return false;
+            return "lies outside the project's folder";
         }
 
-        _data.Add((folder, volume.Target));
-        if (volume.IsReadOnly)
-        {
-            _readOnly.Add(volume.Target);
-        }
-
-        return true;
+        // A copy of a running database is inconsistent, and a later copy would overwrite the live one.
+        return content.DatabaseFile.Length > 0 ? $"contains a database ({content.DatabaseFile})" : content.Obstacle;
     }
+
+    /// <summary>Files that disappear locally are removed in the cluster too, which is wrong for a checkout without the data.</summary>
+    private void NoteLostFiles(ServiceVolume volume, LocalContent content)
+    {
+        var before = _environment.Record.Sources.GetValueOrDefault(volume.Source)?.Files ?? 0;
+        if (before - content.Files >= Math.Max(MinSuspiciousLoss, content.Files))
+        {
+            _service.Keys.AddMissingData(
+                volume.At,
+                $"{volume.Source} had {before} files and now has {content.Files}, so the others would be removed in the cluster; to keep them, restore them here, or put 'x-pryvd: {{ bundles: [] }}' into the service to stop sending the folder"
+            );
+        }
+    }
+
+    private void Mount(string name, string target, bool isReadOnly)
+    {
+        _data.Add((name, target));
+        if (isReadOnly)
+        {
+            _readOnly.Add(target);
+        }
+    }
+
+    private void AddNote(ServiceVolume volume, string advice) => _service.Keys.AddNote(volume.At, "volumes", advice);
+
+    // Devices, sockets and the machine's own settings, which are not the data of an application.
+    [GeneratedRegex(
+        @"^/(dev|proc|sys|run|var/run|lib/modules|usr/(s?bin|lib|share/zoneinfo))(/|\z)|^/etc/(localtime|timezone|machine-id|hosts|hostname|resolv\.conf|os-release)\z|^/var/log\z|\.sock\z",
+        RegexOptions.CultureInvariant
+    )]
+    private static partial Regex RuntimePaths();
 }

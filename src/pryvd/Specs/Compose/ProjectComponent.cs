@@ -20,6 +20,11 @@ internal sealed class ProjectComponent(
     /// <summary>The component's folders. Available after <see cref="Write"/>.</summary>
     public IReadOnlyList<ImportedFolder> Folders => _folders.All;
 
+    public IReadOnlyList<string> Services => [.. services.Select(service => service.Name)];
+
+    /// <summary>The updated record. Available after <see cref="Write"/>.</summary>
+    public ProjectRecord Record => _folders.Names.ToRecord();
+
     public string Write()
     {
         var component = new ComponentFileWriter();
@@ -48,6 +53,7 @@ internal sealed class ProjectComponent(
                     )
                 )
         );
+        _folders.NoteUnmounted(document);
         document.Take("version");
         networks.AddNotes(document);
         document.NoteUnusedKeys();

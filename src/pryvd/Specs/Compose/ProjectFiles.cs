@@ -29,15 +29,10 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     /// <summary>The text of the external files, by the path under which the component references them.</summary>
     public IReadOnlyDictionary<string, string> ExternalFiles => _externalFiles;
 
-    /// <summary>
-    /// Whether the import leaves none of the volume's data behind. True for an empty or missing source, and for a single text
-    /// file that is imported.
-    /// </summary>
-    public bool IsEmpty(ServiceVolume volume) =>
-        volume.IsFile
-            ? environment.IsFile(volume.Source) != true
-                || (environment.ReadConfigFile(volume.Source) is not null && !_skipped.Contains(volume.Source))
-            : environment.FilesIn(volume.Source).Count == 0;
+    /// <summary>Whether a written file exists locally, but its content could not be embedded.</summary>
+    public bool IsLeftBehind(ServiceVolume volume) =>
+        environment.IsFile(volume.Source) == true
+        && (environment.ReadConfigFile(volume.Source) is null || _skipped.Contains(volume.Source));
 
     /// <summary>
     /// Returns the files of a host folder or host file, with their paths in the container. Returns null if they are not all text,
@@ -47,12 +42,13 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     public IReadOnlyList<File>? ReadVolume(ServiceVolume volume, int maxFiles)
     {
         var paths = volume.IsFile ? [volume.Source] : environment.FilesIn(volume.Source);
+        if (paths.Count > maxFiles)
+        {
+            return null;
+        }
+
         var contents = paths.Select(path => (Path: path, Text: environment.ReadConfigFile(path))).ToList();
-        if (
-            paths.Count > maxFiles
-            || contents.Exists(file => file.Text is null)
-            || !TryReserve(contents.Select(file => file.Text!))
-        )
+        if (contents.Exists(file => file.Text is null) || !TryReserve(contents.Select(file => file.Text!)))
         {
             return null;
         }
@@ -199,10 +195,15 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
                 return WithText(file, path, text);
             }
 
+            if (path.Length > 0 && environment.ContentOf(path) is { Files: > 0, Obstacle: "" })
+            {
+                return file with { Content = path, IsBundle = true };
+            }
+
             service.Keys.AddNote(
                 item.At,
                 name,
-                "was not imported because its file is missing, not text, or too large; build an image that contains the file (FROM the image, COPY the file)"
+                "was not imported because its file is missing or too large; build an image that contains the file (FROM the image, COPY the file)"
             );
             return null;
         }
@@ -269,6 +270,9 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     {
         /// <summary>Whether the program writes to the file.</summary>
         public bool IsWritten { get; init; }
+
+        /// <summary>Whether the file cannot be embedded and travels as a bundle. Its content is then its path.</summary>
+        public bool IsBundle { get; init; }
 
         public void Write(ComponentFileWriter component) =>
             component.Item(() =>

@@ -1,21 +1,13 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Decides which volumes are stored in the instance's data folder, and names their subfolders. Shared volumes stay shared and
-/// nested volumes stay nested, so that services can still exchange files.
+/// Decides which volumes are stored in the instance's data folder, and in which subfolders. Two mounts share files exactly if
+/// they do in compose, and an edited project finds its data wherever compose would find it.
 /// </summary>
-/// <param name="project">The project name, which container engines use as the prefix of volume names.</param>
-/// <param name="volumes">The compose file's top-level 'volumes' section.</param>
-internal sealed partial class ProjectFolders(
-    string project,
-    ComposeSection volumes,
-    IReadOnlyList<Service> services,
-    ComposeEnvironment environment
-)
+internal sealed partial class ProjectFolders
 {
     private static readonly string[] WritableExtensions =
     [
@@ -30,88 +22,103 @@ internal sealed partial class ProjectFolders(
         ".dat",
     ];
 
-    /// <summary>Maximum length of a folder name, leaving room for a numeric suffix.</summary>
-    private const int MaxNameLength = Model.Names.MaxName - 4;
-
-    private readonly ExistingFolders _existing = new(environment.Versions);
+    private readonly string _project;
+    private readonly ComposeSection _volumes;
+    private readonly ComposeEnvironment _environment;
     private readonly List<ImportedFolder> _all = [];
-    private readonly IReadOnlyList<(Service Service, ServiceVolume Volume)> _mounts =
-    [
-        .. services.SelectMany(service =>
-            service.Volumes.Where(volume => !volume.IsTmpfs && volume.Share.Length == 0).Select(volume => (service, volume))
-        ),
-    ];
+    private readonly HashSet<string> _usedNames = new(StringComparer.Ordinal);
 
-    public IReadOnlyList<ImportedFolder> All => _all;
+    /// <summary>The sources that had a folder before this import.</summary>
+    private readonly HashSet<string> _known;
 
-    /// <summary>The host folders and files that a service writes.</summary>
-    private PathSet Written =>
-        field ??= new PathSet(
-            _mounts
-                .Where(mount => mount.Volume.IsPath && (!mount.Volume.IsConfiguration || IsWrittenFile(mount.Volume)))
-                .Select(mount => mount.Volume.Source)
-        );
+    /// <summary>The host folders and files that a service writes or has written.</summary>
+    private readonly PathSet _written;
 
     /// <summary>
     /// Host paths that use mount propagation. They must remain host mounts, because a container would otherwise not see file
     /// systems mounted later on the host.
     /// </summary>
-    private PathSet Propagated =>
-        field ??= new PathSet(
-            _mounts.Where(mount => mount.Volume is { IsPath: true, Propagation.Length: > 0 }).Select(mount => mount.Volume.Source)
+    private readonly PathSet _propagated;
+
+    private readonly List<Mount> _dataMounts;
+    private readonly IReadOnlyList<string> _displaced;
+
+    /// <param name="project">The project name, which container engines use as the prefix of volume names.</param>
+    /// <param name="volumes">The compose file's top-level 'volumes' section.</param>
+    public ProjectFolders(string project, ComposeSection volumes, IReadOnlyList<Service> services, ComposeEnvironment environment)
+    {
+        _project = project;
+        _volumes = volumes;
+        _environment = environment;
+        Existing = new ExistingFolders(environment.Versions);
+        var mounts = services
+            .SelectMany(service => service.Volumes.Select(volume => (Service: service, Volume: volume)))
+            .Where(mount => mount.Volume is { IsTmpfs: false, Share.Length: 0 } && !IsAnonymous(mount.Volume))
+            .Select(mount => new Mount(SourceOf(mount.Volume), mount.Service, mount.Volume))
+            .ToList();
+        var paths = mounts.Select(mount => mount.Volume).Where(volume => volume.IsPath).ToList();
+        _propagated = new PathSet(paths.Where(volume => volume.Propagation.Length > 0).Select(volume => volume.Source));
+        Names = new FolderNames(environment, mounts.Select(mount => mount.Source).ToHashSet(StringComparer.Ordinal));
+        InferUnrecorded(mounts);
+        _known = Names.All.Keys.ToHashSet(StringComparer.Ordinal);
+        _written = new PathSet(
+            paths
+                .Where(volume => !volume.IsConfiguration || IsWrittenFile(volume))
+                .Select(volume => volume.Source)
+                .Concat(Names.All.Where(entry => entry.Value.IsWritten).Select(entry => Names.Display(entry.Key)))
         );
+        _dataMounts = mounts.FindAll(mount => !IsHostMount(mount.Volume) && (!IsConfiguration(mount.Volume) || HasNothingToSend(mount.Volume)));
+        AssignNames();
+        _displaced = Names.Displaced();
+    }
 
-    private IReadOnlyList<DataMount> Folders =>
-        field ??= [
-            .. _mounts
-                .Where(mount => !IsHostMount(mount.Volume) && !IsConfiguration(mount.Volume))
-                .Select(mount => new DataMount(IdOf(mount.Service, mount.Volume), mount.Service, mount.Volume)),
-        ];
+    public IReadOnlyList<ImportedFolder> All => _all;
 
-    private ILookup<string, DataMount> MountsById =>
-        field ??= Folders.ToLookup(dataMount => dataMount.Id, StringComparer.Ordinal);
+    public FolderNames Names { get; }
 
-    private Dictionary<(Service Service, string Target), DataMount> MountsByTarget =>
-        field ??= Folders
-            .DistinctBy(dataMount => (dataMount.Service, dataMount.Volume.Target))
-            .ToDictionary(dataMount => (dataMount.Service, dataMount.Volume.Target));
-
-    /// <summary>
-    /// Folder names by volume id. Names that already exist in the cluster are reserved first, so that they are not assigned to
-    /// other volumes.
-    /// </summary>
-    private Dictionary<string, string> NamesById =>
-        field ??= _mounts
-            .Where(mount => !IsHostMount(mount.Volume))
-            .Select(mount =>
-                (
-                    Id: IdOf(mount.Service, mount.Volume),
-                    Name: _existing.NameOf(mount.Service, mount.Volume, PathOf(mount.Service, mount.Volume))
-                )
-            )
-            .Where(known => known.Name is not null)
-            .DistinctBy(known => known.Id)
-            .DistinctBy(known => known.Name)
-            .ToDictionary(known => known.Id, known => known.Name!, StringComparer.Ordinal);
+    public ExistingFolders Existing { get; }
 
     /// <summary>Adds a volume and returns the name of its folder.</summary>
     public string Add(Service service, ServiceVolume volume)
     {
-        var name = NameOf(IdOf(service, volume), service, volume, []);
-        _all.Add(
-            new ImportedFolder(
-                service.Name,
-                volume.Target,
-                volume.IsPath || volume.Source.Length == 0 ? volume.Source : EngineVolumeName(volume.Source),
-                volume.IsPath,
-                name
-            )
-            {
-                IsFile = volume.IsFile,
-            }
-        );
+        var name = IsAnonymous(volume) ? AnonymousName(service, volume) : Assign(volume).Name;
+        var source = volume.IsPath || IsAnonymous(volume) ? volume.Source : EngineVolumeName(volume.Source);
+        _all.Add(new ImportedFolder(service.Name, volume.Target, source, volume.IsPath, name) { IsFile = volume.IsFile });
+        _usedNames.Add(name);
         return name;
     }
+
+    /// <summary>
+    /// Returns the folders that lie inside a volume in compose but elsewhere in the home. Each needs a mount of its own, unless
+    /// another volume of the service covers its path.
+    /// </summary>
+    public IEnumerable<(RecordedFolder Folder, string Target)> DisplacedIn(Service service, ServiceVolume volume)
+    {
+        if (IsAnonymous(volume))
+        {
+            yield break;
+        }
+
+        var outer = SourceOf(volume);
+        foreach (var source in _displaced.Where(source => ProjectPath.IsBelow(source, outer)))
+        {
+            var target = volume.Target + source[outer.TrimEnd('/').Length..];
+            var covering = service.Volumes.Where(other => other.Target == target || ProjectPath.IsBelow(target, other.Target));
+            if (covering.MaxBy(other => other.Target.Length) == volume)
+            {
+                _usedNames.Add(Names.All[source].Name);
+                yield return (Names.All[source], target);
+            }
+        }
+    }
+
+    /// <summary>Returns the record of a volume that was added and is not anonymous.</summary>
+    public RecordedFolder RecordOf(ServiceVolume volume) => Names.All[SourceOf(volume)];
+
+    public void SetRecord(ServiceVolume volume, RecordedFolder folder) => Names.Set(SourceOf(volume), folder);
+
+    /// <summary>Whether the volume's data is already in the cluster, by itself or as part of an outer source.</summary>
+    public bool IsKnown(ServiceVolume volume) => _known.Contains(SourceOf(volume)) || ProjectPath.Ancestors(SourceOf(volume)).Any(_known.Contains);
 
     /// <summary>
     /// Whether the volume contains static configuration that no service writes to. A writable mount of the whole project folder
@@ -119,171 +126,180 @@ internal sealed partial class ProjectFolders(
     /// </summary>
     public bool IsConfiguration(ServiceVolume volume) =>
         volume.IsConfiguration
-        && !Written.Overlaps(volume.Source, above => above != "." && !ProjectPath.IsBelow(environment.Folder, above));
+        && !_written.Overlaps(volume.Source, above => above != "." && !ProjectPath.IsBelow(_environment.Folder, above));
 
     /// <summary>Whether the volume stays a host mount: system paths, and read-only folders outside the project.</summary>
     public bool IsHostMount(ServiceVolume volume) =>
-        volume.IsPath
-        && (
-            Propagated.Overlaps(volume.Source, _ => true)
-            || (
-                volume.Source.StartsWith('/')
-                && (SystemPaths().IsMatch(volume.Source) || (!volume.IsFile && IsConfiguration(volume)))
-            )
-        );
+        BelongsToMachine(volume) || (volume is { IsPath: true, IsFile: false, Source: ['/', ..] } && IsConfiguration(volume));
 
-    /// <summary>Whether the caller copies the project's data.</summary>
-    public bool IsTakenOver => environment.IsTakenOver;
-
-    /// <summary>
-    /// Whether the folder already contains its data, or the caller copies the data. If so, no files need to be imported.
-    /// </summary>
-    /// <param name="name">The folder name.</param>
-    public bool IsPopulated(Service service, ServiceVolume volume, string name) =>
-        environment.IsTakenOver || _existing.IsPopulated(service, volume, name);
+    /// <summary>Whether a host mount shows places in which compose kept data that is now in the home.</summary>
+    public bool ShowsOldData(ServiceVolume volume) =>
+        EngineVolumes().IsMatch(volume.Source) || _dataMounts.Exists(mount => ProjectPath.IsBelow(mount.Source, SourceOf(volume)));
 
     /// <summary>Whether the volume is mounted at a path where programs only read provided files, such as /etc.</summary>
     public static bool IsConfigLocation(ServiceVolume volume) => ConfigLocations().IsMatch(volume.Target + "/");
 
-    /// <summary>Derives a folder name from a path.</summary>
-    public static string NameOf(string path) =>
-        path.Replace('/', '-') is { Length: > MaxNameLength } name
-            ? name[^MaxNameLength..].TrimStart('.', '-')
-            : path.Replace('/', '-');
-
-    /// <summary>Adds a note that the folder's data must be copied, unless the caller copies it.</summary>
-    public void NoteDataNotCopied(Service service, ServiceVolume volume)
-    {
-        if (!environment.IsTakenOver)
-        {
-            service.Keys.AddNote(
-                volume.At,
-                "volumes",
-                $"the data in {volume.Source} is not copied automatically; docs/import.md explains how to copy it"
-            );
-        }
-    }
-
     /// <summary>
-    /// Guesses whether the program writes to a mounted file, based on the file's extension, permissions and location. A writable
-    /// mount alone is not evidence, because most such files are only read.
+    /// Reports the folders that the current version writes to and the project no longer mounts. Call this after adding all
+    /// volumes. If a new folder may be meant to have their data, the data counts as missing.
     /// </summary>
-    private bool IsWrittenFile(ServiceVolume volume) =>
-        volume is { IsFile: true, IsReadOnly: false }
-        && !SystemPaths().IsMatch(volume.Source)
-        && (
-            !IsConfigLocation(volume)
-            || Array.Exists(WritableExtensions, ending => volume.Source.EndsWith(ending, StringComparison.OrdinalIgnoreCase))
-            || environment.ReadConfigFile(volume.Source) is ""
-        );
-
-    private static string IdOf(Service service, ServiceVolume volume)
+    public void NoteUnmounted(ComposeSection document)
     {
-        if (volume.Source.Length == 0)
+        var unmounted = Existing
+            .Parts.SelectMany(part => part.Folders.Select(folder => (Part: part.Name, Target: folder.Key, Name: folder.Value)))
+            .Where(folder => !ExistingFolders.IsPrivate(folder.Name) && Existing.Describe(folder.Name)!.IsWritten)
+            .Where(folder => !ProjectPath.Ancestors(folder.Name).Append(folder.Name).Any(_usedNames.Contains));
+        var added = _dataMounts.FindAll(mount => !IsKnown(mount.Volume) && !_environment.Versions.Any(version => Has(version, mount)));
+        foreach (var (part, target, name) in unmounted)
         {
-            return $"{service.Name}:{volume.Target}";
-        }
-
-        return volume.Subpath.Length > 0 && !volume.IsPath ? $"{volume.Source}/{volume.Subpath}" : volume.Source;
-    }
-
-    /// <summary>Returns or assigns the folder name of a volume.</summary>
-    /// <param name="chain">The ids being resolved, to detect cycles.</param>
-    private string NameOf(string id, Service service, ServiceVolume volume, IReadOnlyList<string> chain) =>
-        NamesById.TryGetValue(id, out var known)
-            ? known
-            : NamesById[id] = NestedName(id, chain) ?? NewName(PathOf(service, volume));
-
-    /// <summary>
-    /// Returns the volume's path within another folder that contains it, on the host or in a container. Returns null if the
-    /// volume needs its own folder.
-    /// </summary>
-    private string? NestedName(string id, IReadOnlyList<string> chain)
-    {
-        if (!chain.Contains(id, StringComparer.Ordinal))
-        {
-            if (ProjectPath.Ancestors(id).SelectMany(above => MountsById[above]).FirstOrDefault() is { } outer)
+            var source = Names.All.FirstOrDefault(entry => entry.Value.Name == name).Key;
+            var successor = added.Find(mount => mount.Service.Name == part && mount.Volume.Target == target);
+            if (source is null && added.Count > 0)
             {
-                return NameOf(outer.Id, outer.Service, outer.Volume, [.. chain, id]) + id[outer.Id.TrimEnd('/').Length..];
+                var mount = successor ?? added[0];
+                document.AddMissingData(
+                    mount.Volume.At,
+                    $"{mount.Volume.Source} would start empty, and the folder {name} would no longer be mounted. pryvd has no record of where that folder came from; to keep its data, apply the previous compose file once, and then this one"
+                );
             }
+            else if (successor is not null && MayHaveBeenMoved(source!, successor.Volume))
+            {
+                document.AddMissingData(
+                    successor.Volume.At,
+                    $"{successor.Volume.Source} would start empty, because the data of {Names.Display(source!)} is in the cluster and does not follow a local rename; to keep the data, keep {Names.Display(source!)} in the file"
+                );
+            }
+            else
+            {
+                document.AddNote("services", $"the folder {name} is no longer mounted; its data stays in the home");
+            }
+        }
 
+        bool Has(ComponentSpec version, Mount mount) =>
+            version.Parts.Any(part => part.Folders.Values.Contains(Names.All[mount.Source].Name));
+    }
+
+    private bool HasNothingToSend(ServiceVolume volume) =>
+        !volume.IsFile && _environment.ContentOf(volume.Source) is not { Files: > 0, Obstacle: "" };
+
+    private bool MayHaveBeenMoved(string source, ServiceVolume successor) =>
+        successor.IsPath
+        && !source.StartsWith(FolderNames.VolumePrefix, StringComparison.Ordinal)
+        && _environment.IsFile(Names.Display(source)) is null;
+
+    private bool BelongsToMachine(ServiceVolume volume) =>
+        volume.IsPath
+        && (_propagated.Overlaps(volume.Source, _ => true) || (volume.Source.StartsWith('/') && SystemPaths().IsMatch(volume.Source)));
+
+    private void InferUnrecorded(List<Mount> mounts)
+    {
+        foreach (var (source, service, volume) in _environment.Versions.Count == 0 ? [] : mounts)
+        {
             if (
-                id.IndexOf('/', StringComparison.Ordinal) is > 0 and var end
-                && !id.Contains(':', StringComparison.Ordinal)
-                && id[0] != '.'
+                !Names.All.ContainsKey(source)
+                && !BelongsToMachine(volume)
+                && Existing.NameOf(service, volume, FolderNames.Sanitize(PathOf(volume)), Names.IsTaken) is { } name
             )
             {
-                // A subpath of a volume that no service mounts in full.
-                return (
-                        NamesById.TryGetValue(id[..end], out var volume)
-                            ? volume
-                            : NamesById[id[..end]] = NewName(Sanitize(id[..end]))
-                    ) + id[end..];
-            }
-
-            foreach (var (_, service, mount) in MountsById[id])
-            {
-                if (
-                    ProjectPath
-                        .Ancestors(mount.Target)
-                        .Select(target => MountsByTarget.GetValueOrDefault((service, target)))
-                        .FirstOrDefault(other => other is not null && !chain.Contains(other.Id)) is
-                    { } above
-                )
-                {
-                    return NameOf(above.Id, above.Service, above.Volume, [.. chain, id])
-                        + mount.Target[above.Volume.Target.TrimEnd('/').Length..];
-                }
+                Names.Set(source, Existing.Describe(name)!);
             }
         }
+    }
 
-        return null;
+    /// <summary>Names all data folders in file order, each after the folders that contain it.</summary>
+    private void AssignNames()
+    {
+        var bySource = _dataMounts.ToLookup(mount => mount.Source, StringComparer.Ordinal);
+        foreach (var (source, _, volume) in _dataMounts)
+        {
+            if (ProjectPath.Ancestors(source).LastOrDefault(bySource.Contains) is { } outermost)
+            {
+                Assign(bySource[outermost].First().Volume);
+            }
+
+            Assign(volume);
+        }
+
+        Names.NestUnwritten();
+        foreach (var (source, _, volume) in _dataMounts)
+        {
+            var folder = Names.All[source];
+            Names.Set(source, folder with { IsWritten = folder.IsWritten || !volume.IsReadOnly, IsFile = volume.IsFile });
+        }
+    }
+
+    private RecordedFolder Assign(ServiceVolume volume)
+    {
+        var source = SourceOf(volume);
+        if (Names.All.TryGetValue(source, out var known))
+        {
+            return known;
+        }
+
+        if (!volume.IsPath && volume.Subpath.Length > 0)
+        {
+            Assign(volume with { Subpath = "" });
+        }
+
+        Names.Add(source, PathOf(volume));
+
+        // An unrecorded folder of this name is the same source under a renamed service.
+        if (_environment.Record.Sources.Count == 0 && Existing.Describe(Names.All[source].Name) is { } existing)
+        {
+            Names.Set(source, existing);
+        }
+
+        return Names.All[source];
+    }
+
+    private static bool IsAnonymous(ServiceVolume volume) =>
+        !volume.IsPath && (volume.Source.Length == 0 || volume.Source.Contains(':', StringComparison.Ordinal));
+
+    /// <summary>
+    /// As in compose, an anonymous volume takes over whatever the service had at its path. Otherwise it is the part's private
+    /// folder, where the data of a volume that the image declares is stored too.
+    /// </summary>
+    private string AnonymousName(Service service, ServiceVolume volume)
+    {
+        var owner = volume.Source.Length == 0 ? service.Name : volume.Source.Split(':')[0];
+        return Existing.FolderAt(owner, volume.Target) ?? $"{SpecRules.PrivateFolders}/{owner}{volume.Target}";
+    }
+
+    private string SourceOf(ServiceVolume volume) =>
+        volume.IsPath
+            ? _environment.Absolute(volume.Source)
+            : $"{FolderNames.VolumePrefix}{EngineVolumeName(volume.Source)}/{volume.Subpath}".TrimEnd('/');
+
+    /// <summary>Returns the path from which a folder name is derived.</summary>
+    private static string PathOf(ServiceVolume volume) =>
+        volume.IsPath || volume.Subpath.Length == 0 ? volume.Source : $"{volume.Source}/{volume.Subpath}";
+
+    /// <summary>
+    /// Guesses whether the program writes to a mounted file, based on the file's extension, content and location. A writable
+    /// mount alone is not evidence, because most such files are only read.
+    /// </summary>
+    private bool IsWrittenFile(ServiceVolume volume)
+    {
+        if (volume is not { IsFile: true, IsReadOnly: false } || SystemPaths().IsMatch(volume.Source))
+        {
+            return false;
+        }
+
+        var text = _environment.ReadConfigFile(volume.Source);
+        var isBinary = text is null && _environment.IsFile(volume.Source) == true;
+        return text is ""
+            || (!IsConfigLocation(volume) && !isBinary)
+            || Array.Exists(WritableExtensions, ending => volume.Source.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>Returns the engine's name for a volume.</summary>
     private string EngineVolumeName(string volume)
     {
-        var definition = volumes.Child(volume);
+        var definition = _volumes.Child(volume);
         return definition.Text("name")
             ?? definition.Child("external").Text("name")
-            ?? (definition.IsTrue("external") ? volume : $"{project}_{volume}");
+            ?? (definition.IsTrue("external") ? volume : $"{_project}_{volume}");
     }
-
-    /// <summary>
-    /// Returns the path from which a folder name is derived. Using the full path keeps the name stable when the project changes,
-    /// and prevents a service from inheriting another service's old data.
-    /// </summary>
-    private static string PathOf(Service service, ServiceVolume volume) =>
-        Sanitize(
-            volume.Source.Length == 0 || volume.Source.Contains(':', StringComparison.Ordinal)
-                ? $"{service.Name}-{volume.Target.Split('/')[^1]}"
-                : IdOf(service, volume)
-        );
-
-    private static string Sanitize(string path)
-    {
-        var clean = string.Join(
-            '/',
-            path.Split('/', '\\')
-                .Select(part => InvalidCharacters().Replace(part, "-").TrimStart('.', '-'))
-                .Where(part => part.Length > 0)
-        );
-        if (clean.Length == 0)
-        {
-            return "data";
-        }
-
-        return clean == SpecRules.PrivateFolders ? $"data-{clean}" : clean;
-    }
-
-    private string NewName(string path) =>
-        Enumerable
-            .Range(1, NamesById.Count + 1)
-            .Select(i => i == 1 ? NameOf(path) : string.Create(CultureInfo.InvariantCulture, $"{NameOf(path)}-{i}"))
-            .First(candidate => !NamesById.ContainsValue(candidate));
-
-    [GeneratedRegex("[^A-Za-z0-9._-]+", RegexOptions.CultureInvariant)]
-    private static partial Regex InvalidCharacters();
 
     // Paths where programs read files that are provided to them.
     [GeneratedRegex(@"^/(etc|usr|docker-entrypoint[^/]*)/", RegexOptions.CultureInvariant)]
@@ -296,7 +312,11 @@ internal sealed partial class ProjectFolders(
     )]
     private static partial Regex SystemPaths();
 
-    private sealed record DataMount(string Id, Service Service, ServiceVolume Volume);
+    // The folders in which engines store volumes, and the folders above them.
+    [GeneratedRegex(@"^/var(/lib)?\z|/(docker|containers/storage)/volumes(/|\z)|^/var/lib/(docker|containers(/storage)?)\z", RegexOptions.CultureInvariant)]
+    private static partial Regex EngineVolumes();
+
+    private sealed record Mount(string Source, Service Service, ServiceVolume Volume);
 
     /// <summary>A set of paths that supports ancestor and descendant queries.</summary>
     private sealed class PathSet

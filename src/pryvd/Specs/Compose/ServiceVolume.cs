@@ -30,7 +30,7 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
     public string Propagation { get; private init; } = "";
 
     /// <summary>The subfolder of the volume that is mounted; empty for the whole volume.</summary>
-    public string Subpath { get; private init; } = "";
+    public string Subpath { get; init; } = "";
 
     /// <summary>The network share that the engine mounts, in fstab syntax; empty for none.</summary>
     public string Share { get; init; } = "";

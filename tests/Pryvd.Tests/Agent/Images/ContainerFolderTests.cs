@@ -115,7 +115,7 @@ public sealed class ContainerFolderTests : IDisposable
     [Fact]
     public void A_folder_within_another_one_is_a_mount_of_its_own() =>
         Assert.Equal(
-            ["/files", "/files/in"],
+            ["/files", "/files/in", "/files/own"],
             NodeImages.Targets(
                 ["/files", "/files/in", "/files/own"],
                 [],

@@ -219,7 +219,8 @@ public sealed class ComposeProjectTests
         "platform: linux/amd64\npull_policy: always\ndeploy: { mode: replicated, replicas: 1, placement: { constraints: [node.role == manager] } }",
         ""
     )]
-    [InlineData("volumes: [/srv/old/:/data, /cache]", "data: { srv-old: /data, web-cache: /cache }\n")]
+    [InlineData("volumes: [/srv/old/:/data, /cache]", "data: { srv-old: /data, parts/web/cache: /cache }\n")]
+    [InlineData("volumes: ['files:/a', 'files:/b']", "data: { files: [/a, /b] }\n")]
     [InlineData("volumes: ['parts:/data', '.:/app']", "data: { data-parts: /data, data: /app }\n")]
     [InlineData(
         "volumes: ['/var/run/docker.sock:/var/run/docker.sock', '/etc/localtime:/etc/localtime:ro', '/mnt/films:/films:ro']\nlabels: { a.b: c }",
@@ -230,10 +231,6 @@ public sealed class ComposeProjectTests
         "data: { none: /none }\ncontainer:\n  machine: [/home/ana/films:/films:ro]\n  read_only_data: [/none]\n"
     )]
     [InlineData("volumes: [{ type: tmpfs, target: /run }]\ntmpfs: /tmp", "container:\n  tmpfs: [/tmp, /run]\n")]
-    [InlineData(
-        "volumes: ['./conf:/etc/web']",
-        "data: { conf: /etc/web }\nfiles:\n  - path: conf/a.conf\n    text: { file: ./conf/a.conf }\n    mount: /etc/web/a.conf\n    mode: 0644\n  - path: conf/run.sh\n    text: { file: ./conf/run.sh }\n    mount: /etc/web/run.sh\n    mode: 0755\n"
-    )]
     [InlineData(
         "volumes: ['./conf:/conf:ro']",
         "files:\n  - path: conf/a.conf\n    text: { file: ./conf/a.conf }\n    mount: /conf/a.conf\n    mode: 0644\n  - path: conf/run.sh\n    text: { file: ./conf/run.sh }\n    mount: /conf/run.sh\n    mode: 0755\n"
@@ -289,8 +286,13 @@ public sealed class ComposeProjectTests
     }
 
     [Theory]
-    [InlineData("volumes: ['./full:/data']", "volumes", "the data in ./full is not copied automatically")]
-    [InlineData("volumes: ['./gone.conf:/etc/gone.conf:ro']", "volumes", "./gone.conf was not imported")]
+    [InlineData("volumes: ['./full:/data']", "volumes", "./full is sent to the nodes as a bundle")]
+    [InlineData("volumes: ['./db:/db', '..:/source:ro']", "volumes", "does not see the live data at /source")]
+    [InlineData("volumes: ['/var/lib/docker/volumes:/source:ro']", "volumes", "does not see the live data at /source")]
+    [InlineData("volumes: ['/etc/pihole:/etc/pihole']", "volumes", "/etc/pihole stays on the machine")]
+    [InlineData("volumes: ['./wg0.conf:/etc/wireguard/wg0.conf']", "volumes", "./wg0.conf is mounted read-only")]
+    [InlineData("volumes: ['./gone.conf:/etc/gone.conf:ro']", "volumes", "./gone.conf is sent to the nodes as a bundle")]
+    [InlineData("volumes: ['./lost.ini:/etc/lost.ini:ro']", "volumes", "./lost.ini was not imported because it is missing")]
     [InlineData("build: .", "build", "docker compose build")]
     [InlineData("scale: 300", "scale", "has 300 containers in compose, but only one in pryvd")]
     [InlineData("depends_on: { other: { condition: service_healthy } }", "depends_on", "waits only until 'other' is running")]
@@ -371,16 +373,12 @@ public sealed class ComposeProjectTests
     }
 
     [Fact]
-    public void A_folder_that_cannot_be_embedded_as_files_is_kept_in_the_home()
+    public void A_folder_that_cannot_be_embedded_or_that_is_written_travels_as_a_bundle()
     {
-        var project = Import(Service("volumes: ['./full:/full:ro']"));
+        var part = Specs(Import(Service("volumes: ['./full:/full:ro', './conf:/etc/web']"))).Parts[0];
 
-        Assert.Contains("data: { full: /full }", project.Yaml, StringComparison.Ordinal);
-        Assert.Contains(
-            "the data in ./full is not copied automatically",
-            Assert.Single(project.Notes).Advice,
-            StringComparison.Ordinal
-        );
+        Assert.Equal(["full /full", "conf /etc/web"], part.Bundles.Select(bundle => $"{bundle.Source} {bundle.Mount}"));
+        Assert.Equal(["/etc/web"], part.Folders.Keys);
     }
 
     [Fact]
@@ -467,7 +465,7 @@ public sealed class ComposeProjectTests
         );
 
         var first = Import(yaml, isApplied: true);
-        Assert.Contains("mount: /etc/web/a.conf", first.Yaml, StringComparison.Ordinal);
+        Assert.Contains("mount: /etc/web\n", first.Yaml, StringComparison.Ordinal);
         Assert.Equal(first.Yaml, Import(yaml, isApplied: true, versions: [Specs(first)]).Yaml);
     }
 
@@ -527,7 +525,7 @@ public sealed class ComposeProjectTests
                         ".env" => "DB_PASSWORD=geheim\n",
                         "common.yaml" => "services: { far: { command: far }, near: { extends: far } }",
                         "./key.txt" => "geheim",
-                        "./full/a" or "./gone.conf" => null,
+                        "./full/a" or "./gone.conf" or "./lost.ini" => null,
                         _ => "text\n",
                     },
                 file =>

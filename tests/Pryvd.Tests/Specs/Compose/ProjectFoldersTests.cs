@@ -15,7 +15,7 @@ public sealed class ProjectFoldersTests
     [InlineData("db pg:/db", "database pg:/db", "pg")]
     [InlineData("db pg:/db", "db pg-17:/db", "pg-17")]
     [InlineData("db pg:/db; db pg-17:/db", "db pg:/db", "pg")]
-    [InlineData("web site:/www, web ./up:/www/files", "web ./up2:/www/files, web site:/www", "site/files site")]
+    [InlineData("web site:/www, web ./up:/www/files", "web ./up:/www/files, web site:/www", "up site")]
     public void A_folder_keeps_its_name_whatever_else_the_project_has(string before, string now, string names) =>
         Assert.Equal(names, Names(now, [.. before.Split("; ").AsEnumerable().Reverse().Select(version => Spec(version))]));
 
@@ -34,6 +34,8 @@ public sealed class ProjectFoldersTests
     )]
     [InlineData("web data:/code, db db:/db", "web .:/code, db ./data/db:/db", "data db")]
     [InlineData("db pg:/var/lib/postgresql/data", "db ./data/pg:/var/lib/postgresql", "pg")]
+    [InlineData("web site:/www, web site/files:/www/files", "web site:/www, web ./up:/www/files", "site site/files")]
+    [InlineData("web web-cache:/cache", "web /cache", "web-cache")]
     [InlineData("films films:/films", "films /srv/films:/films, web /srv/films:/www", "films films")]
     public void Folder_names_from_earlier_releases_are_kept(string before, string now, string names) =>
         Assert.Equal(

@@ -238,7 +238,7 @@ public sealed class SecretsOfProjectsTests
     }
 
     [Fact]
-    public void A_config_that_is_too_large_for_the_component_is_not_imported()
+    public void A_config_that_is_too_large_for_the_component_becomes_a_bundle()
     {
         using var folder = new TemporaryFolder();
         File.WriteAllText(folder.In("big.conf"), new string('x', 200_000));
@@ -248,8 +248,7 @@ public sealed class SecretsOfProjectsTests
             ComposeFolder.CreateEnvironment(_ => null, folder.In("compose.yaml"), folder.In("."))
         );
 
-        Assert.Contains(project.Notes, note => note.Advice.Contains("was not imported", StringComparison.Ordinal));
-        Assert.DoesNotContain("big.conf", project.Yaml, StringComparison.Ordinal);
+        Assert.Contains("bundles:\n      - source: big.conf\n        mount: /big\n", project.Yaml, StringComparison.Ordinal);
     }
 
     /// <summary>Traefik, for example, keeps all its certificates and keys in one large file.</summary>
@@ -270,13 +269,7 @@ public sealed class SecretsOfProjectsTests
 
         Assert.DoesNotContain("kkkkkkkk", project.Yaml, StringComparison.Ordinal);
         Assert.Equal(isImported ? [text, text] : [], project.Secrets.Values);
-        Assert.Equal(
-            isImported ? 0 : 3,
-            project.Notes.Count(note =>
-                note.Advice.Contains("was not imported", StringComparison.Ordinal)
-                || note.Advice.Contains("is not copied", StringComparison.Ordinal)
-            )
-        );
+        Assert.Equal(isImported ? 0 : 1, project.MissingData.Count);
     }
 
     /// <summary>

@@ -1,0 +1,20 @@
+using System.Text.RegularExpressions;
+
+namespace Pryvd.Agent.Core;
+
+/// <summary>Escapes text that is inserted into a setting of a systemd unit.</summary>
+internal static partial class SystemdText
+{
+    /// <summary>
+    /// Prevents the expansion of specifiers such as %h, and of variables in command lines. A percentage stays as it
+    /// is, because settings such as MemoryHigh=80% know no specifiers.
+    /// </summary>
+    public static string Escape(string key, string text)
+    {
+        var escaped = Percentage().IsMatch(text) ? text : text.Replace("%", "%%", StringComparison.Ordinal);
+        return key.StartsWith("Exec", StringComparison.Ordinal) ? escaped.Replace("$", "$$", StringComparison.Ordinal) : escaped;
+    }
+
+    [GeneratedRegex(@"^[0-9.]+%\z", RegexOptions.CultureInvariant)]
+    private static partial Regex Percentage();
+}

@@ -1,0 +1,190 @@
+using System.Security.Cryptography;
+using Pryvd.Agent.Artifacts;
+using Pryvd.Agent.Data;
+using Pryvd.Hosting;
+
+namespace Pryvd.Agent.Images;
+
+/// <summary>
+/// Copies a bundle into a data folder that containers also write to. Only the differences to the previously copied bundle are
+/// applied, so the folder changes as if its owner had edited it in place, and the files of the program stay.
+/// </summary>
+/// <param name="homePath">The data folder's path in the home, with a leading slash.</param>
+/// <param name="account">The container's user, or null for root.</param>
+internal sealed class BundleCopy(string home, string homePath, UserAccount? account)
+{
+    /// <summary>The key under which the manifest stores the hash of the bundle. No file has an empty path.</summary>
+    private const string BundleKey = "";
+
+    private const string FolderMark = "folder";
+
+    private readonly string _folder = home + homePath;
+    private readonly string _manifest = HomeState.PathOf(home, "bundles", homePath);
+
+    /// <param name="source">The unpacked bundle.</param>
+    /// <exception cref="IOException">A file could not be written. The next call completes the copy.</exception>
+    public void Update(string source, string sha256)
+    {
+        var previous = HomeState.Read(_manifest) ?? [];
+        if (previous.GetValueOrDefault(BundleKey) == sha256)
+        {
+            return;
+        }
+
+        if (!Directory.Exists(source))
+        {
+            throw new IOException($"The bundle for the data folder {homePath[1..]} is a single file; give a folder as its source.");
+        }
+
+        previous.Remove(BundleKey);
+        var next = Entries(source, "").ToDictionary(path => path, path => MarkOf(source + path)!, StringComparer.Ordinal);
+        foreach (var (path, mark) in previous.Where(entry => !next.ContainsKey(entry.Key)).OrderByDescending(entry => entry.Key.Length))
+        {
+            RemoveIfUnchanged(path, mark);
+        }
+
+        foreach (var (path, mark) in next.Where(entry => previous.GetValueOrDefault(entry.Key) != entry.Value))
+        {
+            Put(source + path, path, mark, previous.GetValueOrDefault(path));
+        }
+
+        DiskSync.Flush(_folder);
+        next[BundleKey] = sha256;
+        HomeState.Write(_manifest, next);
+    }
+
+    /// <summary>Lists the paths below a folder, each folder before its content.</summary>
+    private static IEnumerable<string> Entries(string root, string path) =>
+        Directory
+            .GetFileSystemEntries(root + path)
+            .Select(entry => $"{path}/{Path.GetFileName(entry)}")
+            .SelectMany(child => IsFolder(root + child) ? Entries(root, child).Prepend(child) : [child]);
+
+    private static bool IsFolder(string path) => FileStat.FromPath(path) is { IsFolder: true };
+
+    /// <summary>Returns a text that changes whenever the entry changes, or null if the entry does not exist.</summary>
+    private static string? MarkOf(string path)
+    {
+        switch (FileStat.FromPath(path))
+        {
+            case null:
+                return null;
+            case { IsFolder: true }:
+                return FolderMark;
+            case { IsFile: true } stat:
+                using (var content = File.OpenRead(path))
+                {
+                    var isExecutable = stat.Mode.HasFlag(UnixFileMode.UserExecute);
+                    return $"{(isExecutable ? "program" : "file")} {Convert.ToHexStringLower(SHA256.HashData(content))}";
+                }
+
+            default:
+                return $"link {new FileInfo(path).LinkTarget}";
+        }
+    }
+
+    private void RemoveIfUnchanged(string path, string mark)
+    {
+        var target = _folder + path;
+        if (!ParentsOf(path).All(parent => IsFolder(_folder + parent)) || MarkOf(target) != mark || IsDatabase(target))
+        {
+            return;
+        }
+
+        if (mark != FolderMark)
+        {
+            File.Delete(target);
+        }
+        else if (!Directory.EnumerateFileSystemEntries(target).Any())
+        {
+            Directory.Delete(target);
+        }
+    }
+
+    private void Put(string source, string path, string mark, string? previousMark)
+    {
+        // The program may have removed a folder, or replaced it with a link that points out of the home.
+        foreach (var parent in ParentsOf(path).Where(parent => !IsFolder(_folder + parent)))
+        {
+            SetAside(parent);
+            CreateFolder(source[..^(path.Length - parent.Length)], parent);
+        }
+
+        var target = _folder + path;
+        var present = MarkOf(target);
+        if (present == mark || IsDatabase(target))
+        {
+            return;
+        }
+
+        if (present != previousMark || present == FolderMark || mark == FolderMark)
+        {
+            SetAside(path);
+        }
+
+        if (mark == FolderMark)
+        {
+            CreateFolder(source, path);
+            return;
+        }
+
+        var staging = $"{_manifest}.new";
+        Directory.CreateDirectory(Path.GetDirectoryName(staging)!);
+        File.Delete(staging);
+        if (new FileInfo(source).LinkTarget is { } link)
+        {
+            File.CreateSymbolicLink(staging, link);
+        }
+        else
+        {
+            File.Copy(source, staging);
+        }
+
+        account?.Chown(staging, recursive: false);
+        ContainerFolders.Rename(staging, target);
+    }
+
+    private void CreateFolder(string source, string path)
+    {
+        Directory.CreateDirectory(_folder + path);
+        File.SetUnixFileMode(_folder + path, File.GetUnixFileMode(source));
+        account?.Chown(_folder + path, recursive: false);
+    }
+
+    /// <summary>Keeps what the program wrote at a path that the bundle replaces. One such copy is kept for each path.</summary>
+    private void SetAside(string path)
+    {
+        if (FileStat.FromPath(_folder + path) is null)
+        {
+            return;
+        }
+
+        var kept = $"{home}/{HomeState.Folder}/.replaced/{Uri.EscapeDataString(homePath[1..] + path)}";
+        if (Path.GetFileName(kept).Length > Model.Components.SpecLimits.FileNameCharacters)
+        {
+            kept = HomeState.PathOf(home, "replaced", homePath + path);
+        }
+
+        Directory.CreateDirectory(Path.GetDirectoryName(kept)!);
+        DirectoryTree.Delete(kept);
+        ContainerFolders.Rename(_folder + path, kept);
+    }
+
+    /// <summary>An SQLite database is never replaced, because a copy from a developer's machine would destroy the live one.</summary>
+    private static bool IsDatabase(string path)
+    {
+        if (FileStat.FromPath(path) is not { IsFile: true })
+        {
+            return false;
+        }
+
+        var signature = "SQLite format 3\0"u8;
+        var start = new byte[signature.Length];
+        using var file = File.OpenRead(path);
+        return file.ReadAtLeast(start, start.Length, throwOnEndOfStream: false) == start.Length && signature.SequenceEqual(start);
+    }
+
+    /// <summary>Returns the folders above a path, outermost first.</summary>
+    private static IEnumerable<string> ParentsOf(string path) =>
+        Enumerable.Range(1, path.Length - 1).Where(at => path[at] == '/').Select(at => path[..at]);
+}

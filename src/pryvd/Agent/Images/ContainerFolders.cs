@@ -1,0 +1,230 @@
+using System.Runtime.InteropServices;
+using Pryvd.Agent.Drivers;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Images;
+
+/// <summary>
+/// Prepares the data folders and bundles of a container before it starts. The home records where each path of a part was stored
+/// at its last start, so that the part finds the same data again when a mount disappears but the image still declares a volume.
+/// </summary>
+internal sealed class ContainerFolders(ContainerRequest container, ImageInfo image)
+{
+    /// <summary>Separates a recorded path in the spec from the path that was used for it.</summary>
+    private const char Separator = '\n';
+
+    private readonly IReadOnlyList<string> _targets = NodeImages.Targets(container.Data, image.Volumes, container.Folders);
+
+    /// <summary>Returns the mounts of the data folders and the bundles. Only one call may run for a home.</summary>
+    /// <exception cref="IOException">A folder cannot be created.</exception>
+    public List<ContainerMount> Prepare()
+    {
+        var located = container.PartFolder.Length > 0 && _targets.Count > 0 ? Locate() : container;
+        var readOnly = container.Settings.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
+
+        // Outer folders come first, so that they are populated from the image before nested folders are created.
+        var mounts = _targets
+            .Where(target => IsData(target) || container.Bundles.All(bundle => bundle.Mount != target))
+            .Where(target => container.FileMounts.All(file => file.Target != target))
+            .OrderBy(target => located.HomePathOf(target).Length)
+            .Select(target => new ContainerMount(FolderOf(located, target), target, readOnly.Contains(target)))
+            .ToList();
+        mounts.AddRange(
+            container
+                .Bundles.Where(bundle => !IsData(bundle.Mount))
+                .Select(bundle => new ContainerMount(PathOf(bundle), bundle.Mount, IsReadOnly: true))
+        );
+        mounts.Concat(container.FileMounts).ToList().ForEach(mount => CreateMountPoint(mount, mounts));
+        return mounts;
+    }
+
+    /// <summary>Renames a file, link or folder, and replaces an existing file or link. Links are not followed.</summary>
+    public static void Rename(string from, string to)
+    {
+        if (RenameEntry(from, to) != 0)
+        {
+            throw new IOException($"{from} could not be moved to {to}: {Libc.LastError()}.");
+        }
+    }
+
+    private bool IsData(string target) => container.Data.Contains(target, StringComparer.Ordinal);
+
+    private string PathOf(BundleSpec bundle) => UnpackedBundle.PathOf(container.Version, bundle.Sha256);
+
+    private string FolderOf(ContainerRequest located, string target)
+    {
+        var bundle = container.Bundles.FirstOrDefault(bundle => bundle.Mount == target);
+        var folder = NodeImages.FolderOf(located, target, image, isFilled: bundle is null);
+        if (bundle is not null)
+        {
+            new BundleCopy(container.Home, located.HomePathOf(target), image.Account).Update(PathOf(bundle), bundle.Sha256);
+        }
+
+        return folder;
+    }
+
+    /// <summary>Returns the request with the folders that hold the part's data, and records them.</summary>
+    private ContainerRequest Locate()
+    {
+        var recordPath = HomeState.PathOf(container.Home, "mounts", container.PartFolder);
+        var isLegacyHome = IsLegacyHome(Path.GetDirectoryName(recordPath)!);
+        var previous = HomeState.Read(recordPath);
+        var record = new Dictionary<string, string>(StringComparer.Ordinal);
+        var folders = container.Folders.ToDictionary(StringComparer.Ordinal);
+        foreach (var target in _targets.OrderBy(target => target.Length))
+        {
+            var own = container.HomePathOf(target);
+            var last = previous?.GetValueOrDefault(target)?.Split(Separator);
+            var used = last is [var lastOwn, var lastUsed] && lastOwn == own ? lastUsed : null;
+            used ??= container.Folders.ContainsKey(target)
+                ? LocateNamed(target, own, mayHaveLegacyData: previous is null && isLegacyHome)
+                : LocateImageVolume(target, own, last?[^1]);
+            record[target] = $"{own}{Separator}{used}";
+            if (used != own)
+            {
+                folders[target] = used[1..];
+            }
+        }
+
+        if (previous is null || record.Count != previous.Count || record.Except(previous).Any())
+        {
+            HomeState.Write(recordPath, record);
+        }
+
+        return container with
+        {
+            Folders = folders,
+        };
+    }
+
+    /// <summary>Whether the home already had data before the first part recorded its folders.</summary>
+    private bool IsLegacyHome(string records)
+    {
+        var marker = $"{records}/legacy";
+        if (
+            !Directory.Exists(records)
+            && Directory.EnumerateFileSystemEntries(container.Home).Any(entry => !Path.GetFileName(entry).StartsWith('.'))
+        )
+        {
+            HomeState.Write(marker, []);
+        }
+
+        return File.Exists(marker);
+    }
+
+    /// <summary>
+    /// A volume that only the image declares has a private folder. If that folder does not exist yet, the volume takes over the
+    /// data that the container saw at this path before, as in compose.
+    /// </summary>
+    private string LocateImageVolume(string target, string own, string? lastUsed)
+    {
+        if (Directory.Exists(container.Home + own))
+        {
+            return own;
+        }
+
+        return lastUsed ?? (InsideOuterFolder(target) is { } inside && HasFiles(inside) ? inside : own);
+    }
+
+    /// <summary>
+    /// Version 0.4 did not mount a named folder below another data path, so the container wrote into the outer folder. Such files
+    /// are moved from a private outer folder. In a shared outer folder they stay, because other parts may use them there.
+    /// </summary>
+    private string LocateNamed(string target, string own, bool mayHaveLegacyData)
+    {
+        var wasMounted = own.LastIndexOf('/') > 0;
+        if (!mayHaveLegacyData || wasMounted || InsideOuterFolder(target) is not { } inside || !HasFiles(inside))
+        {
+            return own;
+        }
+
+        if (!inside.StartsWith($"{container.PartFolder}/", StringComparison.Ordinal))
+        {
+            return HasFiles(own) ? own : inside;
+        }
+
+        NodeImages.RequireNoLink(container.Home, own, target);
+        Merge(container.Home + inside, container.Home + own);
+        Artifacts.DiskSync.Flush(container.Home);
+        return own;
+    }
+
+    /// <summary>Returns the path in the home that an outer mount shows at the target, or null if there is no outer mount.</summary>
+    private string? InsideOuterFolder(string target) =>
+        _targets.Where(other => IsBelow(target, other) && WasMounted(other)).MaxBy(other => other.Length) is { } outer
+            ? container.HomePathOf(outer) + target[outer.Length..]
+            : null;
+
+    private bool WasMounted(string target) =>
+        container.Folders.GetValueOrDefault(target, "").Contains('/', StringComparison.Ordinal)
+        || !_targets.Any(other => IsBelow(target, other));
+
+    private bool HasFiles(string homePath) =>
+        IsFolder(container.Home, homePath) && Directory.EnumerateFileSystemEntries(container.Home + homePath).Any();
+
+    /// <summary>Whether the path is a folder that is reached without following a link.</summary>
+    private static bool IsFolder(string root, string path) =>
+        path.Length == 0 || (IsFolder(root, path[..path.LastIndexOf('/')]) && FileStat.FromPath(root + path) is { IsFolder: true });
+
+    /// <summary>Moves the content of a folder into another one. Of two files with one name, the older ends up in the source.</summary>
+    private static void Merge(string from, string to)
+    {
+        var (source, destination) = (FileStat.FromPath(from)!, FileStat.FromPath(to));
+        if (destination is null)
+        {
+            Rename(from, to);
+        }
+        else if (source.IsFolder && destination.IsFolder)
+        {
+            Directory.GetFileSystemEntries(from).ToList().ForEach(entry => Merge(entry, $"{to}/{Path.GetFileName(entry)}"));
+        }
+        else if (source.IsFile && destination.IsFile && File.GetLastWriteTimeUtc(from) > File.GetLastWriteTimeUtc(to))
+        {
+            Rename(to, $"{from}.older");
+            Rename(from, to);
+        }
+    }
+
+    /// <summary>An engine cannot create a mount point inside a read-only mount.</summary>
+    private static void CreateMountPoint(ContainerMount mount, List<ContainerMount> all)
+    {
+        if (all.Where(other => IsBelow(mount.Target, other.Target)).MaxBy(other => other.Target.Length) is not { IsReadOnly: true } outer)
+        {
+            return;
+        }
+
+        var path = outer.Source;
+        foreach (var name in mount.Target[outer.Target.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (FileStat.FromPath(path) is not { IsFolder: true })
+            {
+                return;
+            }
+
+            path = $"{path}/{name}";
+            if (FileStat.FromPath(path) is not null)
+            {
+                continue;
+            }
+
+            if (path == outer.Source + mount.Target[outer.Target.Length..] && File.Exists(mount.Source))
+            {
+                File.WriteAllBytes(path, []);
+            }
+            else
+            {
+                Directory.CreateDirectory(path);
+                File.SetUnixFileMode(path, NodeImages.FolderMode);
+            }
+        }
+    }
+
+    private static bool IsBelow(string path, string folder) => path.StartsWith($"{folder}/", StringComparison.Ordinal);
+
+    [DllImport("libc", EntryPoint = "rename", SetLastError = true)]
+    private static extern int RenameEntry(
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string from,
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string to
+    );
+}

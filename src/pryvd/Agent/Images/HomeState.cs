@@ -1,0 +1,48 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Pryvd.Hosting;
+
+namespace Pryvd.Agent.Images;
+
+/// <summary>
+/// Small tables that pryvd keeps about the folders of containers. They are stored in the home, outside every mount, so that they
+/// move and are restored together with the data.
+/// </summary>
+internal static partial class HomeState
+{
+    public const string Folder = ".pryvd-files";
+
+    /// <summary>Returns the path of a table.</summary>
+    /// <param name="name">Any text, such as a path in the home.</param>
+    public static string PathOf(string home, string kind, string name)
+    {
+        var hash = System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(name));
+        return $"{home}/{Folder}/.{kind}/{Convert.ToHexStringLower(hash)[..32]}";
+    }
+
+    /// <summary>Returns null if the table does not exist or is damaged.</summary>
+    public static Dictionary<string, string>? Read(string path)
+    {
+        try
+        {
+            return File.Exists(path) ? JsonSerializer.Deserialize(File.ReadAllBytes(path), TableFormat.Default.DictionaryStringString) : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    public static void Write(string path, Dictionary<string, string> table)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        DurableFile.Write(
+            path,
+            JsonSerializer.SerializeToUtf8Bytes(table, TableFormat.Default.DictionaryStringString),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
+    }
+
+    [JsonSerializable(typeof(Dictionary<string, string>))]
+    private sealed partial class TableFormat : JsonSerializerContext;
+}

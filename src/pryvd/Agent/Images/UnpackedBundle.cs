@@ -1,0 +1,55 @@
+using System.Formats.Tar;
+using Pryvd.Agent.Artifacts;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Images;
+
+/// <summary>The files of a bundle in the folder of a version.</summary>
+internal static class UnpackedBundle
+{
+    private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
+
+    /// <summary>Returns the path of the bundle's folder or file.</summary>
+    public static string PathOf(string version, string sha256) => $"{FolderOf(version, sha256)}/{BundleSpec.RootEntry}";
+
+    /// <summary>
+    /// Unpacks a bundle for the container's user. Links may point anywhere, because they are resolved in the container. Nothing
+    /// is written through a link.
+    /// </summary>
+    /// <param name="version">Folder of the version, into which the image has been installed.</param>
+    /// <exception cref="ArtifactException">The archive is damaged, or the disk is full.</exception>
+    public static void Unpack(string archive, string sha256, string version)
+    {
+        var image = ImageInfo.Read(version)!;
+        var folder = Directory.CreateDirectory(FolderOf(version, sha256)).FullName;
+        var target = new LayeredFolder(folder, "");
+        var freeSpace = new ArtifactSpaceCheck(version);
+
+        // Web servers derive cache validators from the modification time, so each version needs a new one.
+        var now = TimeProvider.System.GetUtcNow();
+        try
+        {
+            using var entries = new TarReader(File.OpenRead(archive));
+            while (entries.GetNextEntry() is { } entry)
+            {
+                freeSpace.BeforeWrite((int)Math.Min(entry.Length, int.MaxValue));
+                entry.Uid = (int)image.User;
+                entry.Gid = (int)image.Group;
+                entry.Mode &= Permissions;
+                entry.ModificationTime = now;
+                target.Add(entry);
+            }
+        }
+        catch (Exception damage) when (damage is InvalidDataException or EndOfStreamException or FormatException)
+        {
+            throw new ArtifactException($"The bundle {sha256} is damaged: {damage.Message}", isPermanent: true, damage);
+        }
+
+        if (Hosting.FileStat.FromPath(PathOf(version, sha256)) is not ({ IsFolder: true } or { IsFile: true }))
+        {
+            throw new ArtifactException($"The bundle {sha256} contains neither a folder nor a file.", isPermanent: true);
+        }
+    }
+
+    private static string FolderOf(string version, string sha256) => $"{version}/bundles/{sha256}";
+}

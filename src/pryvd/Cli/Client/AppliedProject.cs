@@ -1,0 +1,122 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Cli.Formatting;
+using Pryvd.Model;
+using Pryvd.Specs.Compose;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>
+/// A compose project that is about to be applied, and the checks that protect its data. The project's record is a variable of
+/// the component. It therefore outlives a deleted component as the data does, and a rollback does not change it.
+/// </summary>
+internal sealed partial record AppliedProject(ImportedProject Imported, ExistingProject Existing)
+{
+    public const string RecordKey = "compose.project";
+
+    /// <summary>Returns the warning that the project replaces another one of the same name, or null.</summary>
+    private string? OriginWarning
+    {
+        get
+        {
+            var (before, now) = (Existing.Record, Imported.Record);
+            var consequence =
+                $"This project, from {now.Folder} on {now.Machine}, replaces it and gets its data. If it is another project, give it a name of its own with 'name:' at the top of the compose file.";
+            if (before.Folder.Length > 0)
+            {
+                return (before.Machine, before.Folder) == (now.Machine, now.Folder)
+                    ? null
+                    : $"{Imported.Name} was last applied from {before.Folder} on {before.Machine}. {consequence}";
+            }
+
+            var parts = Existing.Versions is [var current, ..] ? current.ProcessSpecs.Select(part => part.Name).ToList() : [];
+            return parts.Count == 0 || parts.Intersect(Imported.Services, StringComparer.Ordinal).Any()
+                ? null
+                : $"{Imported.Name} already exists with other services: {string.Join(", ", parts)}. {consequence}";
+        }
+    }
+
+    /// <summary>Stops unless the user accepts missing data, and asks before another project is replaced.</summary>
+    /// <exception cref="CliException">Services would not see their data, or the user declined.</exception>
+    public async Task ConfirmAsync(Call call, bool yes, bool withoutData)
+    {
+        if (Imported.MissingData.Count > 0 && !withoutData)
+        {
+            throw CliException.Failed(
+                $"Nothing was changed, because services would not see the data that they see in compose:\n{string.Join('\n', Imported.MissingData)}",
+                "to go on without this data, add --without-data"
+            );
+        }
+
+        Warn(call);
+        if (OriginWarning is not null)
+        {
+            await Question.Confirm(call, yes, $"{Imported.Name} will be replaced.");
+        }
+    }
+
+    public void Warn(Call call)
+    {
+        var warnings = Imported.MissingData.Select(note => note.ToString()).Append(OriginWarning).OfType<string>();
+        warnings.ToList().ForEach(warning => call.Terminal.Error.WriteLine($"warning: {Visible.Sanitize(warning)}"));
+    }
+
+    /// <summary>Stores the record if it has changed.</summary>
+    public async Task SaveAsync(Call call)
+    {
+        var json = Write(Imported.Record);
+        if (json != Write(Existing.Record))
+        {
+            await new VarBatchWriter(call).RunAsync([
+                new VarAssignment
+                {
+                    Scope = $"{VarScope.ForComponent(Imported.Name)}",
+                    Key = RecordKey,
+                    Json = json,
+                },
+            ]);
+        }
+    }
+
+    /// <summary>Deletes the record of a project whose data has been deleted.</summary>
+    public static async Task ForgetAsync(Call call, string component)
+    {
+        var request = new DeleteVarRequest { Scope = $"{VarScope.ForComponent(component)}", Key = RecordKey };
+        try
+        {
+            await call.Write(request, options => call.Daemon.Vars.DeleteVarAsync(request, options));
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
+        {
+            // The component is not a compose project.
+        }
+    }
+
+    /// <exception cref="CliException">The record has been damaged.</exception>
+    public static ProjectRecord Read(Var record)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(record.Json, ProjectRecordFormat.Default.ProjectRecord) ?? throw new JsonException("it is null");
+        }
+        catch (JsonException damage)
+        {
+            throw CliException.Failed(
+                $"The variable {RecordKey} of {record.Scope}, which records where the project's data is, cannot be read: {damage.Message}",
+                $"restore it with 'pryvd var rollback {RecordKey} --scope {record.Scope}'"
+            );
+        }
+    }
+
+    private static string Write(ProjectRecord record) => JsonSerializer.Serialize(record, ProjectRecordFormat.Default.ProjectRecord);
+
+    [JsonSourceGenerationOptions(
+        PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+        RespectRequiredConstructorParameters = true,
+        RespectNullableAnnotations = true
+    )]
+    [JsonSerializable(typeof(ProjectRecord))]
+    private sealed partial class ProjectRecordFormat : JsonSerializerContext;
+}

@@ -1,0 +1,159 @@
+using System.Formats.Tar;
+using System.Security.Cryptography;
+using System.Text.RegularExpressions;
+using Pryv.V1;
+using Pryvd.Model.Components;
+using Pryvd.Specs;
+using Pryvd.Specs.Compose;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Packs a local folder or file for the nodes. Equal content gives an equal archive, on any machine and at any time.</summary>
+internal static partial class LocalBundle
+{
+    /// <summary>The size up to which the import of a compose project sends a folder along.</summary>
+    private const long MaxImportedBytes = 2L << 30;
+
+    private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
+
+    /// <summary>The mode of entries on Windows, which has no execute permission.</summary>
+    private const UnixFileMode DefaultMode = (UnixFileMode)0b111_101_101;
+
+    private static readonly string[] DatabaseFiles =
+    [
+        "PG_VERSION",
+        "ibdata1",
+        "aria_log_control",
+        "WiredTiger",
+        "dump.rdb",
+        "appendonly.aof",
+        "appendonlydir",
+        "node.lock",
+    ];
+
+    /// <summary>Hashes a bundle and schedules its upload. A missing one is skipped, and the daemon reports it with its line.</summary>
+    public static async Task AddAsync(ComponentFile file, string name, string path, Dictionary<string, string> uploads, CancellationToken stop)
+    {
+        if (!Path.Exists(path))
+        {
+            return;
+        }
+
+        await using var archive = Pack(path);
+        var sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(archive, stop));
+        file.Artifacts[name] = new ArtifactContent { Sha256 = sha256, Size = archive.Length };
+        uploads[sha256] = ContentReference.BundlePrefix + path;
+    }
+
+    /// <summary>Opens the content of a scheduled upload, which is a bundle or a plain file.</summary>
+    public static FileStream OpenUpload(string upload) =>
+        upload.StartsWith(ContentReference.BundlePrefix, StringComparison.Ordinal)
+            ? Pack(upload[ContentReference.BundlePrefix.Length..])
+            : File.OpenRead(upload);
+
+    /// <summary>Summarizes a folder or file. Reading stops at the first obstacle.</summary>
+    public static LocalContent Inspect(string path)
+    {
+        var content = new LocalContent(0);
+        var bytes = 0L;
+        try
+        {
+            foreach (var (_, entry) in Path.Exists(path) ? Entries(path) : [])
+            {
+                var size = entry is FileInfo { LinkTarget: null } file ? file.Length : 0;
+                var isDatabase = DatabaseFiles.Contains(entry.Name) || (size > 0 && entry.Name.EndsWith("-wal", StringComparison.Ordinal));
+                bytes += size;
+                content = content with
+                {
+                    Files = content.Files + (entry is DirectoryInfo { LinkTarget: null } ? 0 : 1),
+                    HasLinks = content.HasLinks || entry.LinkTarget is not null,
+                    SecretFile = size > 0 && SecretFileName().IsMatch(entry.Name) ? entry.Name : content.SecretFile,
+                    DatabaseFile = isDatabase ? entry.Name : content.DatabaseFile,
+                };
+                if (bytes > MaxImportedBytes)
+                {
+                    return content with { Obstacle = $"is larger than {MaxImportedBytes >> 30} GiB" };
+                }
+            }
+
+            return content;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return content with { Obstacle = "cannot be read by this user" };
+        }
+    }
+
+    /// <summary>Returns the archive as a temporary file that is deleted when it is closed.</summary>
+    /// <exception cref="CliException">A file cannot be read.</exception>
+    internal static FileStream Pack(string path)
+    {
+        var archive = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, 1 << 16, FileOptions.DeleteOnClose);
+        try
+        {
+            using (var writer = new TarWriter(archive, TarEntryFormat.Gnu, leaveOpen: true))
+            {
+                foreach (var (name, entry) in Entries(path))
+                {
+                    Write(writer, name, entry);
+                }
+            }
+
+            archive.Position = 0;
+            return archive;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            archive.Dispose();
+            throw CliException.Failed($"{path} cannot be packed for the nodes: {failure.Message}");
+        }
+    }
+
+    private static void Write(TarWriter writer, string name, FileSystemInfo source)
+    {
+        var type = source switch
+        {
+            { LinkTarget: not null } => TarEntryType.SymbolicLink,
+            DirectoryInfo => TarEntryType.Directory,
+            _ => TarEntryType.RegularFile,
+        };
+        var entry = new GnuTarEntry(type, name)
+        {
+            Mode = OperatingSystem.IsWindows() || source.LinkTarget is not null ? DefaultMode : source.UnixFileMode & Permissions,
+            ModificationTime = DateTimeOffset.UnixEpoch,
+        };
+        if (source.LinkTarget is { } target)
+        {
+            entry.LinkName = ComposeFolder.ToComposePath(target);
+        }
+
+        // A pipe or a socket has no length and is packed as an empty file, because opening it could block.
+        using var content = source is FileInfo { LinkTarget: null, Length: > 0 } file ? file.OpenRead() : null;
+        if (content is not null)
+        {
+            entry.DataStream = content;
+        }
+
+        writer.WriteEntry(entry);
+    }
+
+    /// <summary>Lists the entries in a fixed order. Only a link at the top is followed, as it is by a mount.</summary>
+    private static IEnumerable<(string Name, FileSystemInfo Entry)> Entries(string path)
+    {
+        FileSystemInfo top = Directory.Exists(path) ? new DirectoryInfo(Path.TrimEndingDirectorySeparator(path)) : new FileInfo(path);
+        var pending = new Stack<(string Name, FileSystemInfo Entry)>();
+        pending.Push((BundleSpec.RootEntry, top.ResolveLinkTarget(returnFinalTarget: true) ?? top));
+        while (pending.TryPop(out var next))
+        {
+            yield return next;
+            var children = next.Entry is DirectoryInfo { LinkTarget: null } folder ? folder.GetFileSystemInfos() : [];
+            foreach (var child in children.OrderByDescending(child => child.Name, StringComparer.Ordinal))
+            {
+                pending.Push(($"{next.Name}/{child.Name}", child));
+            }
+        }
+    }
+
+    [GeneratedRegex(@"(\.(key|p12|pfx|jks|env)|key[0-9]*\.pem|^acme\.json|^id_(rsa|ecdsa|ed25519))\z", RegexOptions.CultureInvariant)]
+    private static partial Regex SecretFileName();
+}

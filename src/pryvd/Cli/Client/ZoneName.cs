@@ -1,0 +1,43 @@
+using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Names a time zone as the nodes do, such as Europe/Paris. Windows has names of its own.</summary>
+internal static class ZoneName
+{
+    private const int MaxLength = 128;
+
+    /// <summary>Returns UTC if the zone has no such name.</summary>
+    public static string For(TimeZoneInfo zone)
+    {
+        if (!OperatingSystem.IsWindows() || zone.HasIanaId)
+        {
+            return zone.Id;
+        }
+
+        return FromWindowsName(zone.Id) ?? ScheduleSpec.Utc;
+    }
+
+    // The program runs without .NET's globalization data, which has this table, so it asks the ICU library of Windows.
+    [SupportedOSPlatform("windows")]
+    private static string? FromWindowsName(string name)
+    {
+        try
+        {
+            var buffer = new char[MaxLength];
+            var status = 0;
+            var length = Convert(name, name.Length, 0, buffer, buffer.Length, ref status);
+            return status <= 0 && length is > 0 and < MaxLength ? new string(buffer, 0, length) : null;
+        }
+        catch (Exception missing) when (missing is DllNotFoundException or EntryPointNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    [SupportedOSPlatform("windows")]
+    [DllImport("icu.dll", EntryPoint = "ucal_getTimeZoneIDForWindowsID", CharSet = CharSet.Unicode)]
+    private static extern int Convert(string name, int length, nint region, [Out] char[] result, int capacity, ref int status);
+}

@@ -1,0 +1,33 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Model.Schema;
+
+/// <summary>The file and storage format of a bundle.</summary>
+internal static class BundleCodec
+{
+    public static readonly RecordCodec<BundleSpec> Bundle = new RecordCodec<BundleSpec>(new BundleSpec("", "", "", 0))
+        .Add(
+            "source",
+            Codecs.Text("a path relative to the component file"),
+            b => b.Source,
+            (b, source) => b with { Source = source },
+            "the folder or file, relative to the component file",
+            Field<BundleSpec>.Required
+        )
+        .Add(
+            "mount",
+            Codecs.Text("a path in the container"),
+            b => b.Mount,
+            (b, mount) => b with { Mount = mount },
+            "the path in the container",
+            Field<BundleSpec>.Required
+        )
+        .Add(
+            "sha256",
+            Codecs.Text("64 hexadecimal digits"),
+            b => b.Sha256,
+            (b, sha256) => b with { Sha256 = sha256 },
+            "hash of content that the cluster already stores, as written by `pryvd component export`"
+        )
+        .AddStored("size", Codecs.Size, b => b.Size, (b, size) => b with { Size = size });
+}

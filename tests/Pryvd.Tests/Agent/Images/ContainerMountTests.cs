@@ -1,0 +1,121 @@
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Images;
+using Pryvd.Cli.Client;
+using Pryvd.Model.Components;
+using Pryvd.Tests.Agent.Data;
+using Pryvd.Tests.Agent.Drivers;
+using Pryvd.Tests.Identity;
+
+namespace Pryvd.Tests.Agent.Images;
+
+/// <summary>A part finds its data and its bundles at each start, whatever has changed since the previous one.</summary>
+public sealed class ContainerMountTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [RootFact]
+    public void Named_folders_and_volumes_of_the_image_are_mounted_inside_each_other() =>
+        Assert.Equal(
+            "/pg=pg /pg/data=parts/app/pg/data /www=parts/app/www /www/up=up",
+            Start("/www/up=up /pg=pg", "/www", "/pg/data")
+        );
+
+    [RootFact]
+    public void Files_that_version_0_4_wrote_into_the_outer_folder_stay_visible()
+    {
+        Sh.Run($"cd {Home}; mkdir -p parts/app/www/up/a up/a site/in; echo new >parts/app/www/up/a/one; touch up/a/two site/in/three");
+        Sh.Run($"cd {Home}; echo old >up/a/one; touch -d 2020-01-01 up/a/one");
+
+        for (var start = 0; start < 2; start++)
+        {
+            Assert.Equal(
+                "/site=site /site/in=site/in /www=parts/app/www /www/up=up",
+                Start("/www/up=up /site=site /site/in=in", "/www")
+            );
+            Assert.Equal("a/one=new a/two=", Files($"{Home}/up"));
+        }
+    }
+
+    [RootFact]
+    public void A_folder_that_is_added_later_takes_nothing_from_the_outer_one()
+    {
+        Start("", "/www");
+        Sh.Run($"cd {Home}; mkdir parts/app/www/up; touch parts/app/www/up/one");
+
+        Start("/www/up=up", "/www");
+
+        Assert.Equal("", Files($"{Home}/up"));
+    }
+
+    [RootFact]
+    public void A_volume_of_the_image_keeps_the_folder_that_was_mounted_there()
+    {
+        Start("/data=db", "/data");
+
+        Assert.Equal("/data=db", Start("", "/data"));
+        Assert.Equal("/data=db", Start("", "/data"));
+    }
+
+    [RootFact]
+    public void A_bundle_changes_only_the_files_that_its_owner_changed()
+    {
+        var (local, data) = (Directory.CreateDirectory(_folder.In("local")).FullName, $"{Home}/app");
+        Sh.Run($"cd {local}; mkdir old; for f in edited both kept old/gone; do echo 1 >$f; done; ln -s /etc/x link; echo 1 >db");
+        StartWithBundle(local);
+        Sh.Run($"cd {data}; echo p >kept; echo p >both; echo p >own; printf 'SQLite format 3\\0' >db; ln -s {Home} new");
+        Sh.Run($"cd {local}; echo 2 >edited; echo 2 >both; echo 2 >db; rm -r old; mkdir new; echo 2 >new/file");
+
+        StartWithBundle(local);
+
+        Assert.Equal("both=2 db=SQLite format 3\0 edited=2 kept=p new/file=2 own=p", Files(data));
+        Assert.Equal("/etc/x", new FileInfo($"{data}/link").LinkTarget);
+        Assert.Equal("p\n", File.ReadAllText($"{Home}/{HomeState.Folder}/.replaced/app%2Fboth"));
+        Assert.False(Path.Exists($"{data}/old") || Path.Exists($"{Home}/file"));
+    }
+
+    private string Home => Directory.CreateDirectory(_folder.In("home")).FullName;
+
+    private ContainerRequest Request(string folders)
+    {
+        var named = folders.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(pair => pair.Split('=')).ToDictionary(pair => pair[0], pair => pair[1]);
+        var version = Directory.CreateDirectory(_folder.In($"version-{Guid.NewGuid()}")).FullName;
+        return new ContainerRequest(version, Home, [.. named.Keys]) { PartFolder = "/parts/app", Folders = named };
+    }
+
+    /// <param name="folders">Pairs of a path in the container and a folder name.</param>
+    /// <param name="volumes">The volumes that the image declares.</param>
+    private string Start(string folders, params string[] volumes) =>
+        string.Join(
+            ' ',
+            new ContainerFolders(Request(folders), new ImageInfo("id", 0, 0, volumes, [], IsOurs: false))
+                .Prepare()
+                .OrderBy(mount => mount.Target, StringComparer.Ordinal)
+                .Select(mount => $"{mount.Target}={Path.GetRelativePath(Home, mount.Source)}")
+        );
+
+    private void StartWithBundle(string local)
+    {
+        var (request, image) = (Request("/app=app"), new ImageInfo("id", 7, 7, [], [], IsOurs: false));
+        var (archive, sha256) = (_folder.In("archive"), Guid.NewGuid().ToString("N"));
+        using (var packed = LocalBundle.Pack(local))
+        using (var stored = File.Create(archive))
+        {
+            packed.CopyTo(stored);
+        }
+
+        image.Write(request.Version);
+        UnpackedBundle.Unpack(archive, sha256, request.Version);
+        new ContainerFolders(request with { Bundles = [new BundleSpec("local", "/app", sha256, 0)] }, image).Prepare();
+    }
+
+    private static string Files(string folder) =>
+        string.Join(
+            ' ',
+            Directory
+                .GetFiles(folder, "*", new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint })
+                .Order(StringComparer.Ordinal)
+                .Select(file => $"{Path.GetRelativePath(folder, file)}={File.ReadAllText(file).TrimEnd('\n')}")
+        );
+}
