@@ -117,6 +117,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
             reply.Notes.AddRange(specs.Select(spec => DataRollbackPlans.UpdateNote(input.State, spec)).OfType<string>());
         }
 
+        reply.Notes.AddRange(specs.SelectMany(spec => Model.Components.UpdateOrders.FindGaps(input.Running, spec)));
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));
         reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteFor(input.State, spec)).OfType<string>());
         reply.Notes.AddRange(StandbyNotices.ForNewComponents(input.State, specs));

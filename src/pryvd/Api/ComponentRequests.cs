@@ -31,9 +31,25 @@ internal static class ComponentRequests
             known.TryAdd(bundle.Sha256, new ArtifactInfo(bundle.Sha256, bundle.Size));
         }
 
-        var (specs, faults) = SpecFiles.Read([.. files.Select(file => ToSpecFile(file) with { ClusterArtifacts = known })]);
-        return faults.Count == 0 ? specs : throw Errors.Invalid(string.Join('\n', faults));
+        var (specs, faults) = Read(files);
+        if (faults.Count > 0)
+        {
+            throw Errors.Invalid(string.Join('\n', faults));
+        }
+
+        var projects = Read(files.Where(file => file.FromCompose)).Specs.Select(spec => spec.Name).ToList();
+        return [.. specs.Select(spec => projects.Contains(spec.Name) ? WithComposeDefaults(state, spec) : spec)];
+
+        (IReadOnlyList<ComponentSpec> Specs, IReadOnlyList<SpecFault> Faults) Read(IEnumerable<ComponentFile> some) =>
+            SpecFiles.Read([.. some.Select(file => ToSpecFile(file) with { ClusterArtifacts = known })]);
     }
+
+    private static ComponentSpec WithComposeDefaults(ClusterState state, ComponentSpec spec) =>
+        UpdateOrders.WithComposeDefaults(
+            spec,
+            state.Running.Components.GetValueOrDefault(spec.Name)?.Spec,
+            isSupported: Commands.CommandVersions.FindNodeBehind(state, Commands.CommandVersions.Fifth) is null
+        );
 
     /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
     /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>

@@ -134,6 +134,12 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
             return;
         }
 
+        // The output of a failed stand-in stays readable after a rollback to a version that has none.
+        if (instance.Part.EndsWith(StandIns.Name, StringComparison.Ordinal))
+        {
+            return;
+        }
+
         if (
             AssignmentOf(instance)?.Spec.PartProcesses.Select(part => part.Name).ToList() is { } parts
             && (instance.Part.Length == 0 ? parts.Count > 0 : !parts.Contains(instance.Part))

@@ -21,6 +21,7 @@ internal static class ComponentCommands
             );
         }
 
+        var before = transaction.State.Running;
         var versions = new List<long>(command.Writes.Count);
         foreach (var write in command.Writes)
         {
@@ -32,6 +33,7 @@ internal static class ComponentCommands
             versions.Add(version);
         }
 
+        UpdateBatches.AfterPut(transaction, before, command);
         return CheckClusterLimits(transaction) ?? Reply.Ok(versions);
     }
 
@@ -213,18 +215,25 @@ internal static class ComponentCommands
     {
         var deleted = transaction.State.Running.Deleted.GetValueOrDefault(spec.Name);
         var lastVersion = old?.Version ?? deleted?.Version ?? 0;
+        var runVersion = RuntimeSpec.VersionOf(
+            spec,
+            lastVersion + 1,
+            old,
+            transaction.State.Running.Assignments,
+            transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }
+        );
+        if (runVersion > lastVersion)
+        {
+            runVersion = PreviousRun.FindRunVersion(transaction.State.Running, spec, isRollback) ?? runVersion;
+        }
+
         var item = new Component
         {
             Spec = spec,
             SpecJson = specJson,
             Version = lastVersion + 1,
-            RunVersion = RuntimeSpec.VersionOf(
-                spec,
-                lastVersion + 1,
-                old,
-                transaction.State.Running.Assignments,
-                transaction.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth }
-            ),
+            RunVersion = runVersion,
+            Batch = old is not null && !isRollback && (old.Update.IsTrial || old.RunVersion == runVersion) ? old.Batch : 0,
             Stopped = old?.Stopped ?? (isRollback && deleted is { Stopped: true }),
             Deleting = false,
             RestartFrom = old?.RestartFrom ?? 0,

@@ -53,13 +53,20 @@ internal static partial class DecideCommand
             HomeJob = job,
             HomeFrom = 0,
             Restart = 0,
-            Ports = Numbers(decision.Ports),
+            Ports = StandIns.RegularPorts(decision.Ports),
+            SparePorts = StandIns.SparePorts(decision.Ports),
             Standby = old.Standby == id ? null : old.Standby,
             History = DataHistories.AfterMove(old, id),
         };
         // A stateless instance has no home to transfer. If an earlier spec left a home on the target node, that home retains its
         // original job id.
         next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(transaction, decision, old).Job };
+        if (old.Spec.KeepsData && old.Previous is not null && id == old.Standby)
+        {
+            // After a failover the data is that of the standby, which may predate the last update.
+            next = WithReleaseDue(next);
+        }
+
         transaction.Change(old, WithReason(next, decision), "instance.moved");
         return null;
     }
@@ -86,13 +93,25 @@ internal static partial class DecideCommand
         // Cancel a pending data rollback when an operator adopts or forgets data, so that the new data is not overwritten. A
         // restore job updates the rollback state separately.
         var rollback = job == 0 ? old.Rollback with { ReturnTo = 0 } : old.Rollback;
-        transaction.Change(
-            old,
-            WithReason(old with { History = history, Rollback = rollback }, decision),
-            "instance.data_replaced"
-        );
+        var next = old with { History = history, Rollback = rollback };
+        if (ReleaseSteps.HasRelease(old.Spec))
+        {
+            // A restart makes the node run the release steps again, although it has seen them succeed with this version.
+            next = WithReleaseDue(next) with { Restart = transaction.Index.Value, RestartsChanged = false };
+        }
+
+        transaction.Change(old, WithReason(next, decision), "instance.data_replaced");
         return null;
     }
+
+    /// <summary>
+    /// Makes the 'release' hook due for an instance whose data may predate its version. The node skips the hook if the marker in
+    /// the data shows that the version has run with it. No data predates the first version.
+    /// </summary>
+    private static Assignment WithReleaseDue(Assignment assignment) =>
+        assignment.RunVersion > 1 && assignment.Spec.Hooks.ContainsKey(HookNames.Release)
+            ? assignment with { Release = assignment.RunVersion }
+            : assignment;
 
     private static string? FinishHandover(StateTransaction transaction, Decision decision, Assignment old)
     {

@@ -232,7 +232,8 @@ internal static partial class DecideCommand
             Restart = 0,
             Release = Release(transaction, component, instance),
             VersionAssignedMs = AssignedAtMs(transaction, component),
-            Ports = Numbers(decision.Ports),
+            Ports = StandIns.RegularPorts(decision.Ports),
+            SparePorts = StandIns.SparePorts(decision.Ports),
             Reason = Clip.To(decision.Reason, Limits.ReasonCharacters),
             Changed = transaction.Index,
         };
@@ -308,6 +309,7 @@ internal static partial class DecideCommand
 
         var unchanged = old.Unchanged;
         var release = old.Release;
+        var previous = old.Previous;
         if (component.RunVersion != old.RunVersion)
         {
             unchanged =
@@ -315,6 +317,11 @@ internal static partial class DecideCommand
                     ? Assignment.NoParts
                     : RuntimeSpec.UnchangedParts(old, component.Spec, component.RunVersion, withFiles: true);
             release = old.Wanted ? Release(transaction, component, old.Instance) : 0;
+            unchanged = previous?.RunVersion == component.RunVersion ? previous.Unchanged : unchanged;
+            previous =
+                transaction.State.Cluster.ClusterVersion < CommandVersions.Fifth
+                    ? null
+                    : PreviousRun.After(transaction.State.Running, old, component.Spec);
         }
 
         var next = old with
@@ -323,6 +330,7 @@ internal static partial class DecideCommand
             SpecVersion = component.Version,
             RunVersion = component.RunVersion,
             Unchanged = unchanged,
+            Previous = previous,
             Spec = component.Spec,
             Role = Roles.For(transaction.State.Running, component.Spec, old.Instance, old.Node, old),
             VersionAssignedMs =
@@ -333,7 +341,8 @@ internal static partial class DecideCommand
             Restart = component.RunVersion == old.RunVersion ? old.Restart : Math.Max(old.Restart, component.RestartFrom),
             RestartsChanged =
                 old.RestartsChanged && (component.RunVersion == old.RunVersion || old.Restart >= component.RestartFrom),
-            Ports = Numbers(decision.Ports),
+            Ports = StandIns.RegularPorts(decision.Ports),
+            SparePorts = StandIns.SparePorts(decision.Ports),
         };
         if (next.Rollback.BlocksStart)
         {
@@ -373,13 +382,24 @@ internal static partial class DecideCommand
             WithReason(
                 ScheduledRuns.Started(transaction, old) with
                 {
-                    Release = old.RunVersion == component.RunVersion ? Release(transaction, component, old.Instance) : 0,
+                    Release = ReleaseAtStart(transaction, component, old),
                 },
                 decision
             ),
             "instance.started"
         );
         return null;
+    }
+
+    /// <summary>A hook that is due because older data was restored stays due.</summary>
+    private static long ReleaseAtStart(StateTransaction transaction, Component component, Assignment old)
+    {
+        if (DataHistories.AreRecorded(transaction) && old.Release == old.RunVersion)
+        {
+            return old.Release;
+        }
+
+        return old.RunVersion == component.RunVersion ? Release(transaction, component, old.Instance) : 0;
     }
 
     private static string? Restart(StateTransaction transaction, Decision decision, Component component, Assignment old)
@@ -423,7 +443,8 @@ internal static partial class DecideCommand
             WithReason(
                 old with
                 {
-                    Ports = Numbers(decision.Ports),
+                    Ports = StandIns.RegularPorts(decision.Ports),
+                    SparePorts = StandIns.SparePorts(decision.Ports),
                     Restart = transaction.Index.Value,
                     RestartsChanged = false,
                 },
@@ -554,12 +575,13 @@ internal static partial class DecideCommand
         InstanceId instance
     )
     {
-        if (ports.Count != spec.Ports.Count || ports.Values.Distinct().Count() < ports.Count)
+        var specPorts = StandIns.WithSparePorts(spec);
+        if (ports.Count != specPorts.Count || ports.Values.Distinct().Count() < ports.Count)
         {
-            return $"{instance} has {spec.Ports.Count} ports, given were {ports.Count}, or one number twice";
+            return $"{instance} has {specPorts.Count} ports, given were {ports.Count}, or one number twice";
         }
 
-        foreach (var (name, wanted) in spec.Ports)
+        foreach (var (name, wanted) in specPorts)
         {
             if (!ports.TryGetValue(name, out var number) || number is < 1 or > SpecLimits.MaxPort || (wanted ?? number) != number)
             {
@@ -569,9 +591,7 @@ internal static partial class DecideCommand
 
         var other = transaction
             .State.Running.Assignments.On(node)
-            .FirstOrDefault(item => item.Instance != instance && item.Ports.Values.Any(ports.Values.Contains));
+            .FirstOrDefault(item => item.Instance != instance && item.AllPorts.Values.Any(ports.Values.Contains));
         return ports.Count > 0 && other is not null ? $"a port for {instance} is taken by {other.Instance} on that node" : null;
     }
-
-    private static SortedDictionary<string, int> Numbers(MapField<string, int> ports) => new(ports, StringComparer.Ordinal);
 }

@@ -142,6 +142,7 @@ internal static class StatusCommands
         )
         {
             ReportedNote = ComponentEnumNames.TryParse<StatusReason>(record.Note, out var reason) ? reason : StatusReason.None,
+            Served = ServedPorts.Parse(record.Served),
         };
         if (old is not null && status with { Changed = old.Changed } == old)
         {
@@ -158,11 +159,12 @@ internal static class StatusCommands
     }
 
     /// <summary>
-    /// Whether the report continues the previous status, so that the status timestamp is retained. A new state, a new version or
-    /// a restart resets the timestamp.
+    /// Whether the report continues the previous status, so that the status timestamp is retained. A new state, a new version, a
+    /// restart or the end of a 'release' hook resets the timestamp.
     /// </summary>
     private static bool IsSameRun(StateTransaction transaction, InstanceStatus old, StatusRecord record, InstanceState state) =>
         old.State == state
+        && (old.ReportedNote != StatusReason.Releasing || record.Note == old.ReportedNote.Word())
         && (
             transaction.State.Cluster!.ClusterVersion < CommandVersions.Second
             || (old.SpecVersion, old.Restart) == (record.SpecVersion, record.Restart)

@@ -102,6 +102,14 @@ internal static class UpdateSteps
             return $"no update of {component.Name} is tried out, or version {to} is not kept";
         }
 
+        Restore(transaction, component, previous, reason);
+        UpdateBatches.RollBackOthers(transaction, component, "failed");
+        return null;
+    }
+
+    /// <summary>Marks the component's current version as failed and makes a previous version current again.</summary>
+    public static void Restore(StateTransaction transaction, Component component, ComponentVersion previous, string reason)
+    {
         transaction.SetOutcome(component, VersionOutcome.Failed, reason);
         if (
             DataRollbacks.AreRecorded(transaction.State)
@@ -133,7 +141,6 @@ internal static class UpdateSteps
             "component.rolled_back",
             $"version {component.Version} failed: {reason}"
         );
-        return null;
     }
 
     /// <summary>Clears the verification marks, so that a canary that restarts later is treated like any other instance.</summary>

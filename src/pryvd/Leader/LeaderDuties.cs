@@ -51,6 +51,7 @@ internal sealed class LeaderDuties(
     private readonly UserTombstonePruner _tombstonePruner = new(session);
     private readonly UserRebalancer _userRebalancer = new(session, () => leaderLoop.ScoreOf, TimeSpan.FromMinutes(1));
     private readonly InstanceRebalanceDuty _instanceRebalancer = new(session, () => leaderLoop.Input, TimeSpan.FromMinutes(1));
+    private readonly RespreadDuty _respreading = new(session, () => leaderLoop.Input);
     private readonly KeyHolders _keys = new(session.LogIdentity.Member);
     private AutopilotPolicy? _policy;
 
@@ -122,6 +123,7 @@ internal sealed class LeaderDuties(
         await TryAsync("instances on nodes that are short of resources", () =>
             _instanceRebalancer.RunAsync(session.Store.Read().State)
         );
+        await TryAsync("stateless instances that share a node", _respreading.RunAsync);
         _discovery.StartDuePolls(state);
         return state.Nodes.Active.All(node => node is { State: NodeState.Ready, Member.IsNone: false });
     }

@@ -138,6 +138,7 @@ internal static class ReportReader
         || recorded.ReportedNote.WordOrEmpty() != status.Note
         || recorded.State.Word() != status.State
         || recorded.Detail != status.Detail
+        || recorded.Served.Text != status.Served
         || recorded.SpecVersion != status.SpecVersion
         || recorded.Restart != status.Restart;
 }

@@ -34,6 +34,7 @@ public static class NetworkNames
     public static IReadOnlyList<NetworkName> Aliases(ClusterState state, string component, string part)
     {
         var own = state.Running.Components.GetValueOrDefault(component)?.Spec;
+        part = StandIns.OwnerOf(part);
         var process = part.Length == 0 ? own : own?.PartProcesses.FirstOrDefault(item => item.Name == part).Part;
         if (process is not { Networks.Count: > 0 })
         {

@@ -176,10 +176,22 @@ public sealed class NetworkPlanner
         var address = assignment.Node == _local.Node ? _network.Mirror : _nodes[assignment.Node].Address;
         foreach (var (port, candidates) in services)
         {
-            if (assignment.Ports.TryGetValue(port, out var number))
+            if (!assignment.Ports.TryGetValue(port, out var number))
+            {
+                continue;
+            }
+
+            if (StandIns.SparePortOf(assignment, port) is not { } spare)
             {
                 candidates.Add(new Target(address, number), readiness);
+                continue;
             }
+
+            // New connections go to the process that serves. The other one, the stand-in or its owner, keeps its connections.
+            var served = _state.Running.ServedPort(assignment, port);
+            var isServed = served is not null && readiness == Readiness.Unhealthy;
+            candidates.Add(new Target(address, served ?? number), isServed ? Readiness.Healthy : readiness);
+            candidates.Add(new Target(address, served == spare ? number : spare), Readiness.Leaving);
         }
     }
 
@@ -236,7 +248,7 @@ public sealed class NetworkPlanner
     /// <summary>Closes this node's private ports, and leads from its private address to the address on which programs listen.</summary>
     private void AddOwnPorts()
     {
-        var assigned = _state.Running.Assignments.On(_local.Node).ToList();
+        var assigned = _state.Running.Assignments.On(_local.Node).SelectMany(own => StandIns.For(own).Prepend(own)).ToList();
         var closed = assigned.Concat(_local.Departed).SelectMany(PrivatePorts).SelectMany(KeysOf);
         var open = assigned.SelectMany(PortsOf).Where(item => item.Port.IsPublic).SelectMany(KeysOf);
         _elements.UnionWith(closed.Except(open).Select(key => new TableElement(Ruleset.Closed, key)));

@@ -22,7 +22,7 @@ internal static class AutoPorts
         var allocated = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var taken = spec.Ports.Where(port => port.Fixed is not null).Select(port => port.Fixed!.Value).ToHashSet();
         var next = Math.Max(settings.PortsFirst, after + 1);
-        foreach (var port in spec.Ports)
+        foreach (var port in StandIns.WithSparePorts(spec))
         {
             if (
                 port.Fixed is { } number

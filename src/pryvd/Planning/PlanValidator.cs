@@ -314,7 +314,7 @@ public static class PlanValidator
     {
         var onNode = input
             .Running.Assignments.On(node)
-            .ToDictionary(assignment => assignment.Instance, assignment => (assignment.Spec.Resources, assignment.Ports));
+            .ToDictionary(assignment => assignment.Instance, assignment => (assignment.Spec.Resources, Ports: assignment.AllPorts));
         var before = Sum(onNode.Values.Select(item => item.Resources));
         foreach (var decision in decisions)
         {
@@ -322,7 +322,7 @@ public static class PlanValidator
             onNode[decision.Instance] = (spec.Resources, decision.Ports);
             if (
                 spec.Ports.Any(port => !decision.Ports.TryGetValue(port.Name, out var number) || (port.Fixed ?? number) != number)
-                || decision.Ports.Count != spec.Ports.Count
+                || decision.Ports.Count != StandIns.WithSparePorts(spec).Count
             )
             {
                 yield return $"{decision.Instance} does not get the ports of its spec";

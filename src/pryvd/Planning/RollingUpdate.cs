@@ -43,6 +43,12 @@ internal static class RollingUpdate
             .ThenBy(item => item.Assignment!.Role == InstanceRole.Primary)
             .ThenBy(item => item.Instance)
             .ToList();
+        if (running.Count > 0 && ReleaseGate.FindWait(builder.Input, component) is { } wait)
+        {
+            running.ForEach(item => builder.Wait(item, $"{item.Reason}; {wait}"));
+            return;
+        }
+
         if (running.Count > 0 || component.Update.Stage != UpdateStage.None)
         {
             Advance(builder, component, instances, running);
@@ -112,6 +118,12 @@ internal static class RollingUpdate
         {
             // All instances are stopped or on unavailable nodes.
             return;
+        }
+
+        if (component.Update.Stage != UpdateStage.None)
+        {
+            // The next step may depend on a status although no instance waits, as when the only instance is being verified.
+            builder.Watch();
         }
 
         var gate = UpdateGate.Evaluate(builder, component, trials, running.Count);
@@ -198,12 +210,13 @@ internal static class RollingUpdate
             return false;
         }
 
-        builder.Decide(
-            item,
-            DecisionAction.Update,
-            $"{item.Reason}, which runs the same process: it is not restarted",
-            assignment.Ports
-        );
+        // The new spec may need spare ports, or no longer need them.
+        if (AssignPorts(builder, item, builder.Pool.Find(assignment.Node)!) is { } ports)
+        {
+            var reason = $"{item.Reason}, which runs the same process: it is not restarted";
+            builder.Decide(item, DecisionAction.Update, reason, ports);
+        }
+
         return true;
     }
 
@@ -253,7 +266,7 @@ internal static class RollingUpdate
 
     private static bool Update(PlanBuilder builder, ClassifiedInstance item, NodeSlot slot)
     {
-        var (assignment, spec) = (item.Assignment!, item.Component.Spec);
+        var assignment = item.Assignment!;
         if (assignment.Wanted && FindDataWait(builder, item) is { } reason)
         {
             builder.Wait(item, $"{item.Reason}; {reason}");
@@ -265,17 +278,29 @@ internal static class RollingUpdate
             return false;
         }
 
-        if (AutoPorts.Allocate(slot, spec, item.Instance, assignment.Ports, builder.Input.State.Settings) is not { } ports)
+        if (AssignPorts(builder, item, slot) is not { } ports)
         {
-            builder.Wait(item, $"{item.Reason}; no port is left on node {slot.Node.Name} in the range of the cluster");
             return false;
         }
 
-        Change(slot, changed =>
-            changed.Replace(item.Instance, assignment.Spec.Resources, assignment.Ports, spec.Resources, ports)
-        );
         builder.Decide(item, DecisionAction.Update, item.Reason, ports);
         return true;
+    }
+
+    /// <summary>Reserves the ports and resources of the new spec. Records a wait and returns null if no port is left.</summary>
+    private static SortedDictionary<string, int>? AssignPorts(PlanBuilder builder, ClassifiedInstance item, NodeSlot slot)
+    {
+        var (assignment, spec) = (item.Assignment!, item.Component.Spec);
+        if (AutoPorts.Allocate(slot, spec, item.Instance, assignment.AllPorts, builder.Input.State.Settings) is not { } ports)
+        {
+            builder.Wait(item, $"{item.Reason}; no port is left on node {slot.Node.Name} in the range of the cluster");
+            return null;
+        }
+
+        Change(slot, changed =>
+            changed.Replace(item.Instance, assignment.Spec.Resources, assignment.AllPorts, spec.Resources, ports)
+        );
+        return ports;
     }
 
     /// <summary>

@@ -102,7 +102,7 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         assignment.VersionAssignedMs > 0
         && builder.Input.TimeMs
             - builder.Input.State.PastMs(
-                assignment.Release > 0 && status is not null
+                (assignment.Release > 0 || ReleaseSteps.AreIn(assignment.Spec)) && status is not null
                     ? Math.Max(assignment.VersionAssignedMs, status.SinceMs)
                     : assignment.VersionAssignedMs
             )

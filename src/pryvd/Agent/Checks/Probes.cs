@@ -151,6 +151,9 @@ internal static class Probes
             BaseUrl(check, target) + (check.Path.StartsWith('/') ? check.Path : "/" + check.Path)
         );
         request.Headers.Host = check.Host;
+
+        // An idle connection would look like an unfinished request when the instance is replaced.
+        request.Headers.ConnectionClose = true;
         using var reply = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
         return (int)reply.StatusCode is >= 200 and < 400 ? null : $"HTTP status {(int)reply.StatusCode}";
     }

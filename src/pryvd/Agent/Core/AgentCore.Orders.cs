@@ -176,6 +176,7 @@ public sealed partial class AgentCore
         {
             Crashes = CrashHistory.Empty,
             StartFailure = null,
+            StandInFailure = null,
             Folder = keepsFolder ? runtime.Folder : FolderStatus.Unknown,
         };
     }
@@ -189,6 +190,13 @@ public sealed partial class AgentCore
         if (ReferenceEquals(previous.Spec, assignment.Spec) || previous.Spec.Checks.SequenceEqual(assignment.Spec.Checks))
         {
             return runtime;
+        }
+
+        if (runtime.Current is { } old && AwaitsHandover(assignment, old))
+        {
+            // The new checks are meant for the new version. If they are wrong, they must not stop the old version.
+            var isUnchecked = runtime.Health?.Run != old.Run && runtime.Status is { State: InstanceState.Healthy };
+            return isUnchecked ? runtime with { Health = new HealthResult(old.Run, true, "") } : runtime;
         }
 
         var unwatched = StopChecks(runtime) with { AdoptedRun = null };

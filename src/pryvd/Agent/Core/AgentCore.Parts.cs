@@ -20,7 +20,7 @@ public sealed partial class AgentCore
         [
             .. _instances
                 .Values.Where(runtime =>
-                    runtime.Instance.Component == component && runtime.Assignment is { Parent: not null, IsRelease: false }
+                    runtime.Instance.Component == component && runtime.Assignment is { Parent: not null, IsAuxiliary: false }
                 )
                 .OrderBy(runtime => runtime.Instance),
         ];
@@ -71,8 +71,12 @@ public sealed partial class AgentCore
             return own with { Stage = VersionStage.Checking };
         }
 
-        return PendingRelease(runtime) ?? own;
+        return PendingRelease(runtime) ?? PendingOverlap(runtime) ?? own;
     }
+
+    /// <summary>Whether a part has already run with its current assignment, so that a start is only a restart.</summary>
+    private static bool IsResuming(InstanceRuntime part) =>
+        part is { Current: null, LastEnd: { } last } && part.IsUpToDate(last);
 
     private static bool MatchesAssignment(InstanceRuntime part) =>
         part.Current is { } run ? part.IsUpToDate(run) : part.Status is { State: InstanceState.GaveUp } || LocalDiff.IsDone(part);
@@ -88,13 +92,18 @@ public sealed partial class AgentCore
             return WaitForReleaseDependencies(runtime);
         }
 
-        if (
-            Siblings(runtime)
-                .FirstOrDefault(other =>
-                    other is { Assignment: null, IsIdle: false } || (other.Current is { } run && !other.IsUpToDate(run))
-                ) is
-            { } outdated
-        )
+        if (runtime.Assignment.IsStandIn)
+        {
+            return null;
+        }
+
+        var mayOverlap = IsResuming(runtime) || (ReleaseSteps.IsStep(runtime.Assignment) && IsOverlapping(runtime));
+        var outdated = Siblings(runtime)
+            .FirstOrDefault(other =>
+                other is { Assignment: null, IsIdle: false }
+                || (!mayOverlap && IsOutdated(other) && other.Assignment is not { IsStandIn: true })
+            );
+        if (outdated is not null)
         {
             return LocalStep.Status(InstanceState.Starting, $"waits for the previous run to exit ({outdated.Instance})");
         }
@@ -116,6 +125,8 @@ public sealed partial class AgentCore
                 $"waits until {string.Join(" and ", awaited.Select(item => $"{item.Name} is {item.Stage.Word()}"))}"
             );
     }
+
+    private static bool IsOutdated(InstanceRuntime runtime) => runtime.Current is { } run && !runtime.IsUpToDate(run);
 
     /// <summary>Returns the part whose network this part shares, or null.</summary>
     private InstanceRuntime? OwnerOfNetwork(InstanceRuntime runtime) =>

@@ -1,13 +1,14 @@
 using System.Globalization;
+using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Handles the <c>release</c> hook, which runs once per version before that version starts.</summary>
+/// <summary>Handles the <c>release</c> hook and the release steps, which run before a version starts.</summary>
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// A folder status that is always ready. Used for the 'release' hook, which shares the folder that its instance creates.
+    /// A folder status that is always ready. The 'release' hook and stand-ins share the folder that their instance creates.
     /// </summary>
     private static readonly FolderStatus _sharedFolder = FolderStatus.Unknown with
     {
@@ -59,8 +60,8 @@ public sealed partial class AgentCore
 
         var isUpdate = Siblings(runtime)
             .Append(runtime)
-            .Any(part => part.Assignment is not { IsRelease: true } && part.Current is { } run && !part.IsUpToDate(run));
-        if (!isUpdate && release.Assignment!.Owner != runtime.Instance)
+            .Any(part => part.Assignment is not { IsRelease: true } && IsOutdated(part));
+        if ((!isUpdate || IsResuming(runtime)) && release.Assignment!.Owner != runtime.Instance)
         {
             return null;
         }
@@ -77,10 +78,70 @@ public sealed partial class AgentCore
 
         // The update timeout is paused only once the hook has started. Before that, the hook may be blocked by a part that cannot
         // become healthy without the update.
-        return VersionInstallState.Unknown with
+        var hasStarted = !release.IsIdle || IsResuming(release);
+        return VersionInstallState.Unknown with { Stage = hasStarted ? VersionStage.Releasing : VersionStage.Preparing };
+    }
+
+    /// <summary>Returns the version state while a release step has not succeeded, and otherwise null.</summary>
+    private VersionInstallState? PendingSteps(InstanceRuntime runtime)
+    {
+        var pending = UnfinishedSteps(runtime).ToList();
+        if (pending.Count == 0)
         {
-            Stage = release is { Current: null, Starting: null, LastEnd: null } ? VersionStage.Preparing : VersionStage.Releasing,
-        };
+            return null;
+        }
+
+        if (pending.Exists(step => step.Current is { } run && IsSupersededRelease(step, run)))
+        {
+            return VersionInstallState.Unknown with { Stage = VersionStage.Releasing };
+        }
+
+        var failed = pending.Find(step =>
+            step.Status is { State: InstanceState.GaveUp or InstanceState.CrashLoop } status
+            && status.SpecVersion == step.Assignment!.RunVersion
+            && status.Restart == step.Assignment.Restart
+        );
+        return failed is null
+            ? Overlapping($"{(pending.Find(step => !step.IsIdle) ?? pending[0]).Instance.Part} runs first")
+            : FailedBecauseOf(failed, $"{failed.Instance.Part} failed: {failed.Status!.Detail}");
+    }
+
+    private IEnumerable<InstanceRuntime> UnfinishedSteps(InstanceRuntime runtime) =>
+        Parts(runtime).Where(part => IsStep(part) && !LocalDiff.IsDone(part));
+
+    private static bool IsStep(InstanceRuntime part) => part.Assignment is { } assignment && ReleaseSteps.IsStep(assignment);
+
+    /// <summary>Whether a process is the 'release' hook or a release step of a version that has been replaced since.</summary>
+    private static bool IsSupersededRelease(InstanceRuntime runtime, DriverInstance run) =>
+        runtime.Assignment is { Wanted: true } assignment
+        && run.SpecVersion != assignment.RunVersion
+        && runtime.BelongsToAssignment(run)
+        && (assignment.IsRelease || IsStep(runtime));
+
+    /// <summary>
+    /// Returns the step that lets a superseded release finish, because it may be in the middle of a migration. Returns null if it
+    /// must stop: it has timed out, or an operator has restarted the instance.
+    /// </summary>
+    private LocalStep? LetReleaseFinish(InstanceRuntime runtime)
+    {
+        if (
+            _stopsAtMs is not null
+            || runtime is not { Alive: [var run], Assignment: { } assignment }
+            || !IsSupersededRelease(runtime, run)
+            || run.Restart < assignment.Restart
+        )
+        {
+            return null;
+        }
+
+        var timeoutMs = assignment.IsRelease
+            ? assignment.Spec.Hooks[HookNames.Release].TimeoutMs
+            : assignment.Parent!.Spec.EffectiveUpdatePolicy.DeadlineMs;
+        var endMs = run.StartedBootMs + timeoutMs;
+        var detail = $"version {run.SpecVersion} is not interrupted while {StatusReasons.Releasing}";
+        return _nowMs < endMs
+            ? LocalStep.Status(InstanceState.Starting, detail, endMs) with { ReasonCode = StatusReason.Releasing }
+            : null;
     }
 
     /// <summary>

@@ -30,10 +30,12 @@ public sealed partial class AgentCore
 
         _hasPartChanged = false;
         _parts = _instances.Keys.ToLookup(id => id.Parent);
+        // The next step of a part depends on which other parts keep running, so that is decided for all parts first.
+        _instances.Values.ToList().ForEach(SkipUnneededRestart);
         foreach (var instance in _instances.Keys.ToList())
         {
             var steps = 0;
-            SkipUnneededRestart(RuntimeOf(instance));
+            ProveStandIn(RuntimeOf(instance));
             EnforceReleaseTimeout(RuntimeOf(instance));
             while (_instances.TryGetValue(instance, out var runtime) && TryAdvance(runtime))
             {
@@ -55,6 +57,7 @@ public sealed partial class AgentCore
             }
         }
 
+        UpdateServing();
         if (_hasPartChanged)
         {
             // Another part that was processed earlier in this pass may be waiting for this change.
@@ -91,14 +94,13 @@ public sealed partial class AgentCore
     {
         var step = _stopsAtMs is { } stopsAt
             ? ShutdownSteps.StepOf(runtime, stopsAt, _nowMs)
-            : LocalDiff.NextStep(
-                runtime,
-                VersionOf(runtime),
-                runtime.Assignment is { } assignment ? StampOf(assignment) : AssignmentStamp.None,
-                _nowMs
-            );
+            : StepOfStandIn(runtime) ?? RegularStep(runtime);
+        runtime = RuntimeOf(runtime.Instance);
         step = step.Action switch
         {
+            LocalAction.Stop => LetReleaseFinish(runtime) ?? step,
+            LocalAction.None when step.State == InstanceState.Healthy && IsStep(runtime) && !IsRestartRequested(runtime) =>
+                step with { State = InstanceState.Starting, Detail = "it has not finished yet", ReasonCode = StatusReason.None },
             LocalAction.Start => AwaitedDisk(runtime) ?? WaitForParts(runtime) ?? step,
             LocalAction.None when HasLostNetwork(runtime) => RestartForLostNetwork(runtime),
             LocalAction.None when IsRestartRequested(runtime) => LocalStep.Status(
@@ -142,7 +144,8 @@ public sealed partial class AgentCore
             case LocalAction.Start:
                 Start(runtime, runtime.Assignment!);
                 return true;
-            case LocalAction.Stop when IsStillNeeded(runtime, step.Run) || IsDraining(runtime, step.Run):
+            case LocalAction.Stop when IsFinishingRequests(runtime, step.Run) || WaitsForHandover(runtime):
+            case LocalAction.Stop when IsStillNeeded(runtime, step.Run) || IsDraining(RuntimeOf(runtime.Instance), step.Run):
                 return false;
             case LocalAction.Stop:
                 Stop(runtime, step.Run);
@@ -170,6 +173,18 @@ public sealed partial class AgentCore
             default:
                 return false;
         }
+    }
+
+    private LocalStep RegularStep(InstanceRuntime runtime)
+    {
+        var version = VersionOf(runtime);
+        if (IsOutdated(runtime) && MainProcesses(runtime).Any(NeedsStandIn) && !IsStep(runtime))
+        {
+            version = version with { DelaysRestart = true };
+        }
+
+        var stamp = runtime.Assignment is { } assignment ? StampOf(assignment) : AssignmentStamp.None;
+        return LocalDiff.NextStep(runtime, version, stamp, _nowMs);
     }
 
     private void UpdateStatus(InstanceRuntime runtime, LocalStep step)
@@ -202,7 +217,7 @@ public sealed partial class AgentCore
         if (status.IsTransitionFrom(runtime.Status))
         {
             _reporting = _reporting with { IsUrgent = true };
-            _hasPartChanged |= assignment.Parent is not null || assignment.IsRelease;
+            _hasPartChanged |= assignment.Parent is not null || assignment.IsRelease || assignment.Spec.StartsFirst;
         }
 
         _instances[runtime.Instance] = runtime with { Status = status };
@@ -247,6 +262,9 @@ public sealed partial class AgentCore
                     LeaseEndOf(runtime, assignment)
                 )
             )
+            {
+                Releasing = assignment.Spec.Hooks.ContainsKey(HookNames.Release) ? assignment : null,
+            }
         );
     }
 
@@ -260,7 +278,7 @@ public sealed partial class AgentCore
             || runtime is not { Assignment: not null, Alive.Count: 1 }
             || !HasClients(runtime.Assignment.Spec)
             || HasStoppedWrites(runtime.Assignment)
-            || HasSiblingStopped(runtime)
+            || (HasSiblingStopped(runtime) && !(runtime.Assignment.Wanted && HasRoutes(runtime.Assignment)))
         )
         {
             return false;
@@ -268,7 +286,7 @@ public sealed partial class AgentCore
 
         if (runtime.Draining?.Run != run)
         {
-            if (runtime.Recorded is not { State: InstanceState.Healthy })
+            if (runtime.Recorded is not { State: InstanceState.Healthy } && !IsRoutedTo(runtime))
             {
                 return false;
             }
@@ -322,6 +340,7 @@ public sealed partial class AgentCore
             _ when IsUnhealthy(runtime, run) => $"its checks failed: {runtime.Health!.Detail}",
             { Assignment: null } => "it is no longer assigned to this node",
             { Assignment.Wanted: false } => "it should not run",
+            { Assignment.IsStandIn: true } => "the stand-in is no longer needed",
             { Current: { } current } when current.Run != run => "a newer process exists",
             _ when HasLostNetwork(runtime) => $"it uses the network of {runtime.Assignment.Spec.Network}, which restarted",
             _ when runtime.RunToRestart == run => "a restart of only this part was requested",
@@ -329,7 +348,7 @@ public sealed partial class AgentCore
             { Assignment.Role: not InstanceRole.Alone, Current: { } current } when runtime.IsUpToDate(current) =>
                 "its role changed",
             { Current: { } current } when current.SpecVersion != runtime.Assignment!.RunVersion =>
-                $"version {runtime.Assignment.RunVersion} replaces it",
+                $"version {runtime.Assignment.RunVersion} replaces it{DescribeMissingStandIn(runtime)}",
             _ => "a restart was requested",
         };
 
@@ -397,6 +416,7 @@ public sealed partial class AgentCore
             && runtime.Watched != run.Run
             && !runtime.StopRequested.Contains(run.Run)
             && runtime.BelongsToAssignment(run)
+            && !AwaitsHandover(assignment, run)
             && (runtime.Configuration is not null || assignment.Spec.Checks.All(check => check.Kind != CheckKind.Command))
         )
         {

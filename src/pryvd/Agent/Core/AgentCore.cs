@@ -126,7 +126,15 @@ public sealed partial class AgentCore
                 UpdateVersion(staged.Key, v => v.IsInProgress ? v with { Stage = staged.Stage } : v);
                 break;
             case AgentEvent.VersionInstalled made:
-                UpdateVersion(made.Key, _ => VersionInstallState.Unknown with { Stage = VersionStage.Ready });
+                UpdateVersion(made.Key, _ =>
+                    VersionInstallState.Unknown with { Stage = VersionStage.Ready, HasVolumes = made.HasVolumes }
+                );
+                break;
+            case AgentEvent.ReleaseSkipped skipped:
+                Change(skipped.Instance, f => f with { Starting = null, SkippedRelease = (skipped.Version, skipped.Restart) });
+                break;
+            case AgentEvent.SocketsRead read:
+                OnSocketsRead(read);
                 break;
             case AgentEvent.VersionFailed failed:
                 UpdateVersion(failed.Key, v => v.Failed(failed.Reason, failed.IsPermanent, _nowMs));
@@ -309,7 +317,7 @@ public sealed partial class AgentCore
 
         var isDone = run.End!.ExitCode == 0 && runtime.Assignment is { } assignment && RunOnce.AppliesTo(assignment.Spec);
         var wasExpected =
-            runtime.StoppedUnhealthy?.Run != run.Run && (runtime.StopRequested.Contains(run.Run) || !IsCrash(run) || isDone);
+            runtime.StoppedUnhealthy?.Run != run.Run && (runtime.StopRequested.Contains(run.Run) || !IsCrash(run) || isDone || IsSupersededRelease(runtime, run));
         var policy = runtime.Assignment?.Spec.Restart ?? RestartPolicy.Default;
         _instances[run.Instance] = StopChecks(runtime).WithEnd(run) with
         {

@@ -52,7 +52,14 @@ public abstract record AgentEffect
     /// <summary>
     /// Starts a process. The result is <see cref="AgentEvent.Started"/> or <see cref="AgentEvent.StartFailed"/>.
     /// </summary>
-    public sealed record Start(StartRequest Request) : AgentEffect;
+    public sealed record Start(StartRequest Request) : AgentEffect
+    {
+        /// <summary>
+        /// The assignment, if it is the 'release' hook or the process that has the hook. For a hook that the data does not need,
+        /// the result is <see cref="AgentEvent.ReleaseSkipped"/>.
+        /// </summary>
+        public Assignment? Releasing { get; init; }
+    }
 
     /// <summary>
     /// Stops a process. The exit is reported as <see cref="AgentEvent.RunEnded"/>, and a failed call as
@@ -118,6 +125,10 @@ public abstract record AgentEffect
     public sealed record CountRestart(InstanceId Instance, long Run, string ExitDescription) : AgentEffect;
 
     public sealed record Unwatch(InstanceId Instance, long Run) : AgentEffect;
+
+    /// <summary>Reads the TCP sockets of a process. The result is <see cref="AgentEvent.SocketsRead"/>.</summary>
+    /// <param name="Ports">The port numbers that the process uses in its own network.</param>
+    public sealed record ReadSockets(DriverInstance Run, IReadOnlyList<int> Ports) : AgentEffect;
 
     /// <summary>Sends a report to the leader; answered by <see cref="AgentEvent.ReportAnswered"/> or <see cref="AgentEvent.ReportFailed"/>.</summary>
     public sealed record Report(AgentReport Message, int TimeoutMs) : AgentEffect;

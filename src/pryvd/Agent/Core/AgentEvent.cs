@@ -45,7 +45,18 @@ public abstract record AgentEvent
     public sealed record VersionStaged(VersionKey Key, VersionStage Stage) : AgentEvent;
 
     /// <summary><see cref="AgentEffect.InstallVersion"/> succeeded.</summary>
-    public sealed record VersionInstalled(VersionKey Key) : AgentEvent;
+    /// <param name="HasVolumes">Whether the version's image declares a volume for data.</param>
+    public sealed record VersionInstalled(VersionKey Key, bool HasVolumes = false) : AgentEvent;
+
+    /// <summary>Answers <see cref="AgentEffect.ReadSockets"/>.</summary>
+    /// <param name="Listening">The requested ports on which the process accepts connections.</param>
+    /// <param name="Connections">Identifies each open connection to one of the requested ports.</param>
+    public sealed record SocketsRead(
+        InstanceId Instance,
+        long Run,
+        IReadOnlyList<int> Listening,
+        IReadOnlyList<string> Connections
+    ) : AgentEvent;
 
     /// <summary><see cref="AgentEffect.InstallVersion"/> failed.</summary>
     /// <param name="IsPermanent">True if a retry cannot succeed.</param>
@@ -58,6 +69,9 @@ public abstract record AgentEvent
         /// <summary>Whether the data was copied after the 'freeze' hook, so that the 'thaw' hook must run.</summary>
         public bool NeedsThaw { get; init; }
     }
+
+    /// <summary>The 'release' hook was not started, because its version has already run with the data.</summary>
+    public sealed record ReleaseSkipped(InstanceId Instance, long Version, long Restart) : AgentEvent;
 
     /// <summary>The 'thaw' hook has finished. The error is null on success.</summary>
     public sealed record Thawed(InstanceId Instance, long Run, string? Error) : AgentEvent;

@@ -73,7 +73,9 @@ public sealed record AgentPaths(string Data)
 
     public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Parent}";
 
-    public string FilesOf(InstanceId instance) => $"{Files}/{instance}";
+    /// <summary>The stand-in of an instance without parts has its folder beside the instance's folder, not inside it.</summary>
+    public string FilesOf(InstanceId instance) =>
+        instance.Part == StandIns.Name ? $"{Files}/{instance.Parent}.{StandIns.Name}" : $"{Files}/{instance}";
 
     /// <summary>The instance's root folder, which contains the folders of all its parts.</summary>
     public string RootOf(Assignment assignment) =>

@@ -46,6 +46,30 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// </summary>
     public (long Run, long SinceMs)? Draining { get; init; }
 
+    /// <summary>The connections that the draining process has yet to finish. Null until they have been read.</summary>
+    public ImmutableHashSet<string>? OpenConnections { get; init; }
+
+    /// <summary>The earliest time for the next reading of the process's sockets. Null while a reading is in progress.</summary>
+    public long? ReadSocketsAtMs { get; init; } = 0;
+
+    /// <summary>Id of the process that was seen listening on all its routed ports.</summary>
+    public long? ListeningRun { get; init; }
+
+    /// <summary>Whether routes should lead to this process. Tracked only for parts and for start-first processes.</summary>
+    public bool Serves { get; init; }
+
+    /// <summary>For a stand-in: the process that is healthy and listening, and since when.</summary>
+    public (long Run, long SinceMs)? HealthySince { get; init; }
+
+    /// <summary>For a stand-in: id of the process that has been healthy for long enough to get requests.</summary>
+    public long? ProvenRun { get; init; }
+
+    /// <summary>For a stand-in: why it failed with the current assignment. It is then not started again.</summary>
+    public FailedAttempt? StandInFailure { get; init; }
+
+    /// <summary>For the 'release' hook: the version and the restart counter for which the data did not need it.</summary>
+    public (long Version, long Restart)? SkippedRelease { get; init; }
+
     /// <summary>Ids of the processes that were asked to stop.</summary>
     public ImmutableSortedSet<long> StopRequested { get; init; } = [];
 
@@ -271,6 +295,9 @@ public sealed record LocalStatus(
     public const int MaxDetail = 500;
 
     public StatusReason ReasonCode { get; init; }
+
+    /// <summary>Set only in the status of a whole instance.</summary>
+    public ServedPorts Served { get; init; } = ServedPorts.None;
 
     /// <summary>
     /// Whether the status change must be reported immediately. A change that affects only the description text can wait.

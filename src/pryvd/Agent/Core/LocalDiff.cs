@@ -182,7 +182,7 @@ public static class LocalDiff
 
         return
             !runtime.BelongsToAssignment(run)
-            || run.SpecVersion == runtime.Assignment!.RunVersion
+            || (run.SpecVersion == runtime.Assignment!.RunVersion && !version.DelaysRestart)
             || (WaitForConfiguration(runtime) is null && version.Stage == VersionStage.Ready)
             ? LocalStep.Status(InstanceState.Starting, PreviousRunStopping) with
             {
@@ -230,7 +230,7 @@ public static class LocalDiff
         var detail =
             installing.State == InstanceState.Failed
                 ? $"version {target} {(hasFailedForGood ? StatusReasons.FailedPermanently : "cannot be prepared")}, version {run.SpecVersion} keeps running: {installing.Detail}"
-                : $"version {target} is being installed{(installing.Detail.Length > 0 ? $": {installing.Detail}" : "")}";
+                : $"version {target} is being {(target == run.SpecVersion ? "restarted" : "installed")}{(installing.Detail.Length > 0 ? $": {installing.Detail}" : "")}";
         return running with
         {
             Action = running.Action == LocalAction.Stop ? LocalAction.Stop : installing.Action,
@@ -243,7 +243,7 @@ public static class LocalDiff
     /// <summary>
     /// Returns the step for a running process. A healthy process serves no requests until the data of removed users is deleted.
     /// </summary>
-    private static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs)
+    public static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs)
     {
         var step = RunStatus(runtime, run, nowMs);
         if (step.State != InstanceState.Healthy || !runtime.HasRemovedUsers)
@@ -429,7 +429,21 @@ public static class LocalDiff
             runtime.LastEnd is { End.Cause: RunEndCause.Exited } last && runtime.IsUpToDate(last)
                 ? last.End!.ExitCode == 0
                 : RunOnce.IsDone(assignment, runtime.Recorded)
+                    || runtime.SkippedRelease == (assignment.RunVersion, assignment.Restart)
+                    || IsRolledBackStep(runtime, assignment)
         );
+
+    /// <summary>
+    /// Whether a rollback has returned a release step to a version in which it succeeded before. Like the 'release' hook, the
+    /// step does not run again, unless it has a shared folder that the newer version may have filled.
+    /// </summary>
+    private static bool IsRolledBackStep(InstanceRuntime runtime, Assignment assignment) =>
+        runtime.LastEnd is { } last
+        && last.SpecVersion > assignment.RunVersion
+        && last.Restart >= assignment.Restart
+        && runtime.BelongsToAssignment(last)
+        && assignment.Spec.Folders.Count == 0
+        && ReleaseSteps.IsStep(assignment);
 
     /// <summary>
     /// Whether a run-once instance has used up its retries. The cluster's record covers failures that this daemon has not seen.
@@ -496,6 +510,7 @@ public static class LocalDiff
             VersionStage.Fetching => LocalStep.Status(InstanceState.Fetching, ""),
             VersionStage.Preparing => LocalStep.Status(InstanceState.Preparing, ""),
             VersionStage.Releasing => LocalStep.Status(InstanceState.Preparing, StatusReason.Releasing),
+            VersionStage.Overlapping => LocalStep.Status(InstanceState.Preparing, version.Reason),
             VersionStage.Failed when version.RetryAtMs is not { } retryAt || nowMs < retryAt => LocalStep.Status(
                 InstanceState.Failed,
                 version.Reason,

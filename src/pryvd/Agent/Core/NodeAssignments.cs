@@ -44,7 +44,7 @@ public sealed record NodeAssignments(
     {
         var mine = state.Running.Assignments.On(self).SelectMany(ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a);
         var recorded = mine
-            .Values.Where(a => !a.IsRelease)
+            .Values.Where(a => !a.IsAuxiliary)
             .Select(a => (a.Instance, Status: state.Running.StatusOf(a.Parent ?? a)))
             .Where(item => item.Status is not null)
             .ToImmutableSortedDictionary(
@@ -68,12 +68,13 @@ public sealed record NodeAssignments(
     }
 
     /// <summary>
-    /// Expands an instance's assignment into one assignment per part, plus an assignment for the 'release' hook.
+    /// Expands an instance's assignment into one assignment per part, plus assignments for the 'release' hook and stand-ins.
     /// </summary>
-    public static IEnumerable<Assignment> ProgramsOf(Assignment assignment) =>
-        ReleaseAssignment.For(assignment) is { } release
-            ? PartAssignments.For(assignment).Append(release)
-            : PartAssignments.For(assignment);
+    public static IEnumerable<Assignment> ProgramsOf(Assignment assignment)
+    {
+        var programs = PartAssignments.For(assignment).Concat(StandIns.For(assignment));
+        return ReleaseAssignment.For(assignment) is { } release ? programs.Append(release) : programs;
+    }
 
     /// <summary>
     /// Creates an empty set of assignments for a node that was removed from the cluster. This set overrides the node's local copy

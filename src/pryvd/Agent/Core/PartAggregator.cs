@@ -113,8 +113,8 @@ internal static class PartAggregator
     private static InstanceRuntime? AggregateInstance(List<InstanceRuntime> group)
     {
         var (assigned, leftover) = (
-            group.FindAll(runtime => runtime.Assignment is { IsRelease: false }),
-            group.FindAll(runtime => runtime is { Assignment: null or { IsRelease: true }, IsIdle: false })
+            group.FindAll(runtime => runtime.Assignment is { IsAuxiliary: false }),
+            group.FindAll(runtime => runtime is { Assignment: null or { IsAuxiliary: true }, IsIdle: false })
         );
         if (assigned.Count == 0)
         {
@@ -122,6 +122,11 @@ internal static class PartAggregator
         }
 
         var parent = assigned[0].Assignment!.Parent is null ? assigned[0] : Combine(assigned);
+        if (parent.Status is { } combined && group.Exists(runtime => runtime.Serves))
+        {
+            parent = parent with { Status = combined with { Served = ServedPortsOf(parent, group) } };
+        }
+
         return leftover.Count == 0
             ? parent
             : parent with
@@ -141,6 +146,36 @@ internal static class PartAggregator
                     : parent.Status,
             };
     }
+
+    /// <summary>Returns the ports that serve requests although the state of the instance does not say so.</summary>
+    private static ServedPorts ServedPortsOf(InstanceRuntime instance, List<InstanceRuntime> group)
+    {
+        // A replica serves only in its role, and no part serves data that may be frozen or may belong to removed users.
+        var isHealthy = instance.Status!.State == InstanceState.Healthy;
+        if (!isHealthy && (instance.Assignment!.Spec.IsReplicated || group.Exists(MayHaveUnfitData)))
+        {
+            return ServedPorts.None;
+        }
+
+        return ServedPorts.From(
+            group
+                .Where(runtime => runtime is { Serves: true, Assignment: { } assignment } && (assignment.IsStandIn || !isHealthy))
+                .Select(runtime => runtime.Assignment!)
+                .SelectMany(assignment =>
+                    AgentCore.ServingPorts(assignment).Select(port => KeyValuePair.Create(port.Name, assignment.Ports[port.Name]))
+                )
+        );
+    }
+
+    /// <summary>Whether a part's data is known to need a hook before it is served, or has not been examined yet.</summary>
+    private static bool MayHaveUnfitData(InstanceRuntime part) =>
+        part.Assignment is { IsAuxiliary: false, Spec.Hooks: var hooks }
+        && (hooks.ContainsKey(HookNames.Thaw) || hooks.ContainsKey(HookNames.Delete))
+        && (part.NeedsThaw || part.HasRemovedUsers || part is { Current: null, LastEnd: null });
+
+    /// <summary>Whether a part is healthy with the previous version while the new version gets ready.</summary>
+    private static bool StillRunsPrevious(InstanceRuntime part) =>
+        part is { Status.State: InstanceState.Healthy, Current: { } run } && !part.IsUpToDate(run);
 
     private static InstanceRuntime Combine(List<InstanceRuntime> parts) =>
         parts[0] with
@@ -166,6 +201,17 @@ internal static class PartAggregator
         var counted = parts.FindAll(part => part.Status!.ReasonCode != StatusReason.Done);
         var isDone = counted.Count == 0;
         counted = isDone ? parts : counted;
+        if (counted.Exists(StillRunsPrevious))
+        {
+            // The release steps belong to the new version. The parts that wait for them report their progress.
+            counted =
+            [
+                .. counted
+                    .Where(part => StillRunsPrevious(part) || !ReleaseSteps.IsStep(part.Assignment!))
+                    .OrderByDescending(part => part.Status!.ReasonCode == StatusReason.GivenUp)
+                    .ThenByDescending(StillRunsPrevious),
+            ];
+        }
         var running = counted.Exists(part => part.Status!.State != InstanceState.Stopped)
             ? counted.FindAll(part => part.Status!.State != InstanceState.Stopped)
             : counted;
@@ -195,6 +241,11 @@ internal static class PartAggregator
     /// <summary>Returns the reason code of the first part that is mentioned in the instance's status text.</summary>
     private static StatusReason ReasonOf(List<LocalStatus> parts)
     {
+        if (parts.Exists(part => part.ReasonCode == StatusReason.GivenUp))
+        {
+            return StatusReason.GivenUp;
+        }
+
         var unhealthy = parts.FindAll(part => part.State != InstanceState.Healthy);
         var noted =
             unhealthy.Count == 0

@@ -27,13 +27,13 @@ internal static class PartNetworks
                     .. assignment
                         .Parent!.Spec.PartProcesses.Where(program => IsIsolated(program.Part) && program.Part.Network.Length == 0)
                         .Select(program => program.Name),
-                    .. assignment.IsRelease ? [assignment.Instance.Part] : Array.Empty<string>(),
+                    .. AuxiliaryNames(assignment),
                 ],
                 [.. assignment.Parent.Spec.Parts.Where(part => !IsIsolated(part)).Select(part => part.Name)],
                 [
                     .. assignment
                         .Spec.Ports.Where(port =>
-                            port.Inside is not null && OwnerOf(assignment, port) == assignment.Instance.Part
+                            port.Inside is not null && OwnerOf(assignment, port) == PublisherOf(assignment)
                         )
                         .SelectMany(port =>
                             HostsOf(port, self)
@@ -69,6 +69,25 @@ internal static class PartNetworks
         IsIsolated(assignment) && assignment.Spec.Ports.FirstOrDefault(port => port.Name == name)?.Inside is { } inside
             ? inside
             : number;
+
+    /// <summary>
+    /// Returns the containers that get the addresses after those of the parts. The 'release' hook and the stand-ins can run at
+    /// the same time, so each has its own position.
+    /// </summary>
+    private static IEnumerable<string> AuxiliaryNames(Assignment assignment)
+    {
+        if (!assignment.IsStandIn)
+        {
+            return assignment.IsAuxiliary ? [assignment.Instance.Part] : [];
+        }
+
+        var standIns = StandIns.OwnersIn(assignment.Parent!.Spec).Select(StandIns.NameOf);
+        return assignment.Parent.Spec.Hooks.ContainsKey(HookNames.Release) ? standIns.Prepend(HookNames.Release) : standIns;
+    }
+
+    /// <summary>Returns the part whose ports the container publishes.</summary>
+    private static string PublisherOf(Assignment assignment) =>
+        assignment.IsStandIn ? assignment.Owner.Part : assignment.Instance.Part;
 
     private static bool IsIsolated(ComponentSpec part) => part is { Image: not null, Network: not PartNetwork.Node };
 

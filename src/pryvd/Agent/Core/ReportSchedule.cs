@@ -159,6 +159,7 @@ public sealed record ReportSchedule(
             runtime.Recorded is { } recorded
                 ? status.State != recorded.State
                     || status.Detail != recorded.Detail
+                    || status.Served != recorded.Served
                     || status.SpecVersion != recorded.SpecVersion
                     || status.ReasonCode != recorded.ReportedNote
                     || status.Restart != recorded.Restart
@@ -178,6 +179,7 @@ public sealed record ReportSchedule(
             Detail = runtime.Status.Detail,
             Note = runtime.Status.ReasonCode.WordOrEmpty(),
             HomeMade = runtime.Status.HomeMade,
+            Served = runtime.Status.Served.Text,
         };
 
     /// <summary>
@@ -186,6 +188,7 @@ public sealed record ReportSchedule(
     /// </summary>
     private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
     {
+        runtime = runtime with { Status = runtime.Status is { } own ? own with { Served = ServedPorts.None } : null };
         if (runtime.Status is not { ReasonCode: not StatusReason.None } status)
         {
             return runtime;

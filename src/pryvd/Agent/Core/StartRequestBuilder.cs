@@ -55,7 +55,7 @@ public static class StartRequestBuilder
             [
                 .. spec
                     .Ports.Where(port =>
-                        port.Fixed is null && port.Protocol != PortProtocol.Udp && port.Part == assignment.Instance.Part
+                        port.Fixed is null && port.Protocol != PortProtocol.Udp && port.Part == assignment.Owner.Part && !assignment.IsRelease
                     )
                     .Select(port => assignment.Ports[port.Name]),
             ],

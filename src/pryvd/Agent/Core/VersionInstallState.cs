@@ -13,6 +13,9 @@ public enum VersionStage
 
     /// <summary>The version is installed, and its <c>release</c> hook is running.</summary>
     Releasing,
+
+    /// <summary>The version is installed, and waits for its release steps or its stand-ins.</summary>
+    Overlapping,
     Ready,
     Failed,
 }
@@ -35,6 +38,12 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
 
     /// <summary>How many of the <see cref="Failures"/> were in a prepare step.</summary>
     public int PrepareFailures { get; init; }
+
+    /// <summary>Whether the version's image declares a volume for data.</summary>
+    public bool HasVolumes { get; init; }
+
+    /// <summary>Whether a process that only has to restart also keeps running until the stage is ready.</summary>
+    public bool DelaysRestart { get; init; }
 
     public bool IsInProgress => Stage is VersionStage.Checking or VersionStage.Fetching or VersionStage.Preparing;
 

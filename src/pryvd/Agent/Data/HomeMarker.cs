@@ -75,6 +75,13 @@ internal sealed partial record HomeMarker(
     public bool IsReturned { get; init; }
 
     /// <summary>
+    /// The last version with a 'release' hook that started with this data, as COMPONENT:VERSION. Null if there was none, or if an
+    /// earlier release wrote the marker.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Released { get; init; }
+
+    /// <summary>
     /// Log position that guards against reused user names. Data in this folder belongs to the current user of the same name if
     /// that user was created at or before this position (see <see cref="Model.Users.User.CreatedAt"/>). Empty if unknown.
     /// </summary>
@@ -165,6 +172,7 @@ internal sealed partial record HomeMarker(
         {
             Left = copied?.Left ?? "",
             Given = copied?.Given ?? "",
+            Released = copied?.Released,
             IsReturned = true,
             ReplacedAt = now,
         };

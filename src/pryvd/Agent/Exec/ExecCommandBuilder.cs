@@ -18,29 +18,55 @@ internal static class ExecCommandBuilder
     private const string TerminalType = "TERM";
     private static readonly string[] Shell = ["sh", "-c", "if command -v bash >/dev/null 2>&1; then exec bash; else exec sh; fi"];
 
-    /// <exception cref="Grpc.Core.RpcException">The instance is not on this node, or has no container or folder yet.</exception>
+    /// <summary>Returns the assignment of the instance or part.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The instance is not on this node.</exception>
+    public static Assignment FindAssignment(AgentContext context, InstanceId instance) =>
+        context.Session.Store.Read().State.Running.Assignments.Find(instance.Parent) is { } parent
+        && parent.Node == context.Self.Node
+        && PartAssignments.For(parent).FirstOrDefault(part => part.Instance == instance) is { } assignment
+            ? assignment
+            : throw Errors.Conflict($"{instance} is not on node {context.Self.Name} any more; try again.");
+
+    /// <exception cref="Grpc.Core.RpcException">The instance has no container or folder yet.</exception>
     /// <exception cref="FileNotFoundException">The executable does not exist.</exception>
     /// <exception cref="DriverException">The driver does not respond.</exception>
-    public static async Task<CommandRequest> BuildAsync(
+    public static Task<CommandRequest> BuildAsync(
         AgentContext context,
-        InstanceId instance,
+        Assignment assignment,
         ProgramOrder request,
+        CancellationToken cancel
+    ) =>
+        assignment.Spec.Image is null
+            ? OnMachineAsync(context, assignment, request, cancel)
+            : InContainerAsync(context, assignment, request, cancel);
+
+    /// <summary>The engine supplies the container's variables, working directory and user.</summary>
+    public static CommandRequest InContainer((InstanceId Instance, long Run) container, ProgramOrder request) =>
+        CreateCommand(CommandOf(request), WithTerminalType(new Dictionary<string, string>(), request), "/", request.User) with
+        {
+            Inside = container,
+            Terminal = request.Terminal is { } size ? (size.Columns, size.Rows) : null,
+        };
+
+    /// <summary>
+    /// Variables without a value are omitted instead of causing an error, because the operator may be debugging the missing
+    /// variable.
+    /// </summary>
+    public static async Task<Configuration> LoadConfigurationAsync(
+        AgentContext context,
+        Assignment assignment,
         CancellationToken cancel
     )
     {
         var state = context.Session.Store.Read().State;
-        if (
-            state.Running.Assignments.Find(instance.Parent) is not { } parent
-            || parent.Node != context.Self.Node
-            || PartAssignments.For(parent).FirstOrDefault(part => part.Instance == instance) is not { } assignment
-        )
+        var loader = new ConfigurationLoader(assignment, new TemplateData(state, context.Self, null), context.Secrets);
+        var (values, _) = await loader.ValuesAsync(cancel);
+        return Configuration.None with
         {
-            throw Errors.Conflict($"{instance} is not on node {context.Self.Name} any more; try again.");
-        }
-
-        return assignment.Spec.Image is null
-            ? await OnMachineAsync(context, assignment, request, cancel)
-            : await InContainerAsync(context, assignment, request, cancel);
+            Values = values,
+            Secrets = loader.OpenSecrets(),
+            Role = RoleInfo.From(state, assignment),
+        };
     }
 
     private static IReadOnlyList<string> CommandOf(ProgramOrder request) => request.Command.Count == 0 ? Shell : request.Command;
@@ -58,15 +84,10 @@ internal static class ExecCommandBuilder
         )
             ?? throw Errors.Conflict(
                 $"{assignment.Instance} is not running, so it has no container to run a program in. 'pryvd component explain {assignment.Instance.Parent}' says why, and 'pryvd logs {assignment.Instance}' shows its last output."
+                    + $" After 'pryvd component stop {assignment.Instance.Component}', exec starts a fresh container with its image and data."
             );
 
-        // The engine supplies the container's variables, working directory and user.
-        var environment = new Dictionary<string, string>();
-        return CreateCommand(CommandOf(request), WithTerminalType(environment, request), "/", request.User) with
-        {
-            Inside = (assignment.Instance, run.Run),
-            Terminal = request.Terminal is { } size ? (size.Columns, size.Rows) : null,
-        };
+        return InContainer((assignment.Instance, run.Run), request);
     }
 
     private static async Task<CommandRequest> OnMachineAsync(
@@ -76,18 +97,7 @@ internal static class ExecCommandBuilder
         CancellationToken cancel
     )
     {
-        var state = context.Session.Store.Read().State;
-        var loader = new ConfigurationLoader(assignment, new TemplateData(state, context.Self, null), context.Secrets);
-
-        // Variables without a value are omitted instead of causing an error, because the operator may be debugging the missing
-        // variable.
-        var (values, _) = await loader.ValuesAsync(cancel);
-        var configuration = Configuration.None with
-        {
-            Values = values,
-            Secrets = loader.OpenSecrets(),
-            Role = RoleInfo.From(state, assignment),
-        };
+        var configuration = await LoadConfigurationAsync(context, assignment, cancel);
         var environment = StartRequestBuilder.EnvironmentOf(assignment, context.Self, context.Session.Epoch, configuration);
         var home = environment[InstanceVariables.Data];
         if (!Directory.Exists(home))

@@ -21,10 +21,15 @@ internal sealed class ExecSessions
     private const int NotFoundExitCode = 127;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private readonly ConcurrentDictionary<ExecSession, InstanceId> _running = new();
+    private readonly ConcurrentDictionary<InstanceId, ShellContainer> _shells = new();
     private int _count;
 
     /// <summary>Whether an exec session is still active in the instance.</summary>
     public bool AnyIn(InstanceId instance) => _running.Values.Contains(instance);
+
+    /// <summary>Ends the session that has a fresh container with the instance's data, so that the instance can start.</summary>
+    public Task CloseShellAsync(InstanceId instance) =>
+        _shells.TryGetValue(instance, out var shell) ? shell.CloseAsync() : Task.CompletedTask;
 
     /// <exception cref="RpcException">The program could not be started.</exception>
     public async Task RunAsync(
@@ -63,8 +68,15 @@ internal sealed class ExecSessions
                     );
                 }
 
-                var command = await ExecCommandBuilder.BuildAsync(context, instance, request, cancel);
+                var assignment = ExecCommandBuilder.FindAssignment(context, instance);
                 watching = HangUpOnChangeAsync(context, instance.Parent, session, lifetime.Token);
+                if (assignment is { Wanted: false, Spec.Image: not null })
+                {
+                    await RunInShellAsync(context, assignment, session, (request, from), cancel);
+                    return;
+                }
+
+                var command = await ExecCommandBuilder.BuildAsync(context, assignment, request, cancel);
                 await session.RunAsync(command, request.Terminal, from, cancel);
             }
             finally
@@ -90,6 +102,41 @@ internal sealed class ExecSessions
         finally
         {
             Interlocked.Decrement(ref _count);
+        }
+    }
+
+    private async Task RunInShellAsync(
+        AgentContext context,
+        Assignment assignment,
+        ExecSession session,
+        (ProgramOrder Request, IAsyncStreamReader<ProgramInput> Input) client,
+        CancellationToken cancel
+    )
+    {
+        var instance = assignment.Instance.Parent;
+        var shell = new ShellContainer(context, assignment);
+        if (!_shells.TryAdd(instance, shell))
+        {
+            throw Errors.Conflict($"{instance} is stopped, and another exec session already has its data; end that one first.");
+        }
+
+        try
+        {
+            // Check again after registering the container. Either a start sees the container and waits, or this sees the start.
+            if (ExecCommandBuilder.FindAssignment(context, assignment.Instance).Wanted)
+            {
+                throw Errors.Conflict($"{instance} is being started; try again.");
+            }
+
+            await shell.StartAsync(cancel);
+            await using var closing = shell.Closing.Register(() => session.HangUp($"{instance} is being started"));
+            var command = ExecCommandBuilder.InContainer(shell.Id, client.Request);
+            await session.RunAsync(command, client.Request.Terminal, client.Input, cancel);
+        }
+        finally
+        {
+            await shell.DisposeAsync();
+            _shells.TryRemove(instance, out _);
         }
     }
 

@@ -303,7 +303,7 @@ internal sealed class AgentRunner(
             var reason = "the connection to the driver was lost";
             try
             {
-                await foreach (var ended in context.Driver.WatchAsync(_stop.Token).Where(run => !JobWork.IsRun(run.Instance)))
+                await foreach (var ended in context.Driver.WatchAsync(_stop.Token).Where(EffectRunner.IsOfInstance))
                 {
                     await PostAsync(ended.End is null ? new AgentEvent.RunChanged(ended) : new AgentEvent.RunEnded(ended));
                 }

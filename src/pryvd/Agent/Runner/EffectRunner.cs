@@ -5,6 +5,7 @@ using Pryvd.Agent.Checks;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Exec;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.Images;
 using Pryvd.Guard.Native;
@@ -20,6 +21,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     private const int MaxConcurrentDriverCalls = 16;
     private const int MaxConcurrentInstalls = 4;
     private static readonly TimeSpan PruneInterval = TimeSpan.FromSeconds(30);
+    private static readonly string[] ScratchVolumes = ["/tmp/", "/run/", "/var/tmp/", "/var/run/", "/var/log/", "/var/cache/"];
 
     private readonly AgentContext _context;
     private readonly Func<AgentEvent, ValueTask> _post;
@@ -195,6 +197,9 @@ internal sealed class EffectRunner : IAsyncDisposable
                     return Task.CompletedTask;
                 });
                 break;
+            case AgentEffect.ReadSockets read:
+                RunInBackground(effect, () => _post(ProcessSockets.Read(read)).AsTask());
+                break;
             case AgentEffect.Unwatch unwatch:
                 _checks.Unwatch(unwatch.Instance, unwatch.Run);
                 break;
@@ -227,7 +232,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 RunInBackground(effect, () => DriverAsync(ListAsync));
                 break;
             case AgentEffect.Start start:
-                RunInBackground(effect, () => StartAsync(start.Request));
+                RunInBackground(effect, () => StartAsync(start));
                 break;
             case AgentEffect.Stop stop:
                 RunInBackground(effect, () =>
@@ -335,6 +340,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 reason
             ),
             AgentEffect.Thaw thaw => new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, reason),
+            AgentEffect.ReadSockets read => ProcessSockets.Unknown(read),
             AgentEffect.Report report => new AgentEvent.ReportFailed(report.Message.Sequence),
             _ => new AgentEvent.DriverFailed(reason),
         };
@@ -454,7 +460,8 @@ internal sealed class EffectRunner : IAsyncDisposable
                 stage => _ = _post(new AgentEvent.VersionStaged(version.Key, stage)).AsTask(),
                 _stop
             );
-            await _post(new AgentEvent.VersionInstalled(version.Key));
+            var image = version.Spec.Image is null ? null : ImageInfo.Read(_context.Self.Paths.Version(version.Key));
+            await _post(new AgentEvent.VersionInstalled(version.Key, image?.Volumes.Any(HoldsData) == true));
         }
         catch (ArtifactException failure)
         {
@@ -468,6 +475,29 @@ internal sealed class EffectRunner : IAsyncDisposable
         {
             limiter.Release();
         }
+    }
+
+    /// <summary>Many images declare a volume for temporary files or logs, which is not data that a program depends on.</summary>
+    private static bool HoldsData(string volume) =>
+        !Array.Exists(ScratchVolumes, scratch => $"{volume}/".StartsWith(scratch, StringComparison.Ordinal));
+
+    private async Task StartAsync(AgentEffect.Start start)
+    {
+        var (request, paths) = (start.Request, _context.Self.Paths);
+        await _context.ExecSessions.CloseShellAsync(request.Instance.Parent);
+        if (start.Releasing is { IsRelease: true } hook && ReleaseStamp.IsCurrent(paths, hook))
+        {
+            await _post(new AgentEvent.ReleaseSkipped(request.Instance, request.SpecVersion, request.Restart));
+            return;
+        }
+
+        if (start.Releasing is { IsRelease: false } owner)
+        {
+            var failed = $"the version of {owner.Instance} could not be recorded in its data";
+            EnqueueFolderWork(new AgentEffect.ListRuns(), owner.Instance, () => ReleaseStamp.Write(paths, owner), failed);
+        }
+
+        await StartAsync(request);
     }
 
     private async Task StartAsync(StartRequest request)
@@ -520,14 +550,14 @@ internal sealed class EffectRunner : IAsyncDisposable
         return completed;
     }
 
-    /// <summary>
-    /// Sends the driver's process list to the agent core. Processes that belong to jobs are omitted, because they are not
-    /// instances.
-    /// </summary>
+    /// <summary>Whether the agent core manages a process. Those of jobs and of exec sessions have other owners.</summary>
+    public static bool IsOfInstance(DriverInstance run) => !JobWork.IsRun(run.Instance) && !ShellContainer.Is(run.Instance);
+
+    /// <summary>Sends the driver's process list to the agent core.</summary>
     private async Task ListAsync()
     {
         var runs = await _context.Driver.ListAsync(_stop);
-        await _post(new AgentEvent.RunsListed([.. runs.Where(run => !JobWork.IsRun(run.Instance))]));
+        await _post(new AgentEvent.RunsListed([.. runs.Where(IsOfInstance)]));
     }
 
     private static StartRequest OnMachine(StartRequest request)

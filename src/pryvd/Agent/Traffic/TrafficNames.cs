@@ -35,7 +35,7 @@ internal sealed class TrafficNames
                     state.InstanceHostOf(node),
                     .. addresses.TryGetValue(node.Host, out var address) ? [address.ToString()] : Array.Empty<string>(),
                 ];
-                foreach (var port in assignment.Ports.Values)
+                foreach (var port in assignment.AllPorts.Values)
                 {
                     Array.ForEach(names, name =>
                         _instances[new HostAndPort(name, port).ToString()] = assignment.Instance.ToString()

@@ -56,10 +56,9 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             Builds = isBuilt ? project.Builds : [],
             BuildFolder = ResolvePath(first.Path, "."),
         };
-        return await FromTexts(call, [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)], images) with
-        {
-            Secrets = secrets,
-        };
+        var loaded = await FromTexts(call, [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)], images);
+        loaded.Files[^1].FromCompose = true;
+        return loaded with { Secrets = secrets };
     }
 
     /// <param name="sources">Each file's content and path. Artifacts and templates are resolved relative to the path.</param>

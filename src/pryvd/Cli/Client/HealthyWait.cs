@@ -62,12 +62,40 @@ internal sealed class HealthyWait(Call call)
                 ? null
                 : $"'pryvd component show {first}' shows the progress, 'pryvd component pause {first}' pauses the update",
         };
-        await follow.Until(now =>
+        var rollback = new FailedUpdate(call, versions);
+        Component? failed = null;
+        try
         {
-            found = [.. versions.Select(requested => Find(now, requested.Key, requested.Value))];
-            return IsOver([.. found.Where(ShouldRun)]);
-        });
+            await follow.Until(async now =>
+            {
+                failed = rollback.FindCause(now);
+                found = failed is null ? [.. versions.Select(requested => Find(now, requested.Key, requested.Value))] : [];
+                return failed is not null || await IsOver([.. found.Where(ShouldRun)]);
+            });
+        }
+        catch (CliException failure) when (failure.ExitCode == ExitCode.Failed)
+        {
+            _lines.Leave();
+            await ShowFailure(found, failure.Message);
+            throw;
+        }
+
+        if (failed is not null)
+        {
+            _lines.Leave();
+            throw await rollback.ReportAsync(failed);
+        }
+
         return found;
+    }
+
+    /// <summary>Prints the output of the first failing instance that the error names.</summary>
+    private async Task ShowFailure(List<Component> components, string error)
+    {
+        if (components.Find(component => LastOutput.NamedIn(component, error) is not null) is { } named)
+        {
+            await LastOutput.ShowFailure(call, named, error);
+        }
     }
 
     private static Component Find(IReadOnlyDictionary<string, Component> now, string name, long version)
@@ -80,14 +108,6 @@ internal sealed class HealthyWait(Call call)
         if (version == 0 || found.Version == version)
         {
             return found;
-        }
-
-        if (found.Update is { Failed: > 0 } update && update.Failed == version)
-        {
-            throw CliException.Failed(
-                $"Version {version} of {name} failed and was rolled back automatically: {Sentence.WithPeriod(update.Reason)} Instances that had not been updated yet were not affected.",
-                $"'pryvd component history {name}' shows the versions, 'pryvd logs {name}' the output of the instances; then apply a corrected file"
-            );
         }
 
         throw new CliException(
@@ -129,7 +149,7 @@ internal sealed class HealthyWait(Call call)
             return true;
         }
 
-        ExtendDeadline(missing.Count);
+        ExtendDeadline(missing);
         await (_deadline.IsExpired ? throw TimedOut(components, missing) : _blocked.Poll(components, _lines.Leave));
         ReportConfirming(missing.Count == 0);
         return false;
@@ -137,13 +157,14 @@ internal sealed class HealthyWait(Call call)
 
     /// <summary>
     /// Restarts the default timeout whenever another instance becomes ready, because a rolling update of many instances takes
-    /// long. An explicit timeout is not extended.
+    /// long, and while a 'release' hook runs, which has its own timeout. An explicit timeout is not extended.
     /// </summary>
-    private void ExtendDeadline(int missing)
+    private void ExtendDeadline(List<Instance> missing)
     {
-        if (missing < _fewestMissing)
+        if (missing.Count < _fewestMissing || missing.Exists(instance => instance.Note == "releasing"))
         {
-            (_fewestMissing, _deadline) = (missing, call.Timeout is null ? Deadline.In(Call.DefaultLongTimeout) : _deadline);
+            _fewestMissing = Math.Min(_fewestMissing, missing.Count);
+            _deadline = call.Timeout is null ? Deadline.In(Call.DefaultLongTimeout) : _deadline;
         }
     }
 

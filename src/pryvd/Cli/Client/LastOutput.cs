@@ -31,7 +31,34 @@ internal static class LastOutput
     }
 
     /// <summary>Prints the output of the instance's most recent process, regardless of how the process exited.</summary>
-    public static async Task Show(Call call, Instance instance)
+    public static Task Show(Call call, Instance instance) => Show(call, instance, Sources(instance));
+
+    /// <summary>Returns the instance of the component that a failure's description names first, or null.</summary>
+    public static Instance? NamedIn(Component component, string failure) =>
+        NamesIn(failure)
+            .Select(name => component.Instances.FirstOrDefault(instance => instance.Id == name))
+            .FirstOrDefault(instance => instance is not null);
+
+    /// <summary>Prints the output of the process that a failure's description names.</summary>
+    public static async Task ShowFailure(Call call, Component component, string failure)
+    {
+        if (NamedIn(component, failure) is not { Node.Length: > 0, State: not ComponentFormatter.Unknown } instance)
+        {
+            return;
+        }
+
+        // A hook or a stand-in has its own log, which the description names. A rollback may have started the previous version
+        // already, so the output of the process before it is included.
+        var names = NamesIn(failure).ToList();
+        var logs = names.Where(name => name.StartsWith($"{instance.Id}/", StringComparison.Ordinal)).Distinct().ToList();
+        var parts = instance.Parts.Where(names.Contains).Select(part => $"{instance.Id}/{part}").ToList();
+        var sources = logs.Count > 0 ? logs : parts;
+        await Show(call, new Instance(instance) { State = Starting }, sources.Count > 0 ? sources : Sources(instance));
+    }
+
+    private static string[] NamesIn(string text) => text.Split([' ', ',', ';', ':', '\'', '(', ')']);
+
+    private static async Task Show(Call call, Instance instance, IEnumerable<string> sources)
     {
         if (call.Output.IsJson)
         {
@@ -40,7 +67,7 @@ internal static class LastOutput
 
         try
         {
-            foreach (var source in Sources(instance))
+            foreach (var source in sources)
             {
                 await Print(call, instance, source);
             }

@@ -52,6 +52,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         {
             Secrets = secrets,
         };
+        files.Files[0].FromCompose = true;
         return new ProjectFile(imported.Name, SpecOf(files), files);
     }
 

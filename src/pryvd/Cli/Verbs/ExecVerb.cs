@@ -27,7 +27,9 @@ internal static class ExecVerb
         var pipes = new Option<bool>("--no-terminal", "-T") { Description = "Use pipes instead of allocating a terminal" };
         return new Verb(
             "exec",
-            "Run a program in an instance, from any node: in its container, or with its user, folder and variables. The exit code is that of the program",
+            "Run a program in an instance, from any node: in its container, or with its user, folder and variables. "
+                + "A stopped container is entered through a fresh one with the same image and data. "
+                + "The exit code is that of the program",
             "pryvd exec wiki/db psql",
             "pryvd exec wiki/db pg_dump -U wiki wiki > wiki.sql",
             "pryvd exec core/0"

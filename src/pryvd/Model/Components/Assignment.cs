@@ -16,8 +16,8 @@ public sealed record Assignment
     private readonly InstanceId? _owner;
 
     /// <summary>
-    /// The instance whose folders and variables are used. This is the instance itself, except for a hook that runs alongside the
-    /// instance's process (<see cref="ReleaseAssignment"/>).
+    /// The instance whose folders and variables are used. This is the instance itself, except for a process that runs alongside
+    /// the instance's process (<see cref="ReleaseAssignment"/>, <see cref="StandIns"/>).
     /// </summary>
     public InstanceId Owner
     {
@@ -25,7 +25,12 @@ public sealed record Assignment
         init => _owner = value;
     }
 
-    public bool IsRelease => Owner != Instance;
+    /// <summary>Whether this is a temporary process that runs beside its <see cref="Owner"/>.</summary>
+    public bool IsAuxiliary => Owner != Instance;
+
+    public bool IsRelease => IsAuxiliary && Instance.Part == HookNames.Release;
+
+    public bool IsStandIn => IsAuxiliary && Instance.Part.EndsWith(StandIns.Name, StringComparison.Ordinal);
 
     public required NodeId Node { get; init; }
 
@@ -171,6 +176,17 @@ public sealed record Assignment
 
     /// <summary>Port numbers by name, both fixed and assigned by the cluster.</summary>
     public required IReadOnlyDictionary<string, int> Ports { get; init; }
+
+    /// <summary>The port numbers that are reserved for stand-ins (<see cref="StandIns"/>).</summary>
+    public IReadOnlyDictionary<string, int> SparePorts { get; init; } = NoPorts;
+
+    public static readonly IReadOnlyDictionary<string, int> NoPorts = new SortedDictionary<string, int>(StringComparer.Ordinal);
+
+    /// <summary>All port numbers that the instance occupies on its node.</summary>
+    public IReadOnlyDictionary<string, int> AllPorts => SparePorts.Count == 0 ? Ports : Ports.Concat(SparePorts).ToDictionary();
+
+    /// <summary>Null unless the new version starts beside the previous one.</summary>
+    public PreviousRun? Previous { get; init; }
 
     /// <summary>Why the instance was placed on this node.</summary>
     public required string Reason { get; init; }

@@ -41,6 +41,12 @@ public sealed record Component
     /// <summary>The latest spec version for which the <c>release</c> hook has run or was not needed, or 0.</summary>
     public long Released { get; init; }
 
+    /// <summary>
+    /// Index of the command that changed this component together with others, or 0. The components of a batch wait for each
+    /// other's release steps and are rolled back together.
+    /// </summary>
+    public long Batch { get; init; }
+
     /// <summary>True if the release hook of the current version has yet to run.</summary>
     public bool IsReleasePending => Spec.Hooks.ContainsKey(HookNames.Release) && Released != RunVersion;
 

@@ -117,6 +117,11 @@ public sealed record ComponentSpec
     /// <summary>The update policy in the file, or the default policy.</summary>
     public UpdatePolicy EffectiveUpdatePolicy => Update ?? UpdatePolicy.Default;
 
+    public UpdateOrder UpdateOrder { get; init; }
+
+    /// <summary>Whether a stand-in serves while this process is replaced (<see cref="StandIns"/>).</summary>
+    public bool StartsFirst => UpdateOrder == UpdateOrder.StartFirst;
+
     public LogPolicy Logs { get; init; } = LogPolicy.Default;
 
     /// <summary>Hooks by name (<see cref="HookNames"/>), sorted by name.</summary>

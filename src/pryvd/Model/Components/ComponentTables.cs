@@ -64,4 +64,10 @@ public sealed record ComponentTables
 
     /// <summary>Returns true if the instance should run and is healthy, in any version.</summary>
     public bool IsServing(Assignment assignment) => assignment.Wanted && StatusOf(assignment)?.State == InstanceState.Healthy;
+
+    /// <summary>
+    /// Returns the number at which a port of the instance serves requests, or null if it serves none. The result depends only on
+    /// the part that has the port, and is a spare port while a stand-in serves.
+    /// </summary>
+    public int? ServedPort(Assignment assignment, string port) => StatusOf(assignment)?.ServedPort(assignment, port);
 }

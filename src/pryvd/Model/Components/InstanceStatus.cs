@@ -58,6 +58,20 @@ public sealed record InstanceStatus(
     /// </summary>
     public StatusReason ReportedNote { get; init; }
 
+    public ServedPorts Served { get; init; } = ServedPorts.None;
+
+    /// <summary>Returns the number at which a port of the instance serves requests, or null if it serves none.</summary>
+    /// <param name="assignment">The assignment of the whole instance.</param>
+    public int? ServedPort(Assignment assignment, string port)
+    {
+        if (!assignment.Wanted)
+        {
+            return null;
+        }
+
+        return Served.Find(port) ?? (State == InstanceState.Healthy ? assignment.Ports[port] : null);
+    }
+
     public StatusReason Reason => ReportedNote == StatusReason.None ? LegacyStatusText.Decode(Detail) : ReportedNote;
 
     /// <summary>For the status of a part, the status of its instance. Otherwise null.</summary>

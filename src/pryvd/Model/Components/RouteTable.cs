@@ -51,12 +51,7 @@ public static class RouteTable
         Assignment assignment
     )
     {
-        if (
-            assignment.Spec.Routes.Count == 0
-            || !state.Running.IsServing(assignment)
-            || state.Nodes.Find(assignment.Node) is not { } node
-            || !MayServe(node)
-        )
+        if (assignment.Spec.Routes.Count == 0 || state.Nodes.Find(assignment.Node) is not { } node || !MayServe(node))
         {
             return;
         }
@@ -65,6 +60,11 @@ public static class RouteTable
         var isFollower = assignment.Role == InstanceRole.Follower;
         foreach (var route in assignment.Spec.Routes.Where(route => route.ToFollowers == isFollower && !route.IsPrivate))
         {
+            if (state.Running.ServedPort(assignment, route.Port) is not { } number)
+            {
+                continue;
+            }
+
             // A port that is published at chosen addresses of the node is not reachable at the node's private address.
             var hasAddress = assignment.Spec.Ports.Any(port => port.Name == route.Port && port.Address.Length > 0);
             GetOrAddTargets(hosts, HostPattern.ForInstance(route.Host, assignment.Instance), route.Path)
@@ -73,7 +73,7 @@ public static class RouteTable
                         assignment.Instance,
                         node.Name,
                         hasAddress ? node.Host : state.InstanceHostOf(node),
-                        assignment.Ports[route.Port],
+                        number,
                         assignment.Generation
                     )
                     {

@@ -5,6 +5,11 @@ public static partial class SpecRules
 {
     private static IEnumerable<SpecError> Update(ComponentSpec spec)
     {
+        foreach (var error in StartFirstParts(spec))
+        {
+            yield return error;
+        }
+
         if (spec.Update is not { } policy)
         {
             yield break;

@@ -185,11 +185,10 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
     private static string? HaltReason(ComponentTables running, Component component, IEnumerable<Assignment> subset) =>
         subset
             .Select(assignment =>
+                // A status that has given up on another version is outdated once the assignment names the running version.
                 running.StatusOf(assignment) is { } status
-                && (
-                    status.Reason == StatusReason.GivenUp
-                    || (status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart)
-                )
+                && (status.Reason == StatusReason.GivenUp)
+                    != (status.SpecVersion == assignment.RunVersion && status.Restart == assignment.Restart)
                     ? status
                     : null
             )

@@ -27,10 +27,10 @@ public static class AssignmentRow
             Restart = row.Number("restart"),
             Release = row.OptionalNumber("release"),
             RestartsChanged = row.Has("restarts_changed"),
-            Unchanged = row.Has("unchanged")
-                ? ReadNumbers(row.Object("unchanged"), (parts, name) => parts.Number(name))
-                : Assignment.NoParts,
-            Ports = ReadNumbers(row.Object("ports"), (ports, name) => ports.Int(name)),
+            Unchanged = ReadUnchanged(row),
+            Ports = StandIns.RegularPorts(ReadPorts(row)),
+            SparePorts = StandIns.SparePorts(ReadPorts(row)),
+            Previous = row.Has("previous") ? ReadPrevious(row.Object("previous")) : null,
             HomeJob = row.OptionalNumber("home_job"),
             HomeFrom = row.OptionalNumber("home_from"),
             VersionAssignedMs = row.OptionalNumber("given_ms"),
@@ -79,6 +79,26 @@ public static class AssignmentRow
                     .Aggregate(new CanonicalJson(), (all, part) => all.Number(part.Key, part.Value))
             );
 
+    private static CanonicalJson Previous(this CanonicalJson json, PreviousRun? previous) =>
+        previous is null
+            ? json
+            : json.Object(
+                "previous",
+                new CanonicalJson()
+                    .Number("run_version", previous.RunVersion)
+                    .Unchanged(previous.Unchanged)
+                    .Flag("other_parts", previous.HasOtherParts)
+            );
+
+    private static PreviousRun ReadPrevious(RowReader row) =>
+        new(row.Number("run_version"), ReadUnchanged(row), row.Flag("other_parts"));
+
+    private static IReadOnlyDictionary<string, long> ReadUnchanged(RowReader row) =>
+        row.Has("unchanged") ? ReadNumbers(row.Object("unchanged"), (parts, name) => parts.Number(name)) : Assignment.NoParts;
+
+    private static SortedDictionary<string, int> ReadPorts(RowReader row) =>
+        ReadNumbers(row.Object("ports"), (ports, name) => ports.Int(name));
+
     private static CanonicalJson Fields(Assignment item) =>
         new CanonicalJson()
             .Text("instance", item.Instance.ToString())
@@ -91,7 +111,7 @@ public static class AssignmentRow
             .Number("restart", item.Restart)
             .Object(
                 "ports",
-                item.Ports.OrderBy(port => port.Key, StringComparer.Ordinal)
+                item.AllPorts.OrderBy(port => port.Key, StringComparer.Ordinal)
                     .Aggregate(new CanonicalJson(), (ports, port) => ports.Number(port.Key, port.Value))
             )
             .OptionalNumber("home_job", item.HomeJob)
@@ -107,6 +127,7 @@ public static class AssignmentRow
             .OptionalNumber("release", item.Release)
             .OptionalNumber("restarts_changed", item.RestartsChanged ? 1 : 0)
             .Unchanged(item.Unchanged)
+            .Previous(item.Previous)
             .OptionalText("standby", item.Standby?.Value)
             .Rollback(item.Rollback)
             .History(item.History)

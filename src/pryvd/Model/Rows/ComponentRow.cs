@@ -24,6 +24,7 @@ public static class ComponentRow
             Deleting = row.Flag("deleting"),
             RestartFrom = row.OptionalNumber("restart"),
             Released = row.OptionalNumber("released"),
+            Batch = row.OptionalNumber("batch"),
             DataRetention = row.Has("left_data") ? row.Choice<DataRetention>("left_data") : DataRetention.Stays,
             EmptyFrom = row.OptionalNumber("empty_from"),
             Update = row.Has("update") ? ReadUpdate(row.Object("update")) : UpdateState.None,
@@ -42,6 +43,7 @@ public static class ComponentRow
         return (component.Update == UpdateState.None ? json : json.Object("update", WriteUpdate(component.Update)))
             .OptionalNumber("restart", component.RestartFrom)
             .OptionalNumber("released", component.Released)
+            .OptionalNumber("batch", component.Batch)
             .OptionalText("left_data", component.DataRetention == DataRetention.Stays ? "" : component.DataRetention.Word())
             .OptionalNumber("empty_from", component.EmptyFrom)
             .Json("spec", component.SpecJson);

@@ -25,6 +25,7 @@ public static class InstanceStatusRow
         )
         {
             ReportedNote = row.Has("note") ? row.Choice<StatusReason>("note") : StatusReason.None,
+            Served = ServedPorts.Parse(row.OptionalText("served")),
         });
 
     private static CanonicalJson Fields(InstanceStatus item) =>
@@ -36,5 +37,6 @@ public static class InstanceStatusRow
             .Number("restart", item.Restart)
             .Text("state", item.State.Word())
             .Text("detail", item.Detail)
-            .OptionalText("note", item.ReportedNote.WordOrEmpty());
+            .OptionalText("note", item.ReportedNote.WordOrEmpty())
+            .OptionalText("served", item.Served.Text);
 }

@@ -624,6 +624,16 @@ internal static class SpecFields
                 isHotReloadable: true,
                 scope: KeyScope.Component,
                 since: 4
+            )
+            .Add(
+                "update_order",
+                Codecs.Choice<UpdateOrder>(),
+                s => s.UpdateOrder,
+                (s, order) => s with { UpdateOrder = order },
+                "with `start_first`, a new version starts beside the old one and gets the requests when it is healthy, "
+                    + "[see daily.md](daily.md#updates-without-a-gap). With `stop_first`, the old process stops first",
+                "`stop_first`",
+                isHotReloadable: true
             );
     }
 

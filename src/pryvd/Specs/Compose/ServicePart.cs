@@ -55,6 +55,7 @@ internal sealed class ServicePart(
         program.Stop();
         program.User();
         program.Logs();
+        Order(restart);
         Replicas();
         service.Keys.NoteUnusedKeys();
     }
@@ -156,6 +157,26 @@ internal sealed class ServicePart(
             "service_completed_successfully" => PartStage.Done,
             _ => PartStage.Running,
         };
+
+    private void Order(ServiceRestart restart)
+    {
+        var order = _deploy.Child("update_config").Text("order");
+        var sharesNetwork =
+            NetworkOf(service, all) is not ("" or PartNetwork.Node or PartNetwork.None)
+            || all.Any(other => NetworkOf(other, all) == service.Name);
+        if (order == "start-first" && (restart.IsOnce || sharesNetwork))
+        {
+            _deploy.AddNote("update_config", "a service that runs once or shares a network is stopped before it is replaced");
+        }
+        else if (order is "start-first" or "stop-first")
+        {
+            component.Add("update_order", order.Replace('-', '_'));
+        }
+        else if (order is not null)
+        {
+            _deploy.AddNote("update_config", $"the order '{order}' is unknown and is ignored; write start-first or stop-first");
+        }
+    }
 
     private void Replicas()
     {

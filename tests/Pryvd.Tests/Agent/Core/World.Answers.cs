@@ -99,6 +99,10 @@ internal sealed partial class World
             case AgentEffect.Unwatch unwatch:
                 Assert.True(Watched.Remove((unwatch.Instance, unwatch.Run)), "not watched");
                 break;
+            case AgentEffect.ReadSockets read:
+                var listening = Listens(read.Run) ? read.Ports : [];
+                Deliver(new AgentEvent.SocketsRead(read.Run.Instance, read.Run.Run, listening, ConnectionsOf(read.Run)));
+                break;
             case AgentEffect.CountRestart restart:
                 Restarts.Add($"{restart.Instance} {restart.ExitDescription}");
                 break;
@@ -200,6 +204,7 @@ internal sealed partial class World
             )
             {
                 ReportedNote = status.Note.Length > 0 ? Pryvd.Leader.ReportReader.ReasonOf(status) : StatusReason.None,
+                Served = ServedPorts.Parse(status.Served),
             };
 
             // Whatever the agent reports, a node of 0.4 must read the same note from the legacy wording.

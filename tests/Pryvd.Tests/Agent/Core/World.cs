@@ -71,6 +71,12 @@ internal sealed partial class World
 
     public bool CanStart { get; set; } = true;
 
+    /// <summary>Whether a process listens on its ports.</summary>
+    public Func<DriverInstance, bool> Listens { get; set; } = _ => true;
+
+    /// <summary>The open connections of a process.</summary>
+    public Func<DriverInstance, IReadOnlyList<string>> ConnectionsOf { get; set; } = _ => [];
+
     /// <summary>The driver's error message when a start fails.</summary>
     public Func<StartRequest, string> StartFault { get; set; } = _ => "no such program";
 

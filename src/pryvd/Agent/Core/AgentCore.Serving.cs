@@ -1,0 +1,205 @@
+using System.Collections.Immutable;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Core;
+
+/// <summary>Decides which processes get requests, and lets a process finish its requests before it stops.</summary>
+public sealed partial class AgentCore
+{
+    /// <summary>Time for proxies on all nodes to reload after the cluster has recorded that a route leads elsewhere.</summary>
+    private const int ProxyReloadMs = 3_000;
+
+    /// <summary>Maximum time for a process to finish its requests. A WebSocket, for example, never ends by itself.</summary>
+    private const int MaxFinishMs = 30_000;
+
+    private const int ReadSocketsIntervalMs = 200;
+
+    /// <summary>Returns the ports of a process that routes and stand-ins depend on.</summary>
+    internal static IEnumerable<PortSpec> ServingPorts(Assignment assignment) =>
+        assignment.Spec.Ports.Where(port =>
+            port.Part == assignment.Owner.Part && (assignment.Spec.StartsFirst || IsRouted(assignment, port))
+        );
+
+    private static bool IsRouted(Assignment assignment, PortSpec port) =>
+        assignment.Spec.Routes.Any(route => route.Port == port.Name);
+
+    private static bool HasRoutes(Assignment assignment) => ServingPorts(assignment).Any(port => IsRouted(assignment, port));
+
+    private void UpdateServing()
+    {
+        var tracked = _instances.Values.Where(runtime =>
+            runtime is { Serves: true } or { Assignment: { Parent: not null } or { Spec.StartsFirst: true } }
+        );
+        foreach (var runtime in tracked.ToList())
+        {
+            var serves = runtime.Assignment is { IsStandIn: true } assignment
+                ? IsProven(runtime) && CanServe(runtime) && !OwnerServes(RuntimeOf(assignment.Owner))
+                : OwnerServes(runtime);
+            if (serves != runtime.Serves)
+            {
+                Change(runtime.Instance, changed => changed with { Serves = serves });
+                _reporting = _reporting with { IsUrgent = true };
+            }
+        }
+    }
+
+    /// <summary>
+    /// Whether a regular process gets the requests. A process without checks counts as healthy before it listens, so it takes
+    /// the requests back from its stand-in only when it listens.
+    /// </summary>
+    private bool OwnerServes(InstanceRuntime owner) =>
+        CanServe(owner)
+        && (
+            StandInOf(owner) is not { } standIn
+            || !IsProven(standIn)
+            || owner.Current!.Run < standIn.Current!.Run
+            || IsListening(owner)
+        );
+
+    /// <summary>A process that was found after a daemon restart keeps its routes until its checks have a result.</summary>
+    private bool CanServe(InstanceRuntime runtime) =>
+        _stopsAtMs is null
+        && runtime is { Assignment: { Wanted: true, IsRelease: false }, Current: { } run, Status: { } status }
+        && !runtime.StopRequested.Contains(run.Run)
+        && (
+            status.State == InstanceState.Healthy
+            || (
+                runtime.AdoptedRun == run.Run
+                && runtime.Health?.Run != run.Run
+                && status is { State: InstanceState.Starting, Detail: not LocalDiff.PreviousRunStopping }
+                && IsRoutedTo(runtime)
+            )
+        );
+
+    /// <summary>Whether the status that the cluster has recorded sends requests to this process.</summary>
+    private bool IsRoutedTo(InstanceRuntime runtime)
+    {
+        var assignment = runtime.Assignment!;
+        if (RuntimeOf(assignment.Owner) is not { Assignment: { } owner, Recorded: { } recorded })
+        {
+            return false;
+        }
+
+        var status = recorded.Parent ?? recorded;
+        return ServingPorts(assignment)
+            .Any(port => status.ServedPort(owner.Parent ?? owner, port.Name) == assignment.Ports[port.Name]);
+    }
+
+    /// <summary>Returns whether the process was seen listening on its routed ports. If not, its sockets are read again.</summary>
+    private bool IsListening(InstanceRuntime runtime)
+    {
+        if (runtime.ListeningRun == runtime.Current!.Run || !HasRoutes(runtime.Assignment!))
+        {
+            return true;
+        }
+
+        ReadSockets(RuntimeOf(runtime.Instance));
+        return false;
+    }
+
+    /// <summary>
+    /// Whether the stop of a process must wait for its requests. The wait begins when the cluster has recorded that the routes
+    /// lead elsewhere, and ends when the connections that were open after the proxies' reload have closed.
+    /// </summary>
+    private bool IsFinishingRequests(InstanceRuntime runtime, long run)
+    {
+        if (!FinishesRequests(runtime, run))
+        {
+            return false;
+        }
+
+        if (IsRoutedTo(runtime))
+        {
+            _instances[runtime.Instance] = runtime with { Draining = null };
+            return true;
+        }
+
+        if (runtime.Draining?.Run != run)
+        {
+            _instances[runtime.Instance] = runtime = runtime with { Draining = (run, _nowMs), OpenConnections = null };
+        }
+
+        var reloadedAtMs = runtime.Draining!.Value.SinceMs + ProxyReloadMs;
+        if (_nowMs < reloadedAtMs)
+        {
+            Wake(reloadedAtMs);
+            return true;
+        }
+
+        if (runtime.OpenConnections is { IsEmpty: true } || _nowMs >= reloadedAtMs + MaxFinishMs)
+        {
+            return false;
+        }
+
+        ReadSockets(runtime);
+        Wake(reloadedAtMs + MaxFinishMs);
+        return true;
+    }
+
+    /// <summary>A process may take its time only if others serve meanwhile: its stand-in, its owner or other instances.</summary>
+    private bool FinishesRequests(InstanceRuntime runtime, long run)
+    {
+        if (
+            _stopsAtMs is not null
+            || runtime is not { Assignment: { Spec.StartsFirst: true } assignment, Alive: [var only] }
+            || !runtime.BelongsToAssignment(only)
+            || IsUnhealthy(runtime, run)
+            || !ServingPorts(assignment).Any()
+        )
+        {
+            return false;
+        }
+
+        if (!assignment.Wanted)
+        {
+            return !assignment.Spec.KeepsData;
+        }
+
+        return assignment.IsStandIn ? IsProven(runtime) : NeedsStandIn(runtime) && IsReadyToTakeOver(StandInOf(runtime)!);
+    }
+
+    private void ReadSockets(InstanceRuntime runtime)
+    {
+        if (runtime.ReadSocketsAtMs is not { } atMs)
+        {
+            return;
+        }
+
+        if (_nowMs < atMs)
+        {
+            Wake(atMs);
+            return;
+        }
+
+        var assignment = runtime.Assignment!;
+        _instances[runtime.Instance] = runtime with { ReadSocketsAtMs = null };
+        _effects.Add(new AgentEffect.ReadSockets(runtime.Current!, [.. NumbersOf(assignment, ServingPorts(assignment))]));
+    }
+
+    private static IEnumerable<int> NumbersOf(Assignment assignment, IEnumerable<PortSpec> ports) =>
+        ports.Select(port => PartNetworks.PortFor(assignment, port.Name, assignment.Ports[port.Name]));
+
+    private void OnSocketsRead(AgentEvent.SocketsRead read)
+    {
+        if (!_instances.TryGetValue(read.Instance, out var runtime))
+        {
+            return;
+        }
+
+        _instances[read.Instance] = runtime = runtime with { ReadSocketsAtMs = _nowMs + ReadSocketsIntervalMs };
+        if (runtime.Assignment is not { } assignment || runtime.Current?.Run != read.Run)
+        {
+            return;
+        }
+
+        var routed = NumbersOf(assignment, ServingPorts(assignment).Where(port => IsRouted(assignment, port)));
+        var isFinishing = runtime.Draining is { } draining && _nowMs >= draining.SinceMs + ProxyReloadMs;
+        _instances[read.Instance] = runtime with
+        {
+            ListeningRun = routed.All(read.Listening.Contains) ? read.Run : runtime.ListeningRun,
+            OpenConnections = isFinishing
+                ? runtime.OpenConnections?.Intersect(read.Connections) ?? read.Connections.ToImmutableHashSet()
+                : null,
+        };
+    }
+}

@@ -1,0 +1,230 @@
+using Pryvd.Agent.Drivers;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Core;
+
+/// <summary>
+/// Replaces processes without a gap. The release steps run first, and then the stand-ins start, all beside the old processes.
+/// The old processes stop only when every stand-in has proven healthy. A stand-in stops when its owner serves again. Each
+/// decision follows from what is running, so a restarted daemon continues at the same point.
+/// </summary>
+public sealed partial class AgentCore
+{
+    /// <summary>Returns the parts of the instance, or its only process. The 'release' hook and stand-ins are left out.</summary>
+    private IEnumerable<InstanceRuntime> MainProcesses(InstanceRuntime runtime) =>
+        runtime.Assignment is { Parent: null } assignment ? [RuntimeOf(assignment.Owner)] : Parts(runtime);
+
+    private InstanceRuntime? StandInOf(InstanceRuntime owner) =>
+        owner.Assignment is { Spec.StartsFirst: true, IsAuxiliary: false }
+        && _instances.GetValueOrDefault(StandIns.IdOf(owner.Instance)) is { Assignment.IsStandIn: true } standIn
+            ? standIn
+            : null;
+
+    /// <summary>Whether a process runs an older version and is replaced start-first.</summary>
+    private static bool AwaitsHandover(Assignment assignment, DriverInstance run) =>
+        assignment.Spec.StartsFirst && run.SpecVersion != assignment.RunVersion;
+
+    /// <summary>Whether a process must be replaced and has not been asked to stop yet.</summary>
+    private static bool IsToBeReplaced(InstanceRuntime runtime) =>
+        runtime is { Assignment.Wanted: true, Current: { } run }
+        && runtime.BelongsToAssignment(run)
+        && !runtime.IsUpToDate(run)
+        && !runtime.StopRequested.Contains(run.Run);
+
+    private static bool RunsOtherVersion(InstanceRuntime runtime) =>
+        IsToBeReplaced(runtime) && runtime.Current!.SpecVersion != runtime.Assignment!.RunVersion;
+
+    private static bool IsProven(InstanceRuntime standIn) =>
+        standIn.Current is { } run && standIn.ProvenRun == run.Run && !standIn.StopRequested.Contains(run.Run);
+
+    private static bool IsReadyToTakeOver(InstanceRuntime standIn) =>
+        IsProven(standIn) && !IsOutdated(standIn) && standIn.StandInFailure is null;
+
+    /// <summary>Whether a process may stop only after its stand-in has taken over. One that serves nothing just stops.</summary>
+    private bool NeedsStandIn(InstanceRuntime owner) =>
+        IsToBeReplaced(owner)
+        && StandInOf(owner) is { } standIn
+        && (owner.Serves || owner.AdoptedRun == owner.Current!.Run || !standIn.IsIdle)
+        && FindStandInObstacle(owner, standIn) is null;
+
+    private string? FindStandInObstacle(InstanceRuntime owner, InstanceRuntime standIn)
+    {
+        if (standIn.StandInFailure is { ReasonCode: StatusReason.PortTaken } taken)
+        {
+            return taken.Reason;
+        }
+
+        if (VersionAt(owner).HasVolumes && !StandIns.WritesData(owner.Assignment!.Spec))
+        {
+            return "its image declares a volume, which two containers would write to";
+        }
+
+        return CanOverlap(owner) && !NeedsChangedPart(owner, acceptsStandIns: true)
+            ? null
+            : "parts that it needs are replaced, too";
+    }
+
+    /// <summary>Whether processes of the new version can work while the previous version is still running.</summary>
+    private bool CanOverlap(InstanceRuntime runtime) =>
+        _assignments.RecordsNotes
+        && !(runtime.Assignment!.Previous is { HasOtherParts: true } && MainProcesses(runtime).Any(RunsOtherVersion))
+        && !UnfinishedSteps(runtime).Any(step => NeedsChangedPart(step, acceptsStandIns: false));
+
+    /// <summary>Whether a part waits for another part that has to be replaced first, such as a new version of a database.</summary>
+    private bool NeedsChangedPart(InstanceRuntime part, bool acceptsStandIns) =>
+        part.Assignment!.Spec.After.Keys.Select(name => RuntimeOf(part.Instance with { Part = name }))
+            .Concat(OwnerOfNetwork(part) is { } owner ? [owner] : [])
+            .Where(needed => !IsStep(needed) && !LocalDiff.IsDone(needed))
+            .Where(needed => !acceptsStandIns || StandInOf(needed) is null)
+            .Any(needed => (needed.Current ?? needed.LastEnd) is not { } run || !needed.IsUpToDate(run));
+
+    /// <summary>Whether the previous processes are being kept while the release steps and the stand-ins start.</summary>
+    private bool IsOverlapping(InstanceRuntime runtime) =>
+        MainProcesses(runtime).Any(other => (RunsOtherVersion(other) && !IsStep(other)) || NeedsStandIn(other))
+        && CanOverlap(runtime);
+
+    /// <summary>Returns the version state while a release step or a stand-in is not ready, and otherwise null.</summary>
+    private VersionInstallState? PendingOverlap(InstanceRuntime runtime)
+    {
+        var assignment = runtime.Assignment!;
+        var isCurrent = runtime.Current is not null ? !IsOutdated(runtime) : IsResuming(runtime);
+        if (isCurrent || assignment.IsRelease || IsStep(runtime) || !IsOverlapping(runtime))
+        {
+            return null;
+        }
+
+        return PendingSteps(runtime) ?? (assignment.IsStandIn ? null : PendingStandIns(runtime));
+    }
+
+    private VersionInstallState? PendingStandIns(InstanceRuntime runtime)
+    {
+        var pending = MainProcesses(runtime)
+            .Where(NeedsStandIn)
+            .Select(owner => StandInOf(owner)!)
+            .Where(standIn => !IsReadyToTakeOver(standIn))
+            .ToList();
+        if (pending.Find(standIn => standIn.StandInFailure is not null) is { } failed)
+        {
+            return FailedBecauseOf(failed, $"{DescribeStandIn(failed)} failed: {failed.StandInFailure!.Reason}");
+        }
+
+        return pending is [var first, ..] ? Overlapping($"{DescribeStandIn(first)} {DescribeProgress(first)}") : null;
+    }
+
+    private static string DescribeStandIn(InstanceRuntime standIn) =>
+        standIn.Assignment!.Owner.Part is { Length: > 0 } part ? $"the stand-in of {part}" : "its stand-in";
+
+    private static string DescribeProgress(InstanceRuntime standIn) =>
+        standIn switch
+        {
+            { HealthySince: not null } => "is healthy, and takes over if it stays healthy",
+            { Status.State: InstanceState.Healthy } => "does not listen on its port yet",
+            { Status.Detail: { Length: > 0 } detail } => $"is starting: {detail}",
+            _ => "is starting",
+        };
+
+    private static VersionInstallState Overlapping(string reason) => new(VersionStage.Overlapping, reason, 0, null);
+
+    private static VersionInstallState FailedBecauseOf(InstanceRuntime failed, string reason) =>
+        new(VersionStage.Failed, $"{reason}; 'pryvd logs {failed.Instance}' has its output", 1, null);
+
+    /// <summary>Returns the next step of a stand-in, or null if the regular rules apply to the process.</summary>
+    private LocalStep? StepOfStandIn(InstanceRuntime standIn)
+    {
+        if (standIn is not { Assignment: { IsStandIn: true, Wanted: true } assignment, Starting: null, Alive.Count: <= 1 })
+        {
+            return null;
+        }
+
+        var owner = RuntimeOf(assignment.Owner);
+        if (standIn.Current is not { } run)
+        {
+            return standIn.StandInFailure is null && NeedsStandIn(owner)
+                ? NoteFailure(standIn, RegularStep(standIn))
+                : LocalStep.Status(InstanceState.Stopped, "");
+        }
+
+        if (standIn.StopRequested.Contains(run.Run) || !standIn.BelongsToAssignment(run))
+        {
+            return null;
+        }
+
+        // A stand-in of an earlier version is better than nothing, so it stays for as long as its owner cannot serve.
+        if (standIn.IsUpToDate(run) && standIn.StandInFailure is null && (NeedsStandIn(owner) || !OwnerServes(owner)))
+        {
+            return NoteFailure(standIn, LocalDiff.Running(standIn, run, _nowMs));
+        }
+
+        return !standIn.IsUpToDate(run) && IsProven(standIn) && !OwnerServes(owner)
+            ? LocalDiff.Running(standIn, run, _nowMs)
+            : LocalStep.Status(InstanceState.Starting, LocalDiff.PreviousRunStopping) with
+            {
+                Action = LocalAction.Stop,
+                Run = run.Run,
+            };
+    }
+
+    /// <summary>Records a failure of a stand-in. As for any new version, a single crash is not a failure.</summary>
+    private LocalStep NoteFailure(InstanceRuntime standIn, LocalStep step)
+    {
+        var failure =
+            step.State is InstanceState.CrashLoop or InstanceState.Unhealthy
+                ? new FailedAttempt(step.Detail, 1, 0)
+                : standIn.StartFailure;
+        if (failure is null || (standIn.Current is not null && step.State == InstanceState.Starting))
+        {
+            return step;
+        }
+
+        _instances[standIn.Instance] = standIn with { StandInFailure = failure };
+        _hasPartChanged = true;
+        return step.Action == LocalAction.Stop ? step : step.With(LocalAction.None);
+    }
+
+    /// <summary>
+    /// Lets a stand-in get requests once it has been healthy and listening for the time that the update policy requires. A
+    /// version that exits soon after its start therefore gets no request.
+    /// </summary>
+    private void ProveStandIn(InstanceRuntime standIn)
+    {
+        if (standIn.Assignment is not { IsStandIn: true } assignment)
+        {
+            return;
+        }
+
+        _instances[standIn.Instance] = standIn = standIn with { Folder = _sharedFolder };
+        if (standIn.Current is { } adopted && standIn.AdoptedRun == adopted.Run && IsRoutedTo(standIn))
+        {
+            _instances[standIn.Instance] = standIn with { ProvenRun = adopted.Run };
+            return;
+        }
+
+        if (standIn is not { Current: { } run, Status.State: InstanceState.Healthy } || !IsListening(standIn))
+        {
+            Change(standIn.Instance, runtime => runtime with { HealthySince = null });
+            return;
+        }
+
+        var sinceMs = standIn.HealthySince is { } since && since.Run == run.Run ? since.SinceMs : _nowMs;
+        var provenAtMs = sinceMs + (assignment.Parent ?? assignment).Spec.EffectiveUpdatePolicy.HealthyForMs;
+        var provenRun = _nowMs >= provenAtMs ? run.Run : standIn.ProvenRun;
+        _hasPartChanged |= provenRun != standIn.ProvenRun || standIn.HealthySince is null;
+        _instances[standIn.Instance] = standIn with { HealthySince = (run.Run, sinceMs), ProvenRun = provenRun };
+        Wake(provenRun == run.Run ? long.MaxValue : provenAtMs);
+    }
+
+    /// <summary>Delays the stop of a changed part while an old process that may still need it finishes its requests.</summary>
+    private bool WaitsForHandover(InstanceRuntime runtime) =>
+        _stopsAtMs is null
+        && runtime.Assignment is { IsAuxiliary: false }
+        && IsToBeReplaced(runtime)
+        && !IsStep(runtime)
+        && !NeedsStandIn(runtime)
+        && Parts(runtime).Any(other => NeedsStandIn(other) && IsReadyToTakeOver(StandInOf(other)!));
+
+    /// <summary>Explains in the daemon's log why a start-first process stops before its successor runs.</summary>
+    private string DescribeMissingStandIn(InstanceRuntime owner) =>
+        StandInOf(owner) is { } standIn && FindStandInObstacle(owner, standIn) is { } obstacle
+            ? $", without a stand-in: {obstacle}"
+            : "";
+}

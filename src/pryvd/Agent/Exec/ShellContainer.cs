@@ -1,0 +1,167 @@
+using Pryvd.Agent.Artifacts;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Guard.Native;
+using Pryvd.Model.Components;
+using Pryvd.Rpc;
+
+namespace Pryvd.Agent.Exec;
+
+/// <summary>
+/// A fresh container for an exec session in a stopped instance. It has the image, the data and the variables of the instance, but
+/// runs only an idle shell and publishes no port. It runs on a lease, so the guard removes it if the daemon exits.
+/// </summary>
+/// <param name="assignment">The part, or the instance if it has no parts.</param>
+internal sealed class ShellContainer(AgentContext context, Assignment assignment) : IAsyncDisposable
+{
+    private const string Name = "pryvd-shell";
+    private const int LeaseMs = 15_000;
+
+    private static readonly string[] Idle = ["sh", "-c", "while sleep 3600; do :; done"];
+    private static readonly StopPolicy Kill = new("SIGKILL", 1_000);
+    private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly CancellationTokenSource _close = new();
+    private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly long _run = context.Session.Context.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+    private Task _renewing = Task.CompletedTask;
+
+    public (InstanceId Instance, long Run) Id => (assignment.Instance with { Part = Name }, _run);
+
+    /// <summary>Signals that the instance is about to start, so the session must end.</summary>
+    public CancellationToken Closing => _close.Token;
+
+    public static bool Is(InstanceId instance) => instance.Part == Name;
+
+    /// <exception cref="Grpc.Core.RpcException">The instance has not stopped, or the container did not start.</exception>
+    public async Task StartAsync(CancellationToken cancel)
+    {
+        var instance = assignment.Instance.Parent;
+        var runs = (await context.Driver.ListAsync(cancel)).Where(run => run.Instance.Parent == instance).ToList();
+        if (runs.Exists(run => run.End is null))
+        {
+            throw Errors.Conflict($"{instance} is still stopping; try again in a moment.");
+        }
+
+        if (!Directory.Exists(context.Self.Paths.RootOf(assignment)))
+        {
+            throw Errors.Conflict($"{instance} has no folder on node {context.Self.Name}.");
+        }
+
+        foreach (var earlier in runs.Where(run => Is(run.Instance)))
+        {
+            await context.Driver.ForgetAsync(earlier.Instance, earlier.Run, cancel);
+        }
+
+        var request = await context.Network.PrepareAsync(await CreateRequestAsync(cancel), cancel);
+        await context.Driver.StartAsync(request, cancel);
+        _renewing = RenewAsync();
+        while (await FindAsync(cancel) is var run && run is not { End: null, IsStarting: false })
+        {
+            if (run is not { End: null })
+            {
+                throw Errors.Conflict(
+                    $"No container could be started for {assignment.Instance}; its image needs 'sh' and 'sleep'. {run?.End?.Reason}"
+                );
+            }
+
+            await Task.Delay(PollInterval, cancel);
+        }
+    }
+
+    /// <summary>Ends the session, and completes when the container no longer uses the data.</summary>
+    public async Task CloseAsync()
+    {
+        await _close.CancelAsync();
+        await _closed.Task;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        try
+        {
+            await _close.CancelAsync();
+            await _renewing;
+            await RemoveAsync();
+        }
+        finally
+        {
+            _closed.TrySetResult();
+        }
+    }
+
+    private async Task<StartRequest> CreateRequestAsync(CancellationToken cancel)
+    {
+        var configuration = await ExecCommandBuilder.LoadConfigurationAsync(context, assignment, cancel);
+        try
+        {
+            await context.Versions.InstallAsync(VersionKey.For(assignment), assignment.Spec, configuration, _ => { }, cancel);
+        }
+        catch (ArtifactException failure)
+        {
+            throw Errors.Conflict($"The image of {assignment.Instance} is not available: {failure.Message}");
+        }
+
+        var leaseEndMs = BootClock.NowMs() + LeaseMs;
+        var own = StartRequestBuilder.Create(assignment, context.Self, context.Session.Epoch, configuration, _run, leaseEndMs);
+        var container = own.Container!;
+        var settings = container.Settings.ToDictionary();
+        settings[ContainerSettings.Entrypoint] = Idle;
+        return context.Images.Complete(
+            own with
+            {
+                Instance = Id.Instance,
+                Command = [],
+                Stop = Kill,
+                LogFolder = context.Self.Paths.LogsOf(Id.Instance),
+                Container = container with { Settings = settings, Network = NetworkOf(container.Network) },
+            }
+        );
+    }
+
+    /// <summary>A part that shares the network of another part gets its own address, because the other part is stopped.</summary>
+    private static ContainerNetwork? NetworkOf(ContainerNetwork? network) =>
+        network is null or { Mode: PartNetwork.None }
+            ? network
+            : network with { Mode = "", Ports = [], Containers = [.. network.Containers, Name] };
+
+    private async Task<DriverInstance?> FindAsync(CancellationToken cancel) =>
+        (await context.Driver.ListAsync(cancel)).FirstOrDefault(run => (run.Instance, run.Run) == Id);
+
+    private async Task RenewAsync()
+    {
+        try
+        {
+            while (true)
+            {
+                await Task.Delay(RenewInterval, _close.Token);
+                await context.Driver.SetLeaseAsync(Id.Instance, _run, BootClock.NowMs() + LeaseMs, _close.Token);
+            }
+        }
+        catch (Exception failure) when (failure is OperationCanceledException or DriverException)
+        {
+            // The session has ended, or the lease expires and ends it.
+        }
+    }
+
+    private async Task RemoveAsync()
+    {
+        using var leaseEnd = new CancellationTokenSource(LeaseMs);
+        try
+        {
+            while (await FindAsync(leaseEnd.Token) is { End: null })
+            {
+                await context.Driver.StopAsync(Id.Instance, _run, Kill, leaseEnd.Token);
+                await Task.Delay(PollInterval, leaseEnd.Token);
+            }
+
+            await context.Driver.ForgetAsync(Id.Instance, _run, leaseEnd.Token);
+        }
+        catch (Exception failure) when (failure is OperationCanceledException or DriverException)
+        {
+            // The lease is no longer renewed, so the guard kills the container.
+        }
+    }
+}

@@ -1,0 +1,60 @@
+using System.Globalization;
+using Pryvd.Agent.Core;
+
+namespace Pryvd.Agent.Runner;
+
+/// <summary>
+/// Reads the TCP sockets in the network of a process. A connection attempt would not tell whether a container listens, because
+/// the engine's proxy accepts connections to a published port in any case.
+/// </summary>
+internal static class ProcessSockets
+{
+    private const string Established = "01";
+    private const string Listening = "0A";
+
+    public static AgentEvent.SocketsRead Read(AgentEffect.ReadSockets request)
+    {
+        try
+        {
+            var folder = string.Create(CultureInfo.InvariantCulture, $"/proc/{request.Run.Pid}/net");
+            var lines = File.ReadLines($"{folder}/tcp");
+            return Parse(request, File.Exists($"{folder}/tcp6") ? lines.Concat(File.ReadLines($"{folder}/tcp6")) : lines);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return Unknown(request);
+        }
+    }
+
+    /// <summary>The result for a process that cannot be inspected. Its health checks alone then decide.</summary>
+    public static AgentEvent.SocketsRead Unknown(AgentEffect.ReadSockets request) =>
+        new(request.Run.Instance, request.Run.Run, request.Ports, []);
+
+    /// <param name="lines">Lines such as "0: 0100007F:1F40 00000000:0000 0A ...": local address, remote address and state.</param>
+    private static AgentEvent.SocketsRead Parse(AgentEffect.ReadSockets request, IEnumerable<string> lines)
+    {
+        var (listening, connections) = (new List<int>(), new List<string>());
+        foreach (var line in lines)
+        {
+            if (
+                line.Split(' ', 5, StringSplitOptions.RemoveEmptyEntries) is not [_, var local, var remote, var state, _]
+                || !int.TryParse(local.Split(':')[^1], NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var port)
+                || !request.Ports.Contains(port)
+            )
+            {
+                continue;
+            }
+
+            if (state == Listening)
+            {
+                listening.Add(port);
+            }
+            else if (state == Established)
+            {
+                connections.Add($"{local} {remote}");
+            }
+        }
+
+        return new AgentEvent.SocketsRead(request.Run.Instance, request.Run.Run, listening, connections);
+    }
+}

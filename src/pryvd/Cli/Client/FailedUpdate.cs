@@ -1,0 +1,57 @@
+using Pryv.V1;
+using Pryvd.Cli.Formatting;
+using Pryvd.Hosting;
+using Pryvd.Model;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Reports an update that the cluster rolls back: the output of the failed program, and what runs afterwards.</summary>
+/// <param name="versions">The version that the command applied, by component.</param>
+internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> versions)
+{
+    /// <summary>A rollback looks halted until the nodes have replaced the statuses of the failed version.</summary>
+    private static readonly TimeSpan HaltGracePeriod = TimeSpan.FromSeconds(15);
+
+    /// <summary>Returns the component whose failure caused a rollback, or null if none is rolled back.</summary>
+    public Component? FindCause(IReadOnlyDictionary<string, Component> now) =>
+        now.Values.Where(IsRolledBack).MaxBy(component => LastOutput.NamedIn(component, component.Update.Reason) is not null);
+
+    /// <summary>Waits for the rollback to end, so that the error says what really runs.</summary>
+    public async Task<CliException> ReportAsync(Component cause)
+    {
+        await LastOutput.ShowFailure(call, cause, cause.Update.Reason);
+        var deadline = Deadline.In(call.LongTimeout);
+        Deadline? halted = null;
+        List<Component> components = [];
+        var follow = new ComponentFollow(call, [.. versions.Keys]) { InterruptHint = "it is being rolled back" };
+        await follow.Until(now =>
+        {
+            components = [.. now.Values];
+            var states = components.Where(IsRolledBack).Select(component => component.Update.State).ToList();
+            halted = states.Contains("halted") ? halted ?? Deadline.In(HaltGracePeriod) : null;
+            var isOver = !states.Contains("rolling_back") && halted is not { IsExpired: false };
+            return Task.FromResult(isOver || deadline.IsExpired);
+        });
+
+        var rolledBack = components.FindAll(IsRolledBack);
+        var unfinished = rolledBack.Find(component => component.Update.State != "rolled_back");
+        var others = rolledBack.Select(component => component.Name).Where(name => name != cause.Name).ToList();
+        var kept = components.Where(item => item.Version == versions[item.Name]).Select(item => item.Name).ToList();
+        string[] sentences =
+        [
+            $"Version {versions[cause.Name]} of {cause.Name} failed and {(unfinished is null ? "was" : "is being")} rolled back "
+                + $"automatically: {Sentence.WithPeriod(cause.Update.Reason)}",
+            others.Count > 0 ? $"Rolled back with it: {string.Join(", ", others)}." : "",
+            kept.Count > 0 ? $"Left as applied: {string.Join(", ", kept)}." : "",
+            unfinished is null ? "" : $"The rollback of {unfinished.Name} has not finished.",
+        ];
+        return CliException.Failed(
+            string.Join(' ', sentences.Where(sentence => sentence.Length > 0)),
+            $"'pryvd component history {cause.Name}' shows the versions, 'pryvd logs {cause.Name}' the output of the instances; "
+                + "then apply a corrected file"
+        );
+    }
+
+    private bool IsRolledBack(Component component) =>
+        component.Update is { Failed: > 0 } update && update.Failed == versions[component.Name];
+}

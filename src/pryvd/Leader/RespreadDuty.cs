@@ -1,0 +1,45 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Logging;
+using Pryvd.Commands;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Model.Jobs;
+using Pryvd.Planning;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+
+namespace Pryvd.Leader;
+
+/// <summary>Spreads stateless instances out again after a node has returned or joined, one move at a time.</summary>
+/// <param name="input">The planner's view of the cluster, or null while this leader has none yet.</param>
+internal sealed class RespreadDuty(MemberSession session, Func<PlanInput?> input)
+{
+    /// <summary>Minimum time between checks, because a check classifies all instances.</summary>
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>A node must stay the best destination for a while, so that a node that keeps failing gets nothing.</summary>
+    private readonly PressureTracker _destinations = new(TimeSpan.FromSeconds(15));
+
+    private long _lastCheck;
+
+    public async Task RunAsync()
+    {
+        if (Stopwatch.GetElapsedTime(_lastCheck) < CheckInterval || input() is not { } now || Respreading.IsUnderWay(now.State))
+        {
+            return;
+        }
+
+        _lastCheck = Stopwatch.GetTimestamp();
+        var move = Respreading.ChooseMove(now);
+        _destinations.Update(move is null ? [] : [move.To!.Id]);
+        if (move is null || !_destinations.IsSustained(move.To!.Id))
+        {
+            return;
+        }
+
+        var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), move.Reason);
+        envelope.PutJob = JobRecords.ToProto(new JobChange(Respreading.CreateJob(move), []));
+        await LeaderCalls.ProposeAsync(session, envelope);
+        session.Context.Logger.LogInformation("{Instance} moves to {To}: {Reason}", move.Instance, move.To.Name, move.Reason);
+    }
+}

@@ -1,0 +1,53 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>
+/// The version that last ran on an instance before its current assignment. Its processes keep running until the release steps
+/// have succeeded and the stand-ins are healthy. A rollback returns to these version numbers, so it restarts none of them.
+/// </summary>
+/// <param name="RunVersion">The former <see cref="Assignment.RunVersion"/>.</param>
+/// <param name="Unchanged">The former <see cref="Assignment.Unchanged"/>.</param>
+/// <param name="HasOtherParts">Whether parts were added, removed or renamed since. The addresses of the parts then differ, so
+/// processes of the two versions cannot run side by side.</param>
+public sealed record PreviousRun(long RunVersion, IReadOnlyDictionary<string, long> Unchanged, bool HasOtherParts)
+{
+    /// <summary>Returns the record for an instance that gets a spec with another run version, or null if it needs none.</summary>
+    public static PreviousRun? After(ComponentTables running, Assignment old, ComponentSpec spec)
+    {
+        // With a rollback of the data, all processes stop before the new version starts.
+        if (!(Overlaps(spec) || Overlaps(old.Spec)) || RollsBackData(spec) || RollsBackData(old.Spec))
+        {
+            return null;
+        }
+
+        var hasOtherParts = !HaveSameParts(old.Spec, spec);
+        return old.Previous is { } previous && !HasStarted(running, old)
+            ? previous with { HasOtherParts = previous.HasOtherParts || hasOtherParts }
+            : new PreviousRun(old.RunVersion, old.Unchanged, hasOtherParts);
+    }
+
+    /// <summary>Returns the previous run version of an instance if the spec starts the same processes, otherwise null.</summary>
+    /// <param name="isRollback">If false, only a version that is still running is returned.</param>
+    public static long? FindRunVersion(ComponentTables running, ComponentSpec spec, bool isRollback) =>
+        running
+            .Assignments.ForComponent(spec.Name)
+            .Where(assignment => assignment.Previous is not null && (isRollback || !HasStarted(running, assignment)))
+            .Select(assignment => running.Versions.Find(spec.Name, assignment.Previous!.RunVersion))
+            .Distinct()
+            .FirstOrDefault(version =>
+                version is not null
+                && RuntimeSpec.Fingerprint(version.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true)
+            )
+            ?.Version;
+
+    public static bool HaveSameParts(ComponentSpec one, ComponentSpec other) => LayoutOf(one).SequenceEqual(LayoutOf(other));
+
+    private static IEnumerable<(string, bool, string, string)> LayoutOf(ComponentSpec spec) =>
+        spec.Parts.Select(part => (part.Name, part.Image is null, part.Network, part.Address));
+
+    private static bool HasStarted(ComponentTables running, Assignment assignment) =>
+        running.StatusOf(assignment)?.SpecVersion == assignment.RunVersion;
+
+    private static bool Overlaps(ComponentSpec spec) => ReleaseSteps.HasRelease(spec) || StandIns.OwnersIn(spec).Any();
+
+    private static bool RollsBackData(ComponentSpec spec) => spec.EffectiveUpdatePolicy.RollsBackData;
+}

@@ -1,0 +1,39 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>Validation of the key <c>update_order</c>.</summary>
+public static partial class SpecRules
+{
+    /// <summary>Returns why a process of the component cannot have a stand-in, or null if it can.</summary>
+    /// <param name="process">A part, or the component itself if it has no parts.</param>
+    public static string? FindStartFirstObstacle(ComponentSpec spec, ComponentSpec process)
+    {
+        var standIn = StandIns.NameOf(spec.Parts.Count > 0 ? process.Name : "");
+        var sharesNetwork =
+            process.Network is not ("" or PartNetwork.Node or PartNetwork.None)
+            || spec.Parts.Any(other => other.Network == process.Name);
+        return process switch
+        {
+            _ when spec.IsReplicated => "replicas are updated one at a time instead",
+            _ when RunOnce.AppliesTo(process) || spec.Schedule is not null => "it runs once, so there is nothing to take over",
+            { Driver: Driver.Systemd } => "an instance has only one systemd unit",
+            _ when sharesNetwork => "it shares a network with another part",
+            _ when !IsComponentName(standIn) => "its name is too long for the name of its stand-in",
+            _ when spec.Parts.Any(other => other.Name == standIn) => $"its stand-in needs the name {standIn}",
+            _ => null,
+        };
+    }
+
+    private static IEnumerable<SpecError> StartFirstParts(ComponentSpec spec)
+    {
+        foreach (var process in spec.ProcessSpecs.Where(process => process.StartsFirst))
+        {
+            if (FindStartFirstObstacle(spec, process) is { } obstacle)
+            {
+                yield return new SpecError(
+                    spec.Parts.Count > 0 ? $"parts.{process.Name}.update_order" : "update_order",
+                    $"{process.Name} cannot be replaced start-first: {obstacle}; remove 'update_order'"
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,95 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>Chooses the update order of compose services, and finds the updates that interrupt a route.</summary>
+public static class UpdateOrders
+{
+    /// <summary>
+    /// Makes the routed services of a compose project start-first if they write no data. A service that is already running
+    /// stop-first keeps that order, because it may rely on never running twice.
+    /// </summary>
+    /// <param name="current">The spec that the cluster has, or null for a new project.</param>
+    /// <param name="isSupported">Whether all nodes support the key. If not, all services are replaced stop-first.</param>
+    public static ComponentSpec WithComposeDefaults(ComponentSpec spec, ComponentSpec? current, bool isSupported)
+    {
+        return spec.Parts.Count == 0 ? WithOrder(spec) : spec with { Parts = [.. spec.Parts.Select(WithOrder)] };
+
+        ComponentSpec WithOrder(ComponentSpec process)
+        {
+            if (!isSupported)
+            {
+                return process with { UpdateOrder = UpdateOrder.Default };
+            }
+
+            var before = current?.ProcessSpecs.FirstOrDefault(other => other.Name == process.Name);
+            var startsFirst =
+                process is { UpdateOrder: UpdateOrder.Default, Image: not null, Network: "" }
+                && spec.Parts.Count > 0
+                && before is not { UpdateOrder: UpdateOrder.Default }
+                && HostsOf(spec, process).Any()
+                && !StandIns.WritesData(process)
+                && SpecRules.FindStartFirstObstacle(spec, process) is null;
+            return startsFirst ? process with { UpdateOrder = UpdateOrder.StartFirst } : process;
+        }
+    }
+
+    /// <summary>Returns a note for each process whose replacement leaves a host name without a healthy instance.</summary>
+    public static IEnumerable<string> FindGaps(ComponentTables running, ComponentSpec spec)
+    {
+        var serving = running.Assignments.ForComponent(spec.Name).Where(running.IsServing).ToList();
+        if (serving.Count == 0 || serving.Count > spec.EffectiveUpdatePolicy.Parallel || spec.IsReplicated)
+        {
+            return [];
+        }
+
+        var old = serving[0];
+        if (RuntimeSpec.Fingerprint(old.Spec, withFiles: true) == RuntimeSpec.Fingerprint(spec, withFiles: true))
+        {
+            return [];
+        }
+
+        var unchanged = RuntimeSpec.UnchangedParts(old, spec, runVersion: 0, withFiles: true);
+        var changed = spec.ProcessSpecs.Where(process => !unchanged.ContainsKey(process.Name)).ToList();
+        return changed
+            .Where(process => HostsOf(spec, process).Any() && old.Spec.ProcessSpecs.Any(other => other.Name == process.Name))
+            .Select(process => (Process: process, Cause: FindCause(old.Spec, spec, process, changed)))
+            .Where(gap => gap.Cause is not null)
+            .Select(gap => $"{HostsOf(spec, gap.Process).First()} is unavailable while {gap.Process.Name} restarts. {gap.Cause}");
+    }
+
+    private static string? FindCause(ComponentSpec old, ComponentSpec spec, ComponentSpec process, List<ComponentSpec> changed)
+    {
+        if (spec.EffectiveUpdatePolicy.RollsBackData)
+        {
+            return "With 'rollback: data', the instance stops while its data is copied.";
+        }
+
+        if (!process.StartsFirst)
+        {
+            return SpecRules.FindStartFirstObstacle(spec, process) is { } obstacle
+                ? $"It cannot be replaced start-first: {obstacle}."
+                : "If two of its processes may run at once, set 'update_order: start_first' for it "
+                    + "(in a compose file: 'deploy: { update_config: { order: start-first } }').";
+        }
+
+        if (!PreviousRun.HaveSameParts(old, spec))
+        {
+            return "It cannot start first, because parts are added, removed or reordered.";
+        }
+
+        var steps = changed.FindAll(part => ReleaseSteps.IsStep(spec, part.Name));
+        var needed = changed
+            .Except(steps)
+            .FirstOrDefault(part =>
+                (process.After.ContainsKey(part.Name) && !part.StartsFirst)
+                || steps.Exists(step => step.After.ContainsKey(part.Name))
+            );
+        return needed is null ? null : $"It cannot start first, because {needed.Name} has to be replaced before.";
+    }
+
+    private static IEnumerable<string> HostsOf(ComponentSpec spec, ComponentSpec process) =>
+        spec
+            .Routes.Where(route =>
+                spec.Parts.Count == 0 || spec.Ports.Any(port => port.Name == route.Port && port.Part == process.Name)
+            )
+            .Select(route => route.Host);
+}

@@ -1,0 +1,103 @@
+using Pryv.Internal.V1;
+using Pryvd.Model.Components;
+using Component = Pryvd.Model.Components.Component;
+
+namespace Pryvd.Tests.Commands;
+
+/// <summary>Components that are applied together, and the versions that a rollback returns to.</summary>
+public sealed class UpdateBatchTests
+{
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster().WithLatestVersion();
+    private long _nowMs = Make.StartMs;
+
+    public UpdateBatchTests()
+    {
+        Put(Web("old"), Worker("old"), Db("old"));
+        foreach (var name in (string[])["web", "worker", "db"])
+        {
+            Decide("place", name, "n1");
+            Assert.Empty(_records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned(name, 0), "healthy")).Refused);
+        }
+    }
+
+    [Fact]
+    public void A_failure_rolls_back_the_others_unless_their_file_forbids_it()
+    {
+        Put(Web("new"), Worker("new"), Db("new"));
+        RollBack("web");
+
+        Assert.Equal(["old", "old", "new"], ((string[])["web", "worker", "db"]).Select(name => Get(name).Spec.Command[0]));
+        Assert.Equal("it was applied together with version 2 of web, which failed", Get("worker").Update.Reason);
+    }
+
+    [Fact]
+    public void A_corrected_component_stays_in_its_batch()
+    {
+        Put(Web("new"), Worker("new"));
+        Put(Web("corrected"));
+        RollBack("web");
+
+        Assert.Equal("old", Get("worker").Spec.Command[0]);
+    }
+
+    [Fact]
+    public void Components_that_were_applied_one_after_the_other_are_independent()
+    {
+        Put(Worker("new"));
+        Put(Web("new"));
+        RollBack("web");
+
+        Assert.Equal("new", Get("worker").Spec.Command[0]);
+    }
+
+    [Fact]
+    public void A_rollback_after_a_failed_release_returns_to_the_process_that_is_still_running()
+    {
+        Put(Web("new"));
+        Decide("update", "web");
+        RollBack("web");
+        Decide("update", "web");
+
+        Assert.Equal((3, 1), (_records.Assigned("web", 0).SpecVersion, _records.Assigned("web", 0).RunVersion));
+    }
+
+    private static ComponentSpec Web(string command) =>
+        Worker(command) with
+        {
+            Name = "web",
+            Hooks = new Dictionary<string, HookSpec> { [HookNames.Release] = new(["migrate"], 60_000) },
+        };
+
+    private static ComponentSpec Worker(string command) => ComponentCommandBuilder.Spec("worker") with { Command = [command] };
+
+    private static ComponentSpec Db(string command) =>
+        Worker(command) with { Name = "db", Update = UpdatePolicy.Default with { Rollback = false } };
+
+    private Component Get(string name) => _records.State.Running.Components[name];
+
+    private void Put(params ComponentSpec[] specs)
+    {
+        var writes = specs.Select(spec => new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec) });
+        var command = Make.Envelope(envelope => envelope.PutComponent = new PutComponent { Writes = { writes } });
+        Assert.Equal("ok", _records.Apply(command.At(_nowMs += UpdatePolicy.Default.HealthyForMs)).Code);
+    }
+
+    private void Decide(string action, string name, string node = "")
+    {
+        var decision = ComponentCommandBuilder.Decision(_records, action, name, 0, node);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(decision)).Refused);
+    }
+
+    private void RollBack(string name)
+    {
+        var step = new UpdateStep
+        {
+            Component = name,
+            Action = "roll_back",
+            Reason = "it failed",
+            ComponentVersion = Get(name).Version,
+            ToVersion = 1,
+        };
+        Assert.Empty(_records.Apply(Make.Envelope(envelope => envelope.Decide = new Decide { Steps = { step } })).Refused);
+    }
+}
