@@ -1,7 +1,8 @@
 #cloud-config
 # A machine that joins an existing cluster at its first boot. The image may contain the package, but must not contain
 # /var/lib/pryvd.
-# Create one token per machine, on any node: pryvd token create --ttl 1h
+# Create the token on any node: pryvd token create --ttl 1h
+# With --count 50, one token admits 50 machines, such as those of an auto-scaling group.
 write_files:
   - path: /etc/pryvd/join-token
     permissions: "0600"

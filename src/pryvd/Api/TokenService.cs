@@ -38,9 +38,10 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
     public override Task<CreateTokenReply> CreateToken(CreateTokenRequest request, ServerCallContext context)
     {
         var lifetime = LifetimeOf(request);
+        var nodes = request.Count > 1 ? $", for {request.Count} nodes" : "";
         return writes.SendAsync<CreateTokenReply>(
             request,
-            $"token for role {RoleOf(request).Word()}, for {lifetime.TotalSeconds} s",
+            $"token for role {RoleOf(request).Word()}, for {lifetime.TotalSeconds} s{nodes}",
             context
         );
     }
@@ -75,6 +76,9 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
             Hash = ByteString.CopyFrom(token.Hash()),
             Role = RoleOf(request).Word(),
             ExpiresMs = (session.Time.Now + LifetimeOf(request)).ToUnixTimeMilliseconds(),
+
+            // A token for one node leaves the field unset, so that older nodes can apply the command.
+            Count = request.Count == 1 ? 0 : request.Count,
         };
         await writes.CommitAsync(envelope, cancel);
         return Reply(token, session);
@@ -108,6 +112,7 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
             ExpiresMs = recorded.ExpiresMs,
             Role = recorded.Role.Word(),
             JoinLine = $"pryvd join {host.Address} --token-file FILE",
+            Count = recorded.Count,
         };
     }
 
@@ -133,5 +138,7 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
             State = token.StateAt(nowMs),
             UsedBy = token.UsedByName,
             CreatedBy = token.CreatedBy.ToString(),
+            Count = token.Count,
+            Uses = token.Uses,
         };
 }

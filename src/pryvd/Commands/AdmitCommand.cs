@@ -6,8 +6,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Admits a node that presents a token. The token is bound to the key that first used it: a retry with that key gets the same
-/// reply and changes nothing, and any other key is rejected.
+/// Admits a node that presents a token. A retry with the same key gets the same reply and changes nothing. Once the token
+/// has admitted as many nodes as it may, any other key is rejected.
 /// </summary>
 internal static class AdmitCommand
 {
@@ -23,7 +23,12 @@ internal static class AdmitCommand
             return Reply.NotFound("the cluster knows no such token; make a new one on a member with pryvd token create");
         }
 
-        if (token.IsUsed)
+        if (token.FindRetryingNode(transaction.State.Nodes, command.Node.Name, command.Node.Certificate.KeyHash.Span) is { } known)
+        {
+            return Reply.Ok(known);
+        }
+
+        if (token is { IsUsed: true, Count: 1 })
         {
             return ReplyToRetry(transaction, token, command.Node);
         }
@@ -146,6 +151,7 @@ internal static class AdmitCommand
     private static Token Use(Token token, Node node) =>
         token with
         {
+            Uses = token.Uses + 1,
             UsedBy = node.Id,
             UsedByName = node.Name,
             UsedKeyHash = node.Certificate.KeyHash,

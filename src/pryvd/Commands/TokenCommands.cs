@@ -38,6 +38,7 @@ internal static class TokenCommands
             ExpiresMs = command.ExpiresMs,
             CreatedBy = transaction.Actor,
             Created = transaction.Index,
+            Count = Math.Max(1, command.Count),
         };
         Change(transaction, null, token, "token.created");
         return Reply.Ok();
@@ -100,6 +101,11 @@ internal static class TokenCommands
         if (command.ExpiresMs <= transaction.TimeMs || command.ExpiresMs > transaction.TimeMs + Limits.TokenMaxLifeMs)
         {
             return "a token must expire in the future, within 30 days; choose another --ttl";
+        }
+
+        if (command.Count is < 0 or > Limits.Nodes)
+        {
+            return $"a token admits from 1 to {Limits.Nodes} nodes; choose another --count";
         }
 
         return NodeRecords.ValidateRole(command.Role);

@@ -16,6 +16,20 @@ public static class Retirement
     /// </summary>
     private static readonly TimeSpan MinObservedSilence = TimeSpan.FromMinutes(10);
 
+    /// <summary>
+    /// Returns the setting that decides when the node is retired. For a node that has left its discovery list, that is the
+    /// setting with the shorter time.
+    /// </summary>
+    public static SettingRule PolicyFor(ClusterState state, Node node)
+    {
+        var forAll = state.Settings.RetireAfterMinutes;
+        var forMissing = SettingRule.RetireMissingAfterMinutes.Read(state.Vars);
+        var isSooner = forMissing > 0 && (forAll == 0 || forMissing < forAll);
+        return isSooner && state.FindMachine(node.Name) is { Machine.IsMissing: true }
+            ? SettingRule.RetireMissingAfterMinutes
+            : SettingRule.RetireAfterMinutes;
+    }
+
     /// <param name="afterMinutes">The policy; 0 for never.</param>
     /// <param name="dead">How long the node has been dead, by the cluster time.</param>
     /// <param name="missed">How long this leader has had no report from the node.</param>

@@ -58,7 +58,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         var token = ParseToken(request.Token);
         var csr = ReadRequest(request.CertificateRequest);
         var state = session.Store.Read().State;
-        RequireUsable(state, token, csr, session.Time.NowMs);
+        RequireUsable(state, token, request.Node?.Name ?? "", csr, session.Time.NowMs);
         var record = request.Node ?? throw Errors.Invalid("The request names no node.");
         var known = state.Nodes.FindActive(record.Name);
         RequireNameFree(session, known, csr);
@@ -326,7 +326,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     /// Rejects an unusable token early, to avoid the cost of signing a certificate. The authoritative check happens when the
     /// command is applied.
     /// </summary>
-    private static void RequireUsable(ClusterState state, JoinToken token, NodeCertificateRequest request, long nowMs)
+    private static void RequireUsable(ClusterState state, JoinToken token, string name, NodeCertificateRequest request, long nowMs)
     {
         if (!state.Tokens.TryGetValue(token.Id, out var stored) || !token.Matches(stored.Hash.Span))
         {
@@ -339,10 +339,13 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         }
 
         var tokenState = stored.StateAt(nowMs);
-        var isRepeat = stored.IsUsed && stored.UsedKeyHash.Span.SequenceEqual(request.KeyHash);
+        var isRepeat =
+            (stored.IsUsed && stored.UsedKeyHash.Span.SequenceEqual(request.KeyHash))
+            || stored.FindRetryingNode(state.Nodes, name, request.KeyHash) is not null;
         if (tokenState != "usable" && !isRepeat)
         {
-            var by = stored.IsUsed ? $", by node {stored.UsedByName}" : "";
+            var users = stored.Count > 1 ? $"{stored.Count} nodes" : $"node {stored.UsedByName}";
+            var by = stored.IsUsed ? $", by {users}" : "";
             throw new RpcException(
                 new Status(
                     StatusCode.PermissionDenied,

@@ -31,18 +31,24 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
             _term = session.Term;
         }
 
-        foreach (var node in state.Nodes.Active.Where(node => node.State == NodeState.Dead && IsDue(state, node)).ToList())
+        foreach (var node in state.Nodes.Active.Where(node => node.State == NodeState.Dead).ToList())
         {
+            var policy = Retirement.PolicyFor(state, node);
+            if (!IsDue(state, node, (int)policy.Read(state.Vars)))
+            {
+                continue;
+            }
+
             var votes = session.Configuration.Voters.Any(member => member.Node == node.Id.Value);
             if (Retirement.Obstacle(state, node, votes) is not { } obstacle)
             {
-                await RetireAsync(state, node);
+                await RetireAsync(state, node, policy);
                 return;
             }
 
             if (_reportedObstacles.GetValueOrDefault(node.Id) != obstacle)
             {
-                await KeepAsync(node, obstacle);
+                await KeepAsync(node, obstacle, policy);
             }
         }
     }
@@ -51,10 +57,10 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
     /// Whether the node has been dead for long enough to be retired. The time since the last report is checked first, to avoid
     /// reading the node's history from disk.
     /// </summary>
-    private bool IsDue(ClusterState state, Node node) =>
+    private bool IsDue(ClusterState state, Node node, int afterMinutes) =>
         unresponsiveFor(node.Id) is { } unresponsive
-        && Retirement.IsDue(state.Settings.RetireAfterMinutes, TimeSpan.MaxValue, unresponsive)
-        && Retirement.IsDue(state.Settings.RetireAfterMinutes, DeadFor(state, node), unresponsive);
+        && Retirement.IsDue(afterMinutes, TimeSpan.MaxValue, unresponsive)
+        && Retirement.IsDue(afterMinutes, DeadFor(state, node), unresponsive);
 
     /// <summary>Returns the time since the node was last declared dead. The history lists the newest entry first.</summary>
     private TimeSpan DeadFor(ClusterState state, Node node) =>
@@ -62,11 +68,11 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
             ? TimeSpan.FromMilliseconds(session.Time.NowMs - state.PastMs(death.TimeMs))
             : TimeSpan.Zero;
 
-    private async Task RetireAsync(ClusterState state, Node node)
+    private async Task RetireAsync(ClusterState state, Node node, SettingRule policy)
     {
         var cause = string.Create(
             CultureInfo.InvariantCulture,
-            $"dead for longer than {SettingRule.RetireAfterMinutes.Key} ({state.Settings.RetireAfterMinutes}) allows"
+            $"dead for longer than {policy.Key} ({policy.Read(state.Vars)}) allows"
         );
         await members.DismissAsync(node.Id.Value, "decommissioned", cause, Self);
         session.Context.Logger.LogWarning(
@@ -76,7 +82,7 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
         );
     }
 
-    private async Task KeepAsync(Node node, string obstacle)
+    private async Task KeepAsync(Node node, string obstacle, SettingRule policy)
     {
         var envelope = RequestIds.Envelope("", Self, obstacle);
         envelope.KeepNode = new KeepNode { NodeId = node.Id.Value };
@@ -84,7 +90,7 @@ internal sealed class DeadNodeRetirer(MemberSession session, Members members, Fu
         session.Context.Logger.LogWarning(
             "Node {Node} has been dead for longer than {Setting} allows, but is not retired: {Reason}",
             node.Name,
-            SettingRule.RetireAfterMinutes.Key,
+            policy.Key,
             obstacle
         );
         _reportedObstacles[node.Id] = obstacle;

@@ -54,6 +54,12 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>Nodes that have been dead for this long are retired. 0 disables this.</summary>
     public static readonly SettingRule RetireAfterMinutes = new("pryvd.retire_after_minutes", 0, 0, 525_600) { Since = 2 };
 
+    /// <summary>The same for dead nodes that their discovery list no longer contains.</summary>
+    public static readonly SettingRule RetireMissingAfterMinutes = new("pryvd.retire_missing_after_minutes", 0, 0, 525_600)
+    {
+        Since = 5,
+    };
+
     /// <summary>
     /// Maximum number of users moved per hour off nodes that are short of resources. 0 disables these moves. The upper bound
     /// equals the number of jobs retained in the history.
@@ -108,6 +114,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         DeletedHours,
         OrphanedDataHours,
         RetireAfterMinutes,
+        RetireMissingAfterMinutes,
         UserMovesPerHour,
         InstanceMovesPerHour,
         LogsMaxSizeMb,

@@ -20,7 +20,13 @@ public sealed record Token
 
     public bool Revoked { get; init; }
 
-    /// <summary>The node that used the token, or empty if it is unused.</summary>
+    /// <summary>The number of nodes that the token admits.</summary>
+    public int Count { get; init; } = 1;
+
+    /// <summary>The number of nodes that the token has admitted.</summary>
+    public int Uses { get; init; }
+
+    /// <summary>The last node that used the token, or empty if it is unused.</summary>
     public NodeId UsedBy { get; init; } = new("");
 
     public string UsedByName { get; init; } = "";
@@ -30,7 +36,15 @@ public sealed record Token
     /// </summary>
     public ByteString UsedKeyHash { get; init; } = ByteString.Empty;
 
-    public bool IsUsed => UsedBy.Value.Length > 0;
+    /// <summary>Whether the token has admitted as many nodes as it may.</summary>
+    public bool IsUsed => Uses >= Count;
+
+    /// <summary>
+    /// Returns the node that repeats its join with a token for several nodes, or null. Such a token does not record the keys of
+    /// its nodes, so a retry is recognized by the key in the node's record.
+    /// </summary>
+    public Node? FindRetryingNode(NodeTable nodes, string name, ReadOnlySpan<byte> keyHash) =>
+        Count > 1 && nodes.FindActive(name) is { } node && node.Certificate.KeyHash.Span.SequenceEqual(keyHash) ? node : null;
 
     /// <summary>Returns usable, used, expired or revoked, as of the given time in Unix milliseconds.</summary>
     public string StateAt(long nowMs)

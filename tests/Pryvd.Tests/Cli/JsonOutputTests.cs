@@ -25,7 +25,7 @@ public sealed class JsonOutputTests
         await Prints(
             daemon,
             "token create --ttl 90m",
-            $$"""{"token":"t","id":"i","expires":"{{Rfc}}","role":"auto","join_line":"pryvd join"}"""
+            $$"""{"token":"t","id":"i","expires":"{{Rfc}}","role":"auto","join_line":"pryvd join","count":1}"""
         );
         Assert.Equal(
             (5400, "auto", "id-1"),

@@ -58,6 +58,31 @@ public sealed class DeadNodeRetirerTests : IAsyncLifetime
         );
     }
 
+    [Fact]
+    public async Task A_dead_node_that_left_its_discovery_list_has_its_own_policy()
+    {
+        var policy = TestCalls.Set("cluster", "pryvd.retire_missing_after_minutes", "5");
+        await _node.Vars.SetVarsAsync(policy, TestCalls.WithDeadline);
+        await JoinAsync("n2", 2);
+        await JoinAsync("n3", 3);
+        await JoinAsync("n4", 4);
+        await PlaceInstanceAsync("n4");
+        var list = MachineSource.Empty("group");
+        foreach (var (name, missingMs) in new[] { ("n2", 1), ("n3", 0), ("n4", 1) })
+        {
+            await MarkDeadAsync(name);
+            list = list with { Machines = list.Machines.Add(name, new Model.Machine(name, "", TagSet.Empty, missingMs)) };
+        }
+
+        var retirer = new DeadNodeRetirer((MemberSession)_node.Session, new Members(_node.Host), _ => TimeSpan.FromMinutes(5));
+        for (var round = 0; round < 3; round++)
+        {
+            await retirer.RunAsync(State with { Sources = State.Sources.Add(list.Name, list) });
+        }
+
+        Assert.Equal(["n1", "n3", "n4"], State.Nodes.Active.Select(node => node.Name));
+    }
+
     private async Task JoinAsync(string name, byte key)
     {
         var token = Make.Token("t" + name);

@@ -14,17 +14,30 @@ internal static class TokenCreate
         var ttl = Flags.Duration("--ttl", "How long the token is valid, for example 30m, 24h or 7d [default: 24h]");
         var role = Flags.OneOf("--role", "Role of the joining node [default: auto]", "auto", "voter", "observer", "witness");
         ttl.Validators.Add(result => ValidateTtl(result));
+        var count = new System.CommandLine.Option<int?>("--count")
+        {
+            Description = "How many nodes may join with the token, such as the machines of an auto-scaling group [default: 1]",
+            HelpName = "N",
+        };
         return new Verb(
             "create",
-            "Create a token that lets one node join",
+            "Create a token that lets a node join",
             "pryvd token create",
+            "pryvd token create --count 50 --ttl 30d --role observer",
             "pryvd token create --ttl 1h --role witness -o json"
         )
         {
             ttl,
             role,
+            count,
         }.WithAction(globals, async call =>
         {
+            var nodes = call.Value(count) ?? 1;
+            if (nodes < 1)
+            {
+                throw CliException.Usage("--count must be at least 1.");
+            }
+
             var seconds = (long)(call.Value(ttl) ?? DefaultTtl).TotalSeconds;
             var reply = await call.Write(
                 (id, options) =>
@@ -34,15 +47,26 @@ internal static class TokenCreate
                             RequestId = id,
                             TtlSeconds = seconds,
                             Role = call.Value(role) ?? "auto",
+                            Count = nodes == 1 ? 0 : nodes,
                         },
                         options
                     )
             );
+            if (nodes > 1 && reply.Count != nodes)
+            {
+                // An older leader ignores the count.
+                throw CliException.Failed(
+                    "The leader runs a version before 0.5, whose tokens admit only one node.",
+                    "upgrade all nodes, then run the command again"
+                );
+            }
+
+            var admitted = nodes == 1 ? "one node" : $"{nodes} nodes";
             call.Output.Print(
                 ToJson(reply),
                 reply.Token,
                 "",
-                $"id {reply.Id}, role {reply.Role}, valid for one node until {call.Output.Time(reply.ExpiresMs)}.",
+                $"id {reply.Id}, role {reply.Role}, valid for {admitted} until {call.Output.Time(reply.ExpiresMs)}.",
                 "On the new node, with the token in a file:",
                 "",
                 reply.JoinLine
@@ -70,5 +94,6 @@ internal static class TokenCreate
             ["expires"] = Times.Rfc3339(reply.ExpiresMs),
             ["role"] = reply.Role,
             ["join_line"] = reply.JoinLine,
+            ["count"] = Math.Max(1, reply.Count),
         };
 }

@@ -25,7 +25,7 @@ internal static class TokenList
                     token.State,
                     token.Role,
                     call.Output.Time(token.ExpiresMs),
-                    token.UsedBy,
+                    token.Count > 1 ? $"{token.Uses} of {token.Count} nodes" : token.UsedBy,
                     Lines.ActorName(token.CreatedBy)
                 );
             }
@@ -49,5 +49,7 @@ internal static class TokenList
             ["expires"] = Times.Rfc3339(token.ExpiresMs),
             ["used_by"] = JsonText.OrNull(token.UsedBy),
             ["created_by"] = JsonText.OrNull(token.CreatedBy),
+            ["count"] = Math.Max(1, token.Count),
+            ["uses"] = token.Count == 0 && token.UsedBy.Length > 0 ? 1 : token.Uses,
         };
 }

@@ -15,6 +15,8 @@ public static class TokenRow
             .Text("used_by", token.UsedBy.Value)
             .Text("used_by_name", token.UsedByName)
             .Bytes("used_key_hash", token.UsedKeyHash)
+            .OptionalNumber("count", token.Count > 1 ? token.Count : 0)
+            .OptionalNumber("uses", token.Count > 1 ? token.Uses : 0)
             .End();
 
     /// <summary>Formats a token for an event.</summary>
@@ -39,5 +41,18 @@ public static class TokenRow
             UsedBy = new NodeId(row.Text("used_by")),
             UsedByName = row.Text("used_by_name"),
             UsedKeyHash = row.Bytes("used_key_hash"),
+            Count = row.Has("count") ? row.Int("count") : 1,
+            Uses = UsesOf(row),
         });
+
+    /// <summary>The row of a token for one node has no counters, so that it is the same in all versions.</summary>
+    private static int UsesOf(RowReader row)
+    {
+        if (row.Has("uses"))
+        {
+            return row.Int("uses");
+        }
+
+        return row.Text("used_by").Length > 0 ? 1 : 0;
+    }
 }
